@@ -1,7 +1,6 @@
-"""Records the folders of three validators: `python -m tests.released.network NAME`.
+"""Record the folders of stopped validators: `python -m tests.released.network NAME`.
 
-They go to `NAME/three-validators` beside this file, as a stopped network leaves them, with
-`next.json`: signed orders for the next block. The keys are thrown away, nothing else may use them.
+Each network has a `next.json` with signed orders for its next block. The keys are for tests only.
 """
 
 from __future__ import annotations
@@ -36,15 +35,21 @@ async def decide(network: Devnet, *batches: Sequence[Signed]) -> int:
         network.stop()
 
 
-def main(folder: Path) -> None:
-    """Write the folders, without what a process leaves beside them."""
-    members = Workload(1, 3, validators=("validator-1", "validator-2", "validator-3"))
-    network = Devnet.create(folder / "three-validators", members.genesis, "raft")
+def record(folder: Path, engine: str, validators: int) -> None:
+    """Write the folders of one network, without logs and lock files."""
+    names = tuple(f"validator-{number + 1}" for number in range(validators))
+    members = Workload(1, 3, validators=names)
+    network = Devnet.create(folder, members.genesis, engine)
     asyncio.run(decide(network, *members.opening(SLOTS), members.orders(ORDERS)))
-    (folder / "three-validators/next.json").write_bytes(msgspec.json.encode(members.orders(ORDERS)))
+    (folder / "next.json").write_bytes(msgspec.json.encode(members.orders(ORDERS)))
     for home in network.homes.values():
         for path in (home / "validator.log", home / "signer" / "signer.log", home / "ledger/lock"):
             path.unlink(missing_ok=True)
+
+
+def main(folder: Path) -> None:
+    record(folder / "three-validators", "raft", 3)
+    record(folder / "four-validators", "pbft", 4)
 
 
 if __name__ == "__main__":

@@ -8,14 +8,19 @@ from __future__ import annotations
 
 import shutil
 import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import msgspec
 import pytest
 from tests.released.feeding import Next, Stays, go_on
 
+from gridpact.application.kinds import KINDS
 from gridpact.application.statements import open_claim
+from gridpact.contracts.bodies import Kind
+from gridpact.ledger.envelope import Envelope
 from gridpact.ledger.proofs import check_proof, read_proof
+from gridpact.model import Verdict
 from gridpact.node import (
     LedgerStore,
     audit_ledger,
@@ -67,7 +72,21 @@ def assert_sound(ledger: Path, stays: Stays) -> None:
 
 
 def test_there_are_ledgers() -> None:
-    assert {path.parent.name for path in FOLDERS} >= {"6c60bda"}
+    assert {path.parent.name for path in FOLDERS} >= {"6c60bda", "583b1d35"}
+
+
+def test_every_transaction_type_of_rules_5_is_recorded(tmp_path: Path) -> None:
+    accepted, rejected = set(), set()
+    for path in HERE.glob("583b1d35/*/ledger/ledger.sqlite"):
+        with closing(sqlite3.connect(shutil.copy(path, tmp_path))) as database:
+            for envelope, verdict in database.execute("SELECT envelope, verdict FROM transactions"):
+                kind = msgspec.msgpack.decode(envelope, type=Envelope).kind
+                (accepted if verdict == Verdict.ACCEPTED else rejected).add(kind)
+    # This also fails if a later type does not name the version of the rules that introduces it.
+    released = {kind for kind in Kind if KINDS[kind].since <= 5}
+    # Rules 5 are the first with RAISE_RULES and the newest of this release, so it is rejected.
+    assert accepted == released - {Kind.RAISE_RULES}
+    assert Kind.RAISE_RULES in rejected
 
 
 def test_it_audits_and_is_the_same_after_a_writer(ledger: Path, stays: Stays) -> None:

@@ -34,7 +34,7 @@ from tests.ledger_bench import (
     Signed,
     genesis_with,
 )
-from tests.released import every_kind, feeding
+from tests.released import every_kind, feeding, kinds
 from tests.released.feeding import Next, Stays, Told
 from tests.trace_bench import PROVIDERS, STATIONS, TraceBench
 from tests.unit.node.written_ledger import (
@@ -64,8 +64,6 @@ from gridpact.node import (
 from gridpact.settlement.arbitration import CENTRE
 
 HERE = Path(__file__).parent
-PAYLOAD_MAX = 8_192
-"""Rows of the table of verdicts with longer payloads are left out, or the files would be large."""
 WINDOW_S = SLOT + LENGTH_S
 """Where the bargain over two slots begins."""
 
@@ -189,32 +187,16 @@ def rows_told(bench: Bench, *, refused: bool) -> list[Callable[[Bench], Signed]]
     chosen = []
     for _, rows in TABLE[1:]:
         for _, _, write in rows:
-            verdict = told_in_block(fork(bench), write)
+            verdict = kinds.try_row(bench, write)
             if verdict is not None and (verdict != Verdict.ACCEPTED) == refused:
                 chosen.append(write)
     return chosen
 
 
-def told_in_block(bench: Bench, write: Callable[[Bench], Signed]) -> Verdict | None:
-    """What a row is told; None when it is long, needs other blocks, or no honest block takes it."""
-    height = bench.application.height
-    try:
-        sent = write(bench)
-    except AssertionError:  # the row needs a world of its own, where more was done before
-        return None
-    candidate = bench.candidate(*sent)
-    if bench.application.height > height or len(sent[1]) > PAYLOAD_MAX:
-        return None
-    if isinstance(candidate, Unreadable):
-        return None
-    _, chosen = bench.application.prepare_proposal([candidate], 0)
-    return bench.told(sent)[0] if chosen else None
-
-
 def accepted(bench: Bench) -> None:
     """What the table has accepted, one after the other: some of it is refused by then."""
     for write in rows_told(bench, refused=False):
-        if told_in_block(fork(bench), write) is not None:
+        if kinds.try_row(bench, write) is not None:
             bench.told(write(bench))
 
 
@@ -333,6 +315,8 @@ def main(folder: Path) -> None:
         lambda _: (),
         ["closure/ann", f"bill/bob/{DAY}"],
     )
+    for name, chain in kinds.LEDGERS.items():
+        record(folder / name, chain.write, chain.resume, lambda _: (), ["party/operator"])
 
 
 if __name__ == "__main__":

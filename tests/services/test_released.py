@@ -18,13 +18,14 @@ from gridpact.node.replica import read_settings, write_settings
 
 pytestmark = pytest.mark.slow
 
-NETWORKS = sorted((Path(__file__).parents[1] / "released").glob("*/three-validators"))
+NETWORKS = sorted((Path(__file__).parents[1] / "released").glob("*/*-validators"))
 
 
 def copied(released: Path, folder: Path) -> Devnet:
     """The folders as their owner has them: keys for nobody else, on ports that are free here."""
     homes = [shutil.copytree(home, folder / home.name) for home in sorted(released.glob("*/"))]
-    ports = dict(zip((home.name for home in homes), free_ports("127.0.0.1", 3), strict=True))
+    names = [home.name for home in homes]
+    ports = dict(zip(names, free_ports("127.0.0.1", len(homes)), strict=True))
     for home in homes:
         for secret in (home / "link.key", *(home / "signer").iterdir()):
             secret.chmod(0o600)
@@ -45,20 +46,24 @@ def height_of(ledger: Path) -> int:
 
 
 def test_there_are_networks() -> None:
-    assert NETWORKS
+    engines = {read_settings(network / "validator-1").engine for network in NETWORKS}
+    assert engines >= {"raft", "pbft"}
 
 
 @pytest.mark.service
 @pytest.mark.parametrize("loses_ledger", [False, True])
-@pytest.mark.parametrize("released", NETWORKS, ids=[path.parent.name for path in NETWORKS])
+@pytest.mark.parametrize("released", NETWORKS, ids=lambda path: f"{path.parent.name}/{path.name}")
 def test_it_restarts_and_decides(released: Path, tmp_path: Path, loses_ledger: bool) -> None:
     """Also where a validator has its log alone and executes all of it again."""
     network = copied(released, tmp_path)
     following = msgspec.json.decode((released / "next.json").read_bytes(), type=list[Signed])
     before = height_of(network.ledger())
+    recorded_hash = audit_ledger(network.ledger()).record_hash
     if loses_ledger:
         shutil.rmtree(network.ledger("validator-2"))
     assert asyncio.run(decide(network, following)) > before
-    reports = [audit_ledger(network.ledger(name)) for name in network.homes]
+    reports = [
+        audit_ledger(network.ledger(name), expected_root=recorded_hash) for name in network.homes
+    ]
     assert all(report.ok for report in reports), [report.violations for report in reports]
     assert len({report.record_hash for report in reports}) == 1

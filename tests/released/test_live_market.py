@@ -1,0 +1,31 @@
+"""Live markets of released versions resume with their limits and devices."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from tests.released.live_market import NEXT_READING_WH, resume_market
+
+from gridpact.model import Quality
+from gridpact.node import audit_ledger
+
+RELEASES = ["583b1d35"]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_market_resumes_with_its_limits_and_device(release, tmp_path):
+    folder = shutil.copytree(Path(__file__).parent / release / "live", tmp_path / "live")
+    expected = json.loads((folder / "expected.json").read_bytes())
+    members = resume_market(folder, expected["reading"])
+    assert members["stopped"] == expected["stopped"]
+    resumed = members["resumed"]
+    assert resumed["home-1"]["prices"][-3:] == [110_000] * 3
+    assert resumed["home-2"]["prices"][-3:] == [250_000] * 3
+    assert [NEXT_READING_WH, 0, Quality.MEASURED] in resumed["home-0"]["readings"]
+    assert resumed == expected["resumed"]
+    for name, record_hash in expected["record_hashes"].items():
+        report = audit_ledger(folder / "small.live" / name, expected_root=record_hash)
+        assert report.ok, report.violations
