@@ -21,6 +21,7 @@ SRC = Path(__file__).resolve().parent.parent / "src"
 PACKAGE = "gridpact"
 
 FOUNDATION = (
+    "version",
     "errors",
     "plugins",
     "files",
@@ -77,6 +78,7 @@ MECHANISM_PARTS = ("files", "playing", "report", "solving")
 APART = {"gridpact.routing.solving"}
 """Modules that are rooms of their own, for the same reason."""
 WITHIN_A_LAYER: dict[tuple[str, str], str] = {
+    ("goods", "mechanisms"): "instruments trade on the order book of energy",
     ("allowances", "goods"): "allowances are sold on the order book of goods, which knows none",
     ("certificates", "goods"): "so are certificates",
     ("invoicing", "inputs"): "a bank's table is read as tables of meters are",

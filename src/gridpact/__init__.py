@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.version import __version__
+
 if TYPE_CHECKING:
     from gridpact.api import (
         CarbonTrace,
@@ -25,8 +27,6 @@ if TYPE_CHECKING:
         verify_bill,
         verify_carbon,
     )
-
-__version__ = "0.1.0"
 
 __all__ = [
     "CarbonTrace",

@@ -11,8 +11,8 @@ import pytest
 from tests.unit.consensus.pbft_world import world_of
 
 from gridpact.consensus.dpos.hardened.protocol import SCORE
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.paper import PAPERS
-from gridpact.lab.simulator.world import Violation
 from gridpact.lab.studies.delegates.halves import go_apart
 
 PAPER, SDBFT = PAPERS["score-dpos"], PAPERS["sdbft"]

@@ -15,7 +15,7 @@ from gridpact.consensus.configuration import Faults, tolerates
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.quorum import majority
-from gridpact.lab.simulator.world import Violation
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.studies.byzantine.lies import (
     favouring_leader,
     leave_view,

@@ -20,7 +20,7 @@ from tests.ledger_bench import SLOT
 from gridpact.certificates import issuing
 from gridpact.certificates.bundles import split
 from gridpact.certificates.premiums import shares_of
-from gridpact.contracts.mechanism import Sale
+from gridpact.contracts.call import Sale
 from gridpact.model import AccountMode, Phase
 from gridpact.model.certificate_schemes import SCHEMES
 from gridpact.model.certificates import Bundle

@@ -26,10 +26,11 @@ from gridpact.consensus.raft import (
     weighted_raft,
 )
 from gridpact.consensus.shape import Decide, Propose, Reconfigure, TimerFired
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.network import NetworkPlan
 from gridpact.lab.simulator.raft_watch import RaftWatch
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.world import World
 
 NAMES = ("a", "b", "c", "d", "e")
 OLD = dict(zip(NAMES, (10, 10, 30, 30, 20), strict=True))

@@ -10,7 +10,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from gridpact import __version__
 from gridpact.errors import InputError, Problem
 from gridpact.model import RunResult
 from gridpact.node import LedgerStore, audit_ledger, prove_bill
@@ -21,6 +20,7 @@ from gridpact.reports.commands import NO_LEDGER
 from gridpact.reports.html import write_report
 from gridpact.reports.table_files import table
 from gridpact.reports.tables import frame_of
+from gridpact.version import __version__
 
 if TYPE_CHECKING:
     from collections.abc import Callable

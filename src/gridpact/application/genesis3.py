@@ -12,6 +12,7 @@ from msgspec import Meta
 from msgspec.structs import asdict
 
 from gridpact.codec import Name, Natural, PositiveQuantity, Quantity, Text, Wire
+from gridpact.contracts import bargain_rules
 from gridpact.contracts import genesis as now
 from gridpact.contracts.genesis import (
     Currency,
@@ -21,7 +22,6 @@ from gridpact.contracts.genesis import (
     PreviousHash,
     Validator,
 )
-from gridpact.mechanisms.microgrid import rules as microgrid
 from gridpact.mechanisms.order_book.rules import OrderBookRules
 from gridpact.model import CarbonRules, FeePayer, Settlement, TieRule
 
@@ -87,11 +87,11 @@ def _read_market(market: Market) -> now.Market:
             FeePayer.EACH_BUYER,
         )
         return now.Market(name, length_s, "auction", book, market.carbon)
-    rules = microgrid.BargainRules(
+    rules = bargain_rules.BargainRules(
         bargain.gap_ppb,
         bargain.price_max_micro_per_kwh,
         bargain.end_micro_per_kwh,
-        [microgrid.BargainWeight(one.party, one.weight) for one in bargain.weights],
+        [bargain_rules.BargainWeight(one.party, one.weight) for one in bargain.weights],
     )
     return now.Market(name, length_s, "microgrid", rules, market.carbon)
 

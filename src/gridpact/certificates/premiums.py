@@ -15,9 +15,8 @@ from typing import NamedTuple
 from gridpact.certificates.bodies import PremiumPayload, StatePremium
 from gridpact.certificates.keys import PREMIUM, premium_key
 from gridpact.certificates.zones import certified_market
-from gridpact.contracts.call import Call
+from gridpact.contracts.call import Call, Sale
 from gridpact.contracts.keys import CLOCK, slot_key
-from gridpact.contracts.mechanism import Sale
 from gridpact.ledger import Account, Draft, account_key, owner_of
 from gridpact.model import Clock, SlotState, Verdict
 from gridpact.model.certificates import DatedPremium, Premiums

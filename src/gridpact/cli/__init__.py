@@ -30,7 +30,7 @@ app = typer.Typer(
 
 def _print_version(wanted: bool) -> None:
     if wanted:
-        from gridpact import __version__
+        from gridpact.version import __version__
 
         typer.echo(f"gridpact {__version__}")
         raise typer.Exit

@@ -116,7 +116,7 @@ def _print_statements(found: list[tuple[str, Wire]], currency: str) -> None:
 
 def _print_cycles(found: list[tuple[str, Wire]], currency: str) -> None:
     from gridpact.allowances.shapes import Cycle
-    from gridpact.cli.proved import money
+    from gridpact.cli.exact_text import money
 
     rows = [["scheme", "cycle", "from", "to", "state", *FLOWS, "missing", f"fines {currency}"]]
     for key, value in found:

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.cli.copies import copies_of, remove_from
+from gridpact.cli.exact_text import money
 from gridpact.cli.ledger import LedgerArgument, ledger_folder
 from gridpact.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes
-from gridpact.cli.proved import money
 from gridpact.files import OWNER_ONLY, write_atomically
 
 if TYPE_CHECKING:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 
 import typer
 
+from gridpact.cli.exact_text import grams, money, time_text
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -238,26 +240,6 @@ def _carbon_text(line: CarbonLine) -> str:
     if line.bought_wh + line.supplied_wh == 0:
         return text
     return f"{text}  bought {line.bought_wh:>6} Wh, from outside {line.supplied_wh:>6} Wh"
-
-
-def time_text(time_s: int) -> str:
-    """Write a time with its offset in the zone of this computer: a proof names no zone."""
-    from datetime import UTC, datetime
-
-    local = datetime.fromtimestamp(time_s, UTC).astimezone()
-    return local.isoformat(sep=" ", timespec="minutes")
-
-
-def grams(carbon_ug: int) -> str:
-    """Micrograms as grams with all six digits."""
-    whole, ug = divmod(abs(carbon_ug), 10**6)
-    return f"{'-' if carbon_ug < 0 else ''}{whole}.{ug:06d}"
-
-
-def money(amount_nano: int) -> str:
-    """Nano-currency as currency with all nine digits and a sign."""
-    whole, nano = divmod(abs(amount_nano), 10**9)
-    return f"{'-' if amount_nano < 0 else '+'}{whole}.{nano:09d}"
 
 
 def plain(value: object) -> object:

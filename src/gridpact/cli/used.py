@@ -21,7 +21,7 @@ def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str
         lines: all of them; none when only the sums were proved.
     """
     from gridpact.certificates.matching import matched_permille
-    from gridpact.cli.proved import grams, time_text
+    from gridpact.cli.exact_text import grams, time_text
     from gridpact.settlement.carbon import covered_wh
 
     _, participant, day = key.split("/")
@@ -73,7 +73,7 @@ def _origin_text(device: str, origin: Origin) -> str:
 
 def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
     """Say what a member's registers saw in each slot of a day, and by which trades it was sold."""
-    from gridpact.cli.proved import time_text
+    from gridpact.cli.exact_text import time_text
     from gridpact.model.certificates import SHARED
 
     _, participant, day = key.split("/")

@@ -14,9 +14,9 @@ from typing import NamedTuple
 
 import msgspec
 
+from gridpact.contracts.call import Sale, Step, Steps
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import shared_key
-from gridpact.contracts.mechanism import Sale, Step, Steps
 from gridpact.contracts.postings import SlotPostings
 from gridpact.contracts.preferring import standings
 from gridpact.contracts.slots import advance, archived, readings_of

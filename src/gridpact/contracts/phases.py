@@ -5,11 +5,10 @@ from __future__ import annotations
 from gridpact.codec import encode
 from gridpact.contracts.bodies import Barrier, Endorsement, MovePhase
 from gridpact.contracts.calendar import end_of_slot_s
-from gridpact.contracts.call import Call, slots_of_range
+from gridpact.contracts.call import Call, Steps, slots_of_range
 from gridpact.contracts.claims import apply_claims
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import CLOCK, endorsement_key, slot_key, tariff_key
-from gridpact.contracts.mechanism import Steps
 from gridpact.contracts.scoring import note_deliveries, score_rounds
 from gridpact.contracts.slots import NO_REFERENCE_PRICE, all_have_reported
 from gridpact.contracts.tracing_moves import move_jobs

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 
-from gridpact.contracts.call import Rules
+from gridpact.contracts.call import EndedRound, Rules
 from gridpact.contracts.genesis import Market, Scoring
 from gridpact.contracts.keys import (
     RoundDeal,
@@ -22,7 +22,6 @@ from gridpact.contracts.keys import (
     score_key,
     slot_key,
 )
-from gridpact.contracts.mechanism import EndedRound
 from gridpact.contracts.participation import end_of_round
 from gridpact.contracts.rounds import ended_days
 from gridpact.ledger import Draft, owner_of

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -27,13 +27,10 @@ from gridpact.goods.shapes import (
     PlaceGoodsOrder,
 )
 from gridpact.ledger import Account, Draft, Leg, Privacy, account_key, owner_of
-from gridpact.mechanisms import MARKETS, load
 from gridpact.model import Phase, Role, Side, TieRule, Verdict
 
-_ORDERS = "gridpact.mechanisms.order_book.orders:Orders"
-"""Columns of one side of a book, as markets of energy match them; a unit is as a Wh there."""
-_TOTAL_MAX = "gridpact.mechanisms.order_book.orders:ENERGY_TOTAL_MAX"
-"""Most units of one side that a matching can add up."""
+if TYPE_CHECKING:
+    from gridpact.mechanisms.order_book.orders import Orders
 
 
 def orders_key(owner: str, register: str, good: str) -> str:
@@ -208,6 +205,10 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
 
     All money moves in one set, before anything else is written: it may not fit an account.
     """
+    # The order book needs numpy, which `verify` must not load.
+    from gridpact.mechanisms.order_book.orders import ENERGY_TOTAL_MAX
+    from gridpact.mechanisms.order_book.uniform_price import match
+
     book: dict[Side, list[_Resting]] = {Side.BID: [], Side.OFFER: []}
     for key in sorted(draft.group(f"goods-orders/{register.name}/{good}"), key=owner_of):
         held = draft.require(key, GoodsOrders)
@@ -215,9 +216,9 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
     bids, offers = book[Side.BID], book[Side.OFFER]
     if not bids or not offers:
         return Verdict.ACCEPTED
-    if any(sum(each.order.quantity for each in side) > load(_TOTAL_MAX) for side in book.values()):
+    if any(sum(item.order.quantity for item in side) > ENERGY_TOTAL_MAX for side in book.values()):
         return Verdict.OVERFLOW
-    matching = load(MARKETS["uniform"].match)(_columns(bids), _columns(offers), TieRule.TIME)
+    matching = match(_columns(bids), _columns(offers), TieRule.TIME)
     trades = matching.trades
     if not len(trades):
         return Verdict.ACCEPTED
@@ -248,10 +249,12 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
     return Verdict.ACCEPTED
 
 
-def _columns(side: Sequence[_Resting]) -> Any:
+def _columns(side: Sequence[_Resting]) -> Orders:
     """Return a side as the matching of energy reads it, ranked by owner and nonce."""
+    from gridpact.mechanisms.order_book.orders import Orders
+
     orders = [resting.order for resting in side]
-    return load(_ORDERS).of(
+    return Orders.of(
         price_micro_per_kwh=[order.price_micro for order in orders],
         energy_wh=[order.quantity for order in orders],
         submitted_ms=[order.submitted_ms for order in orders],

@@ -9,7 +9,6 @@ from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Any
 
-from gridpact import __version__
 from gridpact.errors import InputError, Problem, shown
 from gridpact.inputs.fields import with_changes
 from gridpact.inputs.market_settings import in_market
@@ -17,6 +16,7 @@ from gridpact.inputs.profiles import load_profiles
 from gridpact.inputs.scenario import DATA_ROOTS, load_scenario
 from gridpact.mechanisms import MARKETS
 from gridpact.plugins import versions
+from gridpact.version import __version__
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

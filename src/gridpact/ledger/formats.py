@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from gridpact import __version__
+from gridpact.version import __version__
 
 LAST_READERS = {("genesis version", 1): "0.1.0", ("store version", 1): "0.1.0"}
 """Last gridpact that reads a released format which this one does not read any more."""

@@ -26,7 +26,7 @@ class Listing(NamedTuple):
     source: str
     """What defines it, as docs/sources.md lists it."""
     ledger: str
-    """Its rules for every replica: a `gridpact.contracts.mechanism.Mechanism`."""
+    """Its rules for every replica: a `gridpact.contracts.call.Mechanism`."""
     playing: str
     """Its members in simulated runs: a `gridpact.day.players.Players`."""
     report: str
@@ -63,7 +63,7 @@ MARKETS = {
         ledger="gridpact.mechanisms.uniform.market:UNIFORM",
         playing=_BOOK_PLAYERS,
         report="gridpact.mechanisms.uniform.report:UniformReport",
-        match="gridpact.mechanisms.uniform.matching:match",
+        match="gridpact.mechanisms.order_book.uniform_price:match",
     ),
     "pay-as-bid": Listing(
         "Pay as bid: buyers pay the prices they bid",

@@ -6,9 +6,9 @@ import re
 from datetime import UTC, datetime
 from typing import Any
 
-from gridpact import __version__
 from gridpact.meter.overview import Overview
 from gridpact.meter.slots import Direction
+from gridpact.version import __version__
 
 PREFIX = "homeassistant"
 ONLINE, OFFLINE = "online", "offline"

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from gridpact.application.application import Application, BlockResult, Candidate, Unreadable
 from gridpact.application.conservation import energy_residual_wh, unbalanced
+from gridpact.application.markets import MECHANISMS
 from gridpact.application.transactions import judge_payload
 from gridpact.certificates.balance import (
     beyond_capacity,
@@ -28,7 +29,6 @@ from gridpact.errors import InvariantError, StoreError
 from gridpact.ledger import Document, Entry
 from gridpact.ledger.blocks import FORMAT_VERSION, Proposal, Record, record_hash
 from gridpact.ledger.envelope import Transaction
-from gridpact.mechanisms.sharing.days.balance import unbalanced_days
 from gridpact.model import SlotCarbon, SlotState, Verdict
 from gridpact.node.base_state import check_base, check_lines, line_count
 from gridpact.node.engines import engine_state, stored_engine
@@ -335,8 +335,9 @@ class _Replay:
         ):
             for text in carbon_residuals(state):
                 self.found(f"{where}: {text}")
-        for text in unbalanced_days(state, result.changes):
-            self.found(f"{where}: {text}")
+        for mechanism in MECHANISMS.values():
+            for text in mechanism.audit(state, result.changes):
+                self.found(f"{where}: {text}")
         days = days_of(result.changes)
         certified = certificate_residuals(state, days)
         for text in certified + beyond_capacity(self.application.rules, state, days):

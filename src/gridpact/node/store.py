@@ -16,7 +16,6 @@ from pathlib import Path
 
 import msgspec
 
-from gridpact import __version__
 from gridpact.application.application import BlockResult, Candidate, Unreadable
 from gridpact.application.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.application.kinds import LEAVES
@@ -34,6 +33,7 @@ from gridpact.node.decision_table import first_proof, proof_at, save_proof
 from gridpact.node.schema import SCHEMA, STORE_VERSION
 from gridpact.node.tables import TOTALS, LedgerTables, translated
 from gridpact.node.written_by import last_writer, note_writer
+from gridpact.version import __version__
 
 DATABASE = "ledger.sqlite"
 GENESIS = "genesis.json"

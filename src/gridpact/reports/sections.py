@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from gridpact import __version__
 from gridpact.model import AccountMode, RunResult
 from gridpact.reports.amounts import (
     count_text,
@@ -24,6 +23,7 @@ from gridpact.reports.plots import Figure
 from gridpact.reports.times import days_text, lengths_text
 from gridpact.reports.totals import Totals, bill_digits, only_connections, verdict_text
 from gridpact.reports.winners import winners_lists
+from gridpact.version import __version__
 
 SHOWN_S = 0.0005
 """What took less would read as 0 ms."""

@@ -6,11 +6,11 @@ from dataclasses import asdict
 from math import isfinite
 from pathlib import Path
 
-from gridpact import __version__
 from gridpact.model import RunResult
 from gridpact.reports.market import market_report
 from gridpact.reports.physics import carbon_totals, grid_totals
 from gridpact.reports.totals import elapsed_s, totals_of
+from gridpact.version import __version__
 
 TIMED = ("inputs", "compilation", "clearing", "grid", "ledger", "report")
 

@@ -12,9 +12,9 @@ from litestar.exceptions import HTTPException, NotAuthorizedException, Permissio
 from litestar.openapi.config import OpenAPIConfig
 from litestar.response import Redirect
 
-from gridpact import __version__
 from gridpact.errors import InputError
 from gridpact.reports.markup import tag
+from gridpact.version import __version__
 from gridpact.web.api.problems import input_problems, request_problems
 from gridpact.web.assets import send_asset
 from gridpact.web.frame import POLICY, page

@@ -24,7 +24,8 @@ from gridpact.consensus.pbft.succession import read_change
 from gridpact.consensus.pbft.views import epoch_of, replaced_in, turn_of
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.shape import Decide, Overdue, Persist, Propose, Reconfigure
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.host import Host
+from gridpact.lab.simulator.world import World
 
 HIDDEN = frozenset(
     ("data", "digest", "subject", "signature", "signatures", "holder", "receiver", "seed")

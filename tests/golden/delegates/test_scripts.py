@@ -29,8 +29,9 @@ from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
 from gridpact.consensus.frames import Frame, Framing
 from gridpact.consensus.shape import Decide, Overdue, Propose
 from gridpact.lab.simulator.faults import Action, arrange
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.paper import PAPERS
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.world import World
 
 SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))
 PATIENCE_MS = 40

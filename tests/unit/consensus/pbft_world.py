@@ -14,8 +14,9 @@ from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.shape import Decide, Propose, ReadReady, Refused, Replica
 from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.world import World
 
 SECOND_US = 1_000_000
 Make = Callable[[PbftReplica], Replica]

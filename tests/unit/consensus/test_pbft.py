@@ -31,8 +31,8 @@ from gridpact.consensus.shape import Compact, Overdue, Propose, ReadRequest, Rec
 from gridpact.lab.simulator import Request
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.liars import Liar, equivocate
-from gridpact.lab.simulator.world import Violation
 
 
 @pytest.mark.parametrize("count", [1, 2, 4, 7])

@@ -45,8 +45,9 @@ from gridpact.consensus.shape import (
     Restore,
     Suspect,
 )
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.orders.memories import memory_hash
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.world import World
 
 BOTH = pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=["pbft", "sdbft"])
 FIRST, SECOND = b"first", b"second"

@@ -13,7 +13,8 @@ from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.pbft.succession import Change, change_bytes, read_change
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.shape import Decide, Overdue, Reconfigure, Refused
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.host import Host
+from gridpact.lab.simulator.world import World
 
 FIRST = dict.fromkeys("abcd", 1)
 

@@ -18,9 +18,10 @@ from gridpact.consensus.raft import Profile
 from gridpact.consensus.shape import Decide, Propose, Reason, Received, Suspect
 from gridpact.lab.simulator.decision_watch import DecisionWatch
 from gridpact.lab.simulator.faults import Action, arrange
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.schedule import DPOS_NAME, plan_of
 from gridpact.lab.simulator.trial import run_plan
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.world import World
 
 PATIENCE_MS = 100
 

@@ -41,7 +41,8 @@ from gridpact.consensus.shape import (
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.decision_watch import DecisionWatch
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.world import World
 
 PATIENCE_MS = 5_000
 

@@ -16,7 +16,8 @@ from gridpact.consensus.shape import (
     Propose,
     ReadRequest,
 )
-from gridpact.lab.simulator.world import Violation, World
+from gridpact.lab.simulator.host import Violation
+from gridpact.lab.simulator.world import World
 
 
 @pytest.mark.parametrize("count", [1, 3, 4, 5])

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from gridpact.contracts.call import Mechanism
 from gridpact.contracts.genesis import Market
-from gridpact.contracts.mechanism import Mechanism
 from gridpact.errors import InputError
 from gridpact.inputs import load_scenario, slot_prices
 from gridpact.inputs.market_settings import settings_reader

@@ -10,7 +10,8 @@ from __future__ import annotations
 from gridpact.consensus.shape import Decide, Propose, ReadReady, ReadRequest, Refused
 from gridpact.lab.simulator.decision_watch import DecisionWatch
 from gridpact.lab.simulator.histories import Operation, check_linearizable
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.world import World
 
 FAITHFUL = 0.8
 """Share of requests that go to where the last one was answered."""

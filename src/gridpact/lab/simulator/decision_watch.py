@@ -9,7 +9,7 @@ import hashlib
 from collections.abc import Callable
 
 from gridpact.consensus.shape import Decide, Persist, Restore
-from gridpact.lab.simulator.world import Host, Violation
+from gridpact.lab.simulator.host import Host, Violation
 
 
 class DecisionWatch:

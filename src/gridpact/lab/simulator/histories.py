@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
 
-from gridpact.lab.simulator.world import Violation
+from gridpact.lab.simulator.host import Violation
 
 
 @dataclass(slots=True, eq=False)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from gridpact.lab.simulator.world import Violation
+from gridpact.lab.simulator.host import Violation
 
 
 class QuorumWatch:

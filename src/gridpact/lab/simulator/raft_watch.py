@@ -18,8 +18,8 @@ from gridpact.consensus.raft.leading import UNDECIDED_MAX
 from gridpact.consensus.raft.records import Entries, RaftRecord, Snapshot, Vote
 from gridpact.consensus.shape import Persist
 from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.quorums import QuorumWatch
-from gridpact.lab.simulator.world import Host, Violation
 
 UNKNOWN = -1
 _LEADER = Role.LEADER

@@ -42,8 +42,8 @@ from gridpact.consensus.trace import (
     replica_of,
 )
 from gridpact.errors import InputError, Problem
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.raft_watch import RaftWatch
-from gridpact.lab.simulator.world import Host, Violation
 
 Make = Callable[[Origin, Signer, Verifier], Replica]
 _NAME = re.compile(rf"{TRACE}(?:-([0-9]+))?")

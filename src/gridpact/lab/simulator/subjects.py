@@ -22,11 +22,11 @@ from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica, Rules, re
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.shape import Replica
 from gridpact.lab.simulator.decision_watch import DecisionWatch, ProofWatch
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.paper import PAPERS
 from gridpact.lab.simulator.raft_watch import RaftWatch
 from gridpact.lab.simulator.schedule import DPOS_NAME, SCORE_NAME, SDBFT_NAME, Plan
-from gridpact.lab.simulator.world import Host
 
 MakeReplica = Callable[..., Any]
 """Makes a replica; broken twins have their own."""

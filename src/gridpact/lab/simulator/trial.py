@@ -9,10 +9,11 @@ from random import Random
 from gridpact.consensus.shape import Overdue, Propose, Reconfigure, Replica
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.faults import CHANGE_TOKENS, Action, arrange, heal
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.schedule import Plan, traits_of
 from gridpact.lab.simulator.subjects import MakeReplica, subject_of
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.world import World
 
 PROBE_TOKENS = 1 << 60
 PROBES_A_UNIT = 4

@@ -7,14 +7,12 @@ the protocol's `DecisionWatch` looks on and raises.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
 from hashlib import sha256
 from heapq import heappop, heappush
 from itertools import islice
 from random import Random
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from gridpact.consensus.shape import (
     CancelTimer,
@@ -35,62 +33,15 @@ from gridpact.consensus.shape import (
     SetTimer,
     TimerFired,
 )
-from gridpact.lab.simulator.disk import Disk
+from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.network import Link, NetworkPlan
 
-if TYPE_CHECKING:
-    from gridpact.lab.simulator.decision_watch import DecisionWatch
-
 ARRIVES, TIMER, SYNCED, CALL = range(4)
-EPOCH_US = 10**13
-"""Time of clocks at the start, so that one that jumps back stays positive."""
 STEPS_MAX = 500_000
 """Events of a run, a hundred times as many as most need: beyond it messages breed messages."""
 QUEUE_MAX = 50_000
 """Effects that may wait for one disk."""
-
-
-class Violation(Exception):  # noqa: N818 - it is the finding, not a failure of the simulator
-    """A property that a protocol must keep does not hold."""
-
-    def __init__(self, rule: str, words: str) -> None:
-        super().__init__(f"{rule}: {words}")
-        self.rule, self.words = rule, words
-
-
-@dataclass(slots=True, eq=False)
-class Host:
-    """One machine: a replica, its disk, its clock, and effects that wait for the disk."""
-
-    name: str
-    index: int
-    ppm: int
-    """Millionths by which its clock runs fast."""
-    replica: Any = None
-    alive: bool = False
-    disk: Disk = field(default_factory=Disk)
-    effects: deque[Effect] = field(default_factory=deque)
-    """Effects that wait for the write under way."""
-    token: int = 0
-    """Of the write under way, 0 for none."""
-    timers: dict[str, int] = field(default_factory=dict)
-    """Number of the one event that counts, by timer."""
-    links: list[Link] = field(default_factory=list)
-    """To every host, by its index."""
-    routes: dict[str, list[tuple[Host, Link]]] = field(default_factory=dict)
-    """Hosts other than this one, with the links to them, by name."""
-    offset_us: int = EPOCH_US
-    paused_until_us: int = 0
-    count: int = 0
-    """Decisions executed."""
-    height: int = 0
-    """Of the last of them."""
-    pending: dict[bytes | int, Any] = field(default_factory=dict)
-    """Requests of its clients, by payload or token."""
-    trap: str = ""
-    """Moment of its next crash, one of `faults.TRAPS`; empty: none."""
-    watched: Any = None
-    """Notes of the watch about it."""
 
 
 class Clients(Protocol):

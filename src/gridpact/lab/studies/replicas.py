@@ -25,9 +25,10 @@ from gridpact.consensus.shape import (
     Signer,
 )
 from gridpact.lab.simulator.decision_watch import DecisionWatch, ProofWatch
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
 from gridpact.lab.simulator.paper import PaperSdbft
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.world import World
 
 CHAIN = hashlib.sha256(b"study byzantine").digest()
 SEED = 0

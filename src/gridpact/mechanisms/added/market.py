@@ -9,7 +9,7 @@ from gridpact.mechanisms.order_book.market import order_book
 from gridpact.plugins import added
 
 if TYPE_CHECKING:
-    from gridpact.contracts.mechanism import Mechanism
+    from gridpact.contracts.call import Mechanism
 
 
 @cache

@@ -6,12 +6,11 @@ and meters decide what it comes to.
 
 from __future__ import annotations
 
-from gridpact.contracts import mechanism
+from gridpact.contracts import call as interfaces
 from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import KindRule
+from gridpact.contracts.call import KindRule, Mechanism
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import Leaf, of_slot
-from gridpact.contracts.mechanism import Mechanism
 from gridpact.contracts.metered import MeteredMarket, latest_readings
 from gridpact.ledger import Draft, Privacy
 from gridpact.mechanisms.bilateral.clearing import clear_slot
@@ -64,7 +63,7 @@ def _delivered(
     return found
 
 
-def _end_round(draft: Draft, market: Market, ended: mechanism.EndedRound) -> None:
+def _end_round(draft: Draft, market: Market, ended: interfaces.EndedRound) -> None:
     """Settle what defaults of a billing day cost, and forget who traded with whom."""
     end_round(draft, market, ended)
     end_pairs(draft, market.market, ended.tariff.billing_day)

@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
+from gridpact.contracts.call import EndedRound
 from gridpact.contracts.genesis import Market
-from gridpact.contracts.mechanism import EndedRound
 from gridpact.contracts.postings import SlotPostings
 from gridpact.ledger import Draft, Leg, account_key, owner_of
 from gridpact.mechanisms.bilateral.defaults import PLEDGE, Default, SlotDefaults, defaults_group

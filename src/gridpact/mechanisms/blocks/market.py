@@ -6,9 +6,8 @@ open --orders--> closed --proposals--> cleared --> delivered --> metered --> set
 from __future__ import annotations
 
 from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import KindRule
+from gridpact.contracts.call import KindRule, Mechanism
 from gridpact.contracts.keys import Leaf, of_slot
-from gridpact.contracts.mechanism import Mechanism
 from gridpact.contracts.metered import MeteredMarket
 from gridpact.contracts.slots import advance
 from gridpact.ledger import Privacy

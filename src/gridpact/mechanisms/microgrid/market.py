@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import RELEASED_RULES, KindRule
+from gridpact.contracts.call import RELEASED_RULES, KindRule, Mechanism, Sale
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import Leaf, of_slot, position_group, position_key
-from gridpact.contracts.mechanism import Mechanism, Sale
 from gridpact.contracts.metered import latest_readings
 from gridpact.contracts.slots import advance, readings_of
 from gridpact.ledger import Draft, Privacy

@@ -15,7 +15,7 @@ from gridpact.mechanisms.order_book.matching import (
     preferred,
 )
 from gridpact.mechanisms.order_book.orders import Orders, check_books
-from gridpact.mechanisms.uniform.matching import clearing_price
+from gridpact.mechanisms.order_book.uniform_price import clearing_price
 
 if TYPE_CHECKING:
     from gridpact.model import TieRule

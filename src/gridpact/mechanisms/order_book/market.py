@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import KindRule
+from gridpact.contracts.call import KindRule, Mechanism, Sale, Steps
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import Leaf, of_slot, position_group
-from gridpact.contracts.mechanism import Mechanism, Sale, Steps
 from gridpact.contracts.metered import MeteredMarket, shared_residual_wh
 from gridpact.contracts.slots import advance
 from gridpact.ledger import Draft, Privacy

@@ -7,9 +7,8 @@ open --requests--> closed --offers--> cleared --> delivered --> metered --> sett
 from __future__ import annotations
 
 from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import KindRule
+from gridpact.contracts.call import KindRule, Mechanism
 from gridpact.contracts.keys import Leaf, of_slot
-from gridpact.contracts.mechanism import Mechanism
 from gridpact.contracts.metered import MeteredMarket
 from gridpact.contracts.slots import advance
 from gridpact.ledger import Privacy

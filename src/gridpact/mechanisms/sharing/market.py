@@ -5,12 +5,13 @@ Nothing is escrowed, since what members owe each other is known only after deliv
 
 from __future__ import annotations
 
+from gridpact.contracts.call import Mechanism
 from gridpact.contracts.genesis import Market
-from gridpact.contracts.mechanism import Mechanism
 from gridpact.contracts.metered import Division, MeteredMarket, Readings, shared_residual_wh
 from gridpact.contracts.slots import advance
 from gridpact.ledger import Draft
 from gridpact.mechanisms.sharing.allocation import Community
+from gridpact.mechanisms.sharing.days.balance import unbalanced_days
 from gridpact.mechanisms.sharing.days.kinds import DAY_KINDS, DAY_LEAVES
 from gridpact.mechanisms.sharing.rules import (
     MIDDLE,
@@ -75,6 +76,7 @@ SHARING = Mechanism(
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,
     problems=market_problems,
+    audit=unbalanced_days,
     any_tariff=lambda _: True,
     kinds=DAY_KINDS,
     leaves=DAY_LEAVES,

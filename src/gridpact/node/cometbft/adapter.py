@@ -21,7 +21,6 @@ from typing import Any, cast
 import msgspec
 import structlog
 
-from gridpact import __version__
 from gridpact.application.application import (
     BlockResult,
     Candidate,
@@ -45,6 +44,7 @@ from gridpact.node.cometbft.weights import weight_changes
 from gridpact.node.engines import COMETBFT, require_engine
 from gridpact.node.local_engine import LiveLedger
 from gridpact.node.store import LedgerStore
+from gridpact.version import __version__
 
 PAYLOADS = "payloads.sqlite"
 SNAPSHOTS = "snapshots"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from gridpact import __version__
 from gridpact.reports.comparison.figures import Comparison, MarketDay, differences
 from gridpact.reports.comparison.measures import SHADING_PERCENT
+from gridpact.version import __version__
 
 FIGURES = (
     *("rules", "gain_nano", "plant_gain_nano", "paid_nano", "received_nano"),

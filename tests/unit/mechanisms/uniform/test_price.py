@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.mechanisms.uniform.matching import match
+from gridpact.mechanisms.order_book.uniform_price import match
 from gridpact.model import TieRule
 
 Side = list[tuple[int, int]]

@@ -27,12 +27,12 @@ from gridpact.contracts.bodies import Kind
 from gridpact.contracts.call import Call, Claimed
 from gridpact.errors import InputError
 from gridpact.lab.simulator.faults import Action
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.levels.slaves import SlaveLedger, SlaveRun, genesis_of, slave_run
 from gridpact.lab.simulator.network import Link
 from gridpact.lab.simulator.schedule import Plan, traits_of
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import LIVENESS, PROBES_A_UNIT, Trial
-from gridpact.lab.simulator.world import Host, Violation
 from gridpact.ledger import Entry, State
 from gridpact.ledger.envelope import (
     SALT_BYTES,

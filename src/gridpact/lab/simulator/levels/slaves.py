@@ -20,9 +20,9 @@ from gridpact.contracts.call import RULES_VERSION
 from gridpact.contracts.genesis import DEFAULT_LIMITS, FallbackRule, Genesis
 from gridpact.errors import InputError, Problem
 from gridpact.lab.simulator.faults import KINDS
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.schedule import BEARS_LIARS, plan_of
 from gridpact.lab.simulator.trial import Trial
-from gridpact.lab.simulator.world import Host, Violation
 from gridpact.ledger.blocks import (
     FORMAT_VERSION,
     ZERO_HASH,

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from gridpact.consensus.shape import Overdue
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.group import Group, Moment
 from gridpact.lab.simulator.trial import LIVENESS
-from gridpact.lab.simulator.world import Violation
 
 NEW = b"new"
 """With which blocks begin that clients want from now on."""

@@ -11,11 +11,11 @@ from typing import cast
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.raft import Profile
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.beginnings import Beginning, beginnings_of
 from gridpact.lab.simulator.orders.search import Found, Search
 from gridpact.lab.simulator.paper import PAPERS
 from gridpact.lab.simulator.trial import LIVENESS
-from gridpact.lab.simulator.world import Violation
 from gridpact.node.workers import worker_pool
 
 

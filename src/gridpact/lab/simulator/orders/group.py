@@ -7,8 +7,8 @@ from typing import NamedTuple, TypeVar
 
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.shape import Event, Propose, Received, TimerFired
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.steps import STOPPED, Step, Steps
-from gridpact.lab.simulator.world import Violation
 
 Item = TypeVar("Item")
 Timers = tuple[tuple[str, int], ...]

@@ -25,9 +25,9 @@ from gridpact.consensus.shape import (
     SetTimer,
     Suspect,
 )
+from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.orders.memories import memory_hash
-from gridpact.lab.simulator.world import Violation
 
 CHAIN = b"gridpact simulator, orders".ljust(32, b"\x00")
 NOW_MS = 10**10

@@ -9,8 +9,8 @@ from gridpact.consensus.pbft.certificates import read_proof
 from gridpact.consensus.pbft.messages import ViewChange
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.shape import Replica
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.liars import Liar
-from gridpact.lab.simulator.world import Host
 from gridpact.lab.studies.consensus.lies import (
     ANN,
     FIVE,

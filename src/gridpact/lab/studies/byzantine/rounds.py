@@ -12,8 +12,8 @@ from math import inf
 from gridpact.codec import encode, sha256
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED as HARDENED_SDBFT
 from gridpact.consensus.shape import Propose, Replica
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.liars import Liar, only_to
-from gridpact.lab.simulator.world import Host, Violation
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED, Market, Result
 from gridpact.lab.studies.replicas import (
     JUDGE_US,

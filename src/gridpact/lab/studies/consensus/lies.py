@@ -20,7 +20,8 @@ from gridpact.consensus.raft.messages import VoteRequest
 from gridpact.consensus.raft.protocol import WEIGHTED_RAFT, RaftProtocol
 from gridpact.consensus.shape import Decide, Received
 from gridpact.lab.simulator.faults import Action, arrange
-from gridpact.lab.simulator.world import Host, Violation, World
+from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.consensus.market import NAMES
 from gridpact.lab.studies.consensus.rounds import EQUAL, ROUNDS, decide_round
 from gridpact.lab.studies.replicas import (

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from gridpact.consensus.shape import Overdue, Propose
 from gridpact.lab.simulator.faults import Action, arrange
-from gridpact.lab.simulator.world import Violation, World
+from gridpact.lab.simulator.host import Violation
+from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import SECOND_US, Kind, world_of
 
 APART_US = 20 * SECOND_US

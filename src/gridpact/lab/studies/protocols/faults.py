@@ -11,11 +11,11 @@ from gridpact.consensus.raft import RaftMessage, RaftReplica
 from gridpact.consensus.shape import Decide, Overdue, Replica
 from gridpact.lab.simulator.decision_watch import DecisionWatch
 from gridpact.lab.simulator.faults import Action, arrange, heal, links_between
+from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.liars import Liar, equivocate, other_payloads, two_faced
 from gridpact.lab.simulator.schedule import Plan
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import Trial
-from gridpact.lab.simulator.world import Host, Violation
 from gridpact.lab.studies.protocols.steady import plan_for
 
 MEMBERS = 7

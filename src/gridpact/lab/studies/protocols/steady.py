@@ -9,10 +9,11 @@ from statistics import median
 
 from gridpact.consensus.raft import Profile
 from gridpact.consensus.shape import Decide, Finality
+from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan, delays, slowest_us
 from gridpact.lab.simulator.schedule import Plan, pace_of
 from gridpact.lab.simulator.trial import Trial
-from gridpact.lab.simulator.world import Host, World
+from gridpact.lab.simulator.world import World
 
 DELAY_US = 10_000
 """Mean time of a message on its way; each takes from half to one and a half times as long."""

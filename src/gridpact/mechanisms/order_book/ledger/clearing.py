@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 
+from gridpact.contracts.call import Step
 from gridpact.contracts.genesis import Market
 from gridpact.contracts.keys import position_group, position_key
-from gridpact.contracts.mechanism import Step
 from gridpact.contracts.preferring import standings
 from gridpact.ledger import Draft, Leg, account_key, owner_of
 from gridpact.mechanisms import MARKETS, load

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from gridpact.contracts.call import Sale
 from gridpact.contracts.genesis import Market
-from gridpact.contracts.mechanism import Sale
 from gridpact.contracts.metered import Readings, Settling, latest_readings
 from gridpact.contracts.postings import SlotPostings
 from gridpact.contracts.slots import archived, readings_of
