@@ -27,16 +27,16 @@ from urllib.error import URLError
 import paho.mqtt.client as mqtt
 
 import gridpact
-from gridpact.codec import decode
-from gridpact.contracts.bodies import Kind, ReportReading
-from gridpact.inputs import load_scenario
-from gridpact.ledger.envelope import Envelope
-from gridpact.meter.keeping import Kept
-from gridpact.meter.settings import read_meter
-from gridpact.model import CreditNote
+from gridpact.apps.meter.settings import read_meter
+from gridpact.apps.meter.store import Kept
+from gridpact.core.codec import decode
+from gridpact.core.model import CreditNote
+from gridpact.core.text.times import zone_of
+from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.rules.transactions import Kind, ReportReading
 from gridpact.node import LedgerStore
-from gridpact.node.ports import free_ports
-from gridpact.reports.times import zone_of
+from gridpact.node.runtime.ports import free_ports
+from gridpact.simulation.scenario import load_scenario
 
 KILLED, KILLED_EVERY_S = 3, 7200
 PAUSE_S = 0.25

@@ -21,6 +21,8 @@ settings.register_profile("gridpact", deadline=None, derandomize=True)
 settings.register_profile("random", deadline=None)
 settings.load_profile("gridpact")
 
+pytest.register_assert_rewrite("tests.support")
+
 SKIPS_FAIL = os.environ.get("GRIDPACT_REQUIRE_SERVICES") == "1"
 
 
@@ -63,10 +65,10 @@ def quick_keys(monkeypatch: pytest.MonkeyPatch) -> None:
     """A passphrase that nobody asks for, and keys that it opens at once."""
     from nacl.pwhash import argon2id
 
-    from gridpact.node.signing.keyfile import PASSPHRASE, Effort
+    from gridpact.node.signer.keyfile import PASSPHRASE, Effort
 
     quick = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
-    monkeypatch.setattr("gridpact.node.signing.keyfile.Effort", lambda: quick)
+    monkeypatch.setattr("gridpact.node.signer.keyfile.Effort", lambda: quick)
     monkeypatch.setenv(PASSPHRASE, "a long secret sentence")
 
 

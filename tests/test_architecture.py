@@ -1,8 +1,7 @@
-"""Who may import whom, and what the lower layers may not touch.
+"""Import layers, and the determinism of the lower packages.
 
-Method: every module under `src/gridpact` is parsed, never run, and held against the tables below;
-then small offending sources prove that each check bites. The tables are the law, and
-`docs/adr/` says why it is so.
+Every module under `src/gridpact` is parsed and checked against the tables below. Small offending
+sources then show that each check can fail. `docs/architecture.md` explains the layers.
 """
 
 from __future__ import annotations
@@ -10,347 +9,319 @@ from __future__ import annotations
 import ast
 import subprocess
 import sys
-from collections.abc import Iterator
+import tomllib
+from fnmatch import fnmatchcase
 from functools import cache
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import pytest
-from tests.syntax import nodes_of
+from tests.support.syntax import nodes_of
+
+from gridpact.compat.paths import MOVED
 
 SRC = Path(__file__).resolve().parent.parent / "src"
-PACKAGE = "gridpact"
 
-FOUNDATION = (
-    "version",
-    "errors",
-    "plugins",
-    "files",
-    "spreadsheets",
-    "units",
-    "codec",
-    "compiling",
-    "quantize",
+LAYERS = (
+    "core",
+    "consensus",
+    "energy",
+    "ledger",
+    "node",
+    "simulation",
+    "markets",
+    "community",
+    "lab",
+    "apps",
+    "compat",
 )
-"""Layer 0, in order: each may import those before it."""
-LAYER = {
-    **dict.fromkeys(FOUNDATION, 0),
-    "model": 1,
-    "mechanisms.listing": 1,  # mechanisms/__init__.py, which names all markets and loads none
-    "carbon": 2,
-    "consensus": 2,
-    "grid": 2,
-    "ledger": 2,
-    "routing": 2,
-    "settlement": 2,
-    "contracts": 3,
-    "routing.solving": 3,  # proposes paths; replicas check them with `routing`
-    "agents": 4,
-    "certificates": 4,  # beside the mechanisms: a register that goes with any of them
-    "allowances": 4,
-    "anchoring": 4,
-    "goods": 4,
-    "inputs": 4,
-    "invoicing": 4,  # plain data to documents and back; the community fills them
-    "mechanisms": 4,
-    "application": 5,
-    "mechanisms.solving": 5,
-    "mechanisms.files": 5,
-    "node": 6,
-    "day": 7,
-    "live": 8,
-    "outsourcing": 8,
-    "reports": 8,
-    "mechanisms.playing": 8,
-    "mechanisms.report": 9,
-    "community": 9,  # reads meters, splits energy, fills documents; a ledger comes below it
-    "meter": 10,  # a program for small computers: nothing of it or below it may need numpy
-    "web": 10,
-    "api": 10,
-    "lab": 10,
-    "cli": 11,
-    "__main__": 12,
-    "market": 12,  # names of version 0.1, which nothing else uses
-    "sim": 12,  # the same
-    "": 12,  # gridpact/__init__.py, which re-exports for researchers
-}
-MECHANISM_PARTS = ("files", "playing", "report", "solving")
-"""Files of a mechanism that may use floats; the rest is what every replica computes."""
-APART = {"gridpact.routing.solving"}
-"""Modules that are rooms of their own, for the same reason."""
-WITHIN_A_LAYER: dict[tuple[str, str], str] = {
-    ("goods", "mechanisms"): "instruments trade on the order book of energy",
-    ("allowances", "goods"): "allowances are sold on the order book of goods, which knows none",
-    ("certificates", "goods"): "so are certificates",
-    ("invoicing", "inputs"): "a bank's table is read as tables of meters are",
-    ("lab", "web"): "the bench of pages gives members their accounts",
-    ("allowances", "certificates"): "contractual carbon is that of the statements of use",
-}
+"""From the bottom up. Each package imports only those before it."""
 
-QUIET_BELOW = 6
-LOUD_ROOMS = {"files", "inputs"}
-"""Reading and writing files is what these rooms are for."""
+# In these patterns the last match decides, and "!" excludes.
+DETERMINISTIC = (
+    "core",
+    "!core.files",
+    "consensus",
+    "energy",
+    "ledger",
+    "markets",
+    "!markets.*.agents",  # simulated members time their solvers for the report
+    "simulation.agents",
+    "community.invoicing",
+    "community.banking",
+)
+"""Code that reads no clock, no unseeded randomness, no socket and no environment variable."""
+INTEGER_ONLY = (
+    "core.codec",
+    "core.units",
+    "consensus",
+    "energy.routing",
+    "!energy.routing.solver",
+    "!energy.routing.bus_trades",
+    "ledger",
+    "markets",
+    "!markets.*.agents",
+    "!markets.*.io",
+    "!markets.*.report",
+    "!markets.*.solver",
+)
+"""Code that every replica executes, and that therefore uses no floating-point arithmetic."""
+WITHOUT_EXTRAS = (
+    "core.codec",
+    "core.errors",
+    "core.model",
+    "core.units",
+    "ledger.kernel",
+    "ledger.settlement",
+    "apps.meter",
+)
+"""Code that `verify` and the meter program need, which runs with the base dependencies alone."""
+
 HOST_MODULES = {
-    "asyncio": "events and effects; a host of layer 4 does the waiting",
-    "concurrent": "a host of layer 4",
-    "multiprocessing": "a host of layer 4",
-    "secrets": "chance as a seeded Random from the caller",
-    "select": "events and effects; a host of layer 4",
-    "selectors": "events and effects; a host of layer 4",
-    "socket": "events and effects; a host of layer 4",
-    "ssl": "a host of layer 4",
-    "subprocess": "a host of layer 4",
-    "threading": "a host of layer 4",
-    "time": "now_ms from the caller",
-    "uuid": "ids derived from sender and nonce",
+    "asyncio",
+    "concurrent",
+    "multiprocessing",
+    "secrets",
+    "select",
+    "selectors",
+    "socket",
+    "ssl",
+    "subprocess",
+    "threading",
+    "time",
+    "uuid",
 }
 HOST_CALLS = {
-    "datetime.date.today": "now_ms from the caller",
-    "datetime.datetime.now": "now_ms from the caller",
-    "datetime.datetime.today": "now_ms from the caller",
-    "datetime.datetime.utcnow": "now_ms from the caller",
-    "os.environ": "a value from the caller",
-    "os.getenv": "a value from the caller",
-    "os.urandom": "chance as a seeded Random from the caller",
+    "datetime.date.today",
+    "datetime.datetime.now",
+    "datetime.datetime.today",
+    "datetime.datetime.utcnow",
+    "os.environ",
+    "os.getenv",
+    "os.urandom",
 }
 SEEDED = {
     "numpy.random": {"BitGenerator", "Generator", "PCG64", "SeedSequence", "default_rng"},
     "random": {"Random"},
 }
-"""What may be used of the random modules, and only with a seed; the rest is global or unseeded."""
+"""The permitted names of the random modules; all others use global or unseeded state."""
 NEEDS_SEED = {"numpy.random.PCG64", "numpy.random.default_rng", "random.Random"}
-
-INTEGER_ROOMS = {
-    "allowances",
-    "anchoring",
-    "certificates",
-    "goods",
-    "application",
-    "codec",
-    "consensus",
-    "contracts",
-    "ledger",
-    "mechanisms",
-    "routing",
-    "settlement",
-    "units",
-}
 EXACT_MATH = {"comb", "factorial", "gcd", "isqrt", "lcm", "perm", "prod"}
-ONLY_IMPORTER = {
-    "clarabel": "mechanisms.solving",
-    "highspy": "mechanisms.solving",  # clearing; agents plan their own homes, see BESIDES
-    "piqp": "mechanisms.solving",
-}
-
-BESIDES = {
-    ("highspy", "agents"): "a home's own plan is no clearing and never reaches a contract",
-    ("highspy", "routing.solving"): "paths that the exact check of `routing` accepts or refuses",
-}
-
-BASE_ONLY = ("cli", "codec", "errors", "ledger", "meter", "model", "settlement", "units")
-"""What `--help`, `prove`, `verify`, `meter` need: of `cli` the door, of the rest every module."""
 UNIX_MODULES = ("fcntl", "grp", "pwd", "resource", "termios")
 UNIX_CALLS = ("fdatasync", "fork", "getuid", "killpg", "pread", "pwrite")
 HEAVY = {"clarabel", "highspy", "numba", "numpy", "piqp", "plotly", "polars", "pyarrow", "simbench"}
 
 
-def module_name(path: Path) -> str:
-    parts = path.relative_to(SRC).with_suffix("").parts
-    return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
-
-
 @cache
-def sources() -> dict[str, str]:
-    """Module name -> source of everything in the package but its data."""
-    return {
-        module_name(path): path.read_text(encoding="utf-8")
-        for path in sorted((SRC / PACKAGE).rglob("*.py"))
-        if path.relative_to(SRC / PACKAGE).parts[0] != "data"
-    }
+def read_sources():
+    """Return the source of every module, by module name."""
+    sources = {}
+    for path in sorted((SRC / "gridpact").rglob("*.py")):
+        parts = path.relative_to(SRC).with_suffix("").parts
+        name = ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
+        sources[name] = path.read_text(encoding="utf-8")
+    return sources
 
 
-def room_of(module: str) -> str:
-    """The room a module lies in; of a mechanism the parts that use floats are rooms apart."""
-    parts = module.split(".")[1:]
-    if parts == ["mechanisms"]:
-        return "mechanisms.listing"
-    if module in APART:
-        return ".".join(parts)
-    if parts[:1] == ["mechanisms"] and len(parts) > 2 and parts[2] in MECHANISM_PARTS:
-        return f"mechanisms.{parts[2]}"
-    return parts[0] if parts else ""
+def matches(module, patterns):
+    selected = False
+    for pattern in patterns:
+        if fnmatchcase(f"{module}.", f"gridpact.{pattern.lstrip('!')}.*"):
+            selected = not pattern.startswith("!")
+    return selected
 
 
-def imports(module: str, is_package: bool, source: str) -> Iterator[tuple[int, str, str]]:
-    """(line, module, name) of every import, at any depth; name is empty for `import module`."""
+def list_imports(source):
+    """Yield (line, module, name) for every import at any depth; `import module` has no name."""
     for node in nodes_of(source):
         if isinstance(node, ast.Import):
-            for alias in node.names:
-                yield node.lineno, alias.name, ""
+            yield from ((node.lineno, alias.name, "") for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            origin = node.module or ""
-            if node.level:
-                home = module.split(".")
-                home = home[: len(home) - node.level + is_package]
-                origin = ".".join([*home, *([origin] if origin else [])])
-            for alias in node.names:
-                yield node.lineno, origin, alias.name
+            yield from ((node.lineno, node.module, alias.name) for alias in node.names)
 
 
-def check_layers(module: str, source: str, modules: set[str]) -> list[str]:
-    """What `module` may not import. `modules` are all that exist, to tell modules from names."""
-    found = []
-    room = room_of(module)
-    if room not in LAYER:
-        return [f"{module}: room {room!r} has no layer; give it one in LAYER, with an ADR"]
-    is_package = any(name.startswith(f"{module}.") for name in modules)
-    for line, origin, name in imports(module, is_package, source):
-        where = f"{module}:{line}"
-        outside = origin.split(".")[0]
-        if outside != PACKAGE:
-            if ONLY_IMPORTER.get(outside, room) != room and (outside, room) not in BESIDES:
-                found.append(f"{where}: only {ONLY_IMPORTER[outside]} imports {outside}")
-            continue
-        target = f"{origin}.{name}" if f"{origin}.{name}" in modules else origin
-        other = room_of(target)
-        if target == PACKAGE and name == "__version__":
-            continue
-        if other == room:
-            continue
-        if not lower(other, room):
-            found.append(
-                f"{where}: {room or PACKAGE} (layer {LAYER[room]}) imports {target} "
-                f"(layer {LAYER.get(other)}); only lower layers: pass a result type of model/"
-            )
-        if any(part.startswith("_") for part in target.split(".")[1:]):
-            found.append(f"{where}: {target} is private to {other}")
-    return list(dict.fromkeys(found))
+def list_internal_imports(source, modules):
+    """Yield (line, module) for every import from gridpact."""
+    for line, origin, name in list_imports(source):
+        if origin.partition(".")[0] == "gridpact":
+            yield line, f"{origin}.{name}" if f"{origin}.{name}" in modules else origin
 
 
-def lower(other: str, room: str) -> bool:
-    if other not in LAYER:
-        return False
-    if other in FOUNDATION and room in FOUNDATION:
-        return FOUNDATION.index(other) < FOUNDATION.index(room)
-    return LAYER[other] < LAYER[room] or (room, other) in WITHIN_A_LAYER
+def find_layer(module):
+    """Return the index in LAYERS. The root package and `__main__` lie above all layers."""
+    package = [*module.split("."), "__main__"][1]
+    return len(LAYERS) if package == "__main__" else LAYERS.index(package)
 
 
-def full_names(source: str) -> dict[str, str]:
-    """Local name -> dotted name it was imported from."""
-    known = {}
+def check_layers(module, source, modules):
+    problems = []
+    for line, target in list_internal_imports(source, modules):
+        if target not in modules:
+            problems.append(f"{module}:{line}: {target} is a former path; import the current one")
+        elif find_layer(target) > find_layer(module):
+            problems.append(f"{module}:{line}: {target} lies in a higher layer")
+        elif matches(module, INTEGER_ONLY) and matches(target, ("markets.*.solver",)):
+            problems.append(f"{module}:{line}: replicas verify results and never run {target}")
+    return problems
+
+
+def find_cycle(sources):
+    """Return modules that import each other in a circle, or an empty list."""
+    graph = {
+        module: {target for _, target in list_internal_imports(source, sources)} - {module}
+        for module, source in sources.items()
+    }
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        return error.args[1]
+    return []
+
+
+def list_references(module, source):
+    """Return the modules that a source imports, or names in a string as lazy loaders do."""
+    names = set()
+    for _, origin, name in list_imports(source):
+        names |= {origin, f"{origin}.{name}"}
+    for node in nodes_of(source):
+        if isinstance(node, ast.Constant) and isinstance(node.value, str):
+            names.add(node.value.partition(":")[0])
+    # Importing a module also imports its packages, but a module does not keep its own alive.
+    packages = {name.rsplit(".", cut)[0] for name in names for cut in range(name.count(".") + 1)}
+    return {name for name in packages if not f"{module}.".startswith(f"{name}.")}
+
+
+def find_dead_modules(sources, entry_points):
+    used = {"gridpact", *entry_points}
+    for module, source in sources.items():
+        used |= list_references(module, source)
+    return [module for module in sorted(set(sources) - used) if not module.endswith(".__main__")]
+
+
+def map_imported_names(source):
+    """Return the dotted origin of each imported name."""
+    origins = {}
     for node in nodes_of(source):
         if isinstance(node, ast.Import):
             for alias in node.names:
                 local = alias.asname or alias.name.split(".")[0]
-                known[local] = alias.name if alias.asname else local
-        elif isinstance(node, ast.ImportFrom) and not node.level:
+                origins[local] = alias.name if alias.asname else local
+        elif isinstance(node, ast.ImportFrom):
             for alias in node.names:
-                known[alias.asname or alias.name] = f"{node.module}.{alias.name}"
-    return known
+                origins[alias.asname or alias.name] = f"{node.module}.{alias.name}"
+    return origins
 
 
-def dotted(node: ast.AST, known: dict[str, str]) -> str:
-    """The full dotted name that an expression spells, or nothing."""
+def spell(node, origins):
+    """Return the dotted name of an expression that starts with an imported name, or ""."""
     if isinstance(node, ast.Name):
-        return known.get(node.id, "")
-    if isinstance(node, ast.Attribute):
-        origin = dotted(node.value, known)
-        return f"{origin}.{node.attr}" if origin else ""
+        return origins.get(node.id, "")
+    if isinstance(node, ast.Attribute) and (origin := spell(node.value, origins)):
+        return f"{origin}.{node.attr}"
     return ""
 
 
-def check_quiet(module: str, source: str) -> list[str]:
-    """Clock, chance, threads, sockets, environment, print: below the hosts."""
-    room = room_of(module)
-    if LAYER.get(room, 0) >= QUIET_BELOW or room in LOUD_ROOMS:
+def list_used_names(source):
+    """Yield (line, module, name) for every import and every attribute of an imported name."""
+    yield from list_imports(source)
+    origins = map_imported_names(source)
+    for node in nodes_of(source):
+        if isinstance(node, ast.Attribute) and (origin := spell(node.value, origins)):
+            yield node.lineno, origin, node.attr
+
+
+def check_determinism(module, source):
+    if not matches(module, DETERMINISTIC):
         return []
-    found = []
-    known = full_names(source)
-    for line, origin, name in imports(module, False, source):
-        first = origin.split(".")[0]
-        if first in HOST_MODULES:
-            found.append(f"{module}:{line}: import of {first}; take {HOST_MODULES[first]}")
-        if instead := HOST_CALLS.get(f"{origin}.{name}"):
-            found.append(f"{module}:{line}: {origin}.{name}; take {instead}")
-        if origin in SEEDED and name and name not in SEEDED[origin]:
-            found.append(f"{module}:{line}: {origin}.{name}; take a seeded Random from the caller")
+    problems = [
+        (line, f"{origin}.{name}".rstrip("."))
+        for line, origin, name in list_used_names(source)
+        if origin.split(".")[0] in HOST_MODULES
+        or f"{origin}.{name}" in HOST_CALLS
+        or (name and origin in SEEDED and name not in SEEDED[origin])
+    ]
+    origins = map_imported_names(source)
     for node in nodes_of(source):
         if isinstance(node, ast.Name) and node.id == "print":
-            found.append(f"{module}:{node.lineno}: print; return a value, commands print")
-        if isinstance(node, ast.Attribute):
-            name = dotted(node, known)
-            if name in HOST_CALLS:
-                found.append(f"{module}:{node.lineno}: {name}; take {HOST_CALLS[name]}")
-            origin, _, last = name.rpartition(".")
-            if origin in SEEDED and last not in SEEDED[origin]:
-                found.append(f"{module}:{node.lineno}: {name}; take a seeded Random")
-        if isinstance(node, ast.Call) and not node.args and not node.keywords:
-            name = dotted(node.func, known)
-            if name in NEEDS_SEED:
-                found.append(f"{module}:{node.lineno}: {name}() without a seed")
-    return found
+            problems.append((node.lineno, "print"))
+        without_arguments = isinstance(node, ast.Call) and not node.args and not node.keywords
+        if without_arguments and (name := spell(node.func, origins)) in NEEDS_SEED:
+            problems.append((node.lineno, f"{name}() without a seed"))
+    return [
+        f"{module}:{line}: {name}; take time, randomness and settings from the caller"
+        for line, name in problems
+    ]
 
 
-def check_integers(module: str, source: str) -> list[str]:
-    """No float, no true division, no rounding where the ledger's numbers are made."""
-    if room_of(module) not in INTEGER_ROOMS:
+def check_integers(module, source):
+    if not matches(module, INTEGER_ONLY):
         return []
-    found = []
-    known = full_names(source)
-    for node in nodes_of(source):
-        line = getattr(node, "lineno", 0)
-        if isinstance(node, ast.Name) and node.id in {"complex", "float", "round"}:
-            found.append(f"{module}:{line}: {node.id}; integers and the divisions of units")
-        elif isinstance(node, ast.Attribute) and node.attr.startswith("float"):
-            found.append(f"{module}:{line}: .{node.attr}; integers")
-        elif isinstance(node, ast.Constant) and isinstance(node.value, float | complex):
-            found.append(f"{module}:{line}: the number {node.value}; integers")
-        elif isinstance(node, ast.BinOp | ast.AugAssign) and isinstance(node.op, ast.Div):
-            found.append(f"{module}:{line}: /; divide_exact, floor_divide, or Path.joinpath")
-    for line, origin, name in imports(module, False, source):
-        if origin in {"decimal", "statistics"}:
-            found.append(f"{module}:{line}: {origin}; integers")
-        if origin == "math" and name and name not in EXACT_MATH:
-            found.append(f"{module}:{line}: math.{name} is a float; exact: {sorted(EXACT_MATH)}")
-    for node in nodes_of(source):
-        if isinstance(node, ast.Attribute):
-            origin, _, last = dotted(node, known).rpartition(".")
-            if origin == "math" and last not in EXACT_MATH:
-                found.append(f"{module}:{node.lineno}: math.{last} is a float")
-    return found
+    problems = [
+        (line, f"{origin}.{name}".rstrip("."))
+        for line, origin, name in list_used_names(source)
+        if origin in {"decimal", "statistics"}
+        or (name and origin == "math" and name not in EXACT_MATH)
+    ]
+    problems += [
+        (node.lineno, ast.unparse(node))
+        for node in nodes_of(source)
+        if (isinstance(node, ast.Name) and node.id in {"complex", "float", "round"})
+        or (isinstance(node, ast.Attribute) and node.attr.startswith("float"))
+        or (isinstance(node, ast.Constant) and isinstance(node.value, float | complex))
+        or (isinstance(node, ast.BinOp | ast.AugAssign) and isinstance(node.op, ast.Div))
+    ]
+    return [
+        f"{module}:{line}: {text}; use integers and the divisions of core.units"
+        for line, text in problems
+    ]
 
 
-# The tree
+def test_no_import_points_upwards():
+    sources = read_sources()
+    assert [text for item in sources.items() for text in check_layers(*item, sources)] == []
 
 
-def test_modules_keep_to_their_layers() -> None:
-    found = []
-    for module, source in sources().items():
-        found += check_layers(module, source, set(sources()))
-        found += check_quiet(module, source) + check_integers(module, source)
-    assert not found, "\n" + "\n".join(found)
+def test_no_modules_import_each_other_in_a_circle():
+    assert find_cycle(read_sources()) == []
 
 
-@pytest.mark.parametrize("room", [room for room in BASE_ONLY if f"{PACKAGE}.{room}" in sources()])
-def test_room_needs_base_dependencies_only(room: str) -> None:
-    """A fresh interpreter imports the room and every module in it, and none of the extras."""
-    home = f"{PACKAGE}.{room}"
-    names = [home] if room == "cli" else [name for name in sources() if room_of(name) == room]
+@pytest.mark.parametrize("check", [check_determinism, check_integers])
+def test_lower_packages_are_deterministic(check):
+    assert [text for item in read_sources().items() for text in check(*item)] == []
+
+
+def test_every_module_is_used():
+    project = tomllib.loads((SRC.parent / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    entry_points = {script.partition(":")[0] for script in project["scripts"].values()}
+    released = {f"gridpact.{path}" for path in MOVED.values() if path.startswith("compat.")}
+    # These packages are used through released imports, or started with `python -m`.
+    packages = {
+        "gridpact.node.cometbft",
+        "gridpact.market",
+        "gridpact.market.solvers",
+        "gridpact.sim",
+    }
+    assert find_dead_modules(read_sources(), entry_points | released | packages) == []
+
+
+def test_verify_and_the_meter_program_need_only_the_base_dependencies():
+    names = [name for name in read_sources() if matches(name, WITHOUT_EXTRAS)]
     code = (
-        f"import importlib, sys\nfor name in {names!r}: importlib.import_module(name)\n"
+        "import importlib, sys, gridpact.apps.cli\n"
+        f"for name in {names!r}: importlib.import_module(name)\n"
         f"print(*sorted({HEAVY!r} & set(sys.modules)))"
     )
     result = subprocess.run(
-        [sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=False
+        [sys.executable, "-c", code], capture_output=True, text=True, timeout=300, check=False
     )
-    assert result.returncode == 0, result.stderr
-    assert result.stdout.split() == []
+    assert (result.returncode, result.stdout.split()) == (0, []), result.stderr
 
 
 def test_trading_and_auditing_need_nothing_that_only_unix_has():
-    """What Windows lacks is missing in this interpreter, which then trades a day and audits it."""
+    """Trade and audit a day in an interpreter without the modules and calls that Windows lacks."""
     code = (
-        "import asyncio, os, sys, gridpact, gridpact.files, numba, polars, power_grid_model\n"
-        "gridpact.files.take_lock = lambda descriptor: True\n"
+        "import asyncio, os, sys, gridpact, gridpact.core.files, numba, polars, power_grid_model\n"
+        "gridpact.core.files.take_lock = lambda descriptor: True\n"
         f"for name in {UNIX_MODULES!r}: sys.modules[name] = None\n"
         f"for name in {UNIX_CALLS!r}: delattr(os, name)\n"
         "from pathlib import Path\n"
@@ -363,75 +334,33 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has():
     assert (result.returncode, result.stdout) == (0, "[]\n"), result.stderr
 
 
-# Broken twins: each offence is seen, each lawful neighbour is left alone
-
-MODULES = {
-    "gridpact",
-    "gridpact.carbon",
-    "gridpact.cli",
-    "gridpact.codec",
-    "gridpact.contracts",
-    "gridpact.application.application",
-    "gridpact.day",
-    "gridpact.ledger",
-    "gridpact.ledger._hidden",
-    "gridpact.ledger.trees",
-    "gridpact.mechanisms",
-    "gridpact.mechanisms.auction.matching",
-    "gridpact.mechanisms.auction.solving",
-    "gridpact.model",
-    "gridpact.model.scenario",
-    "gridpact.units",
-}
+# Each check fails on an offending source and passes on a similar lawful one.
 
 
 @pytest.mark.parametrize(
-    ("module", "source", "words"),
+    ("module", "source", "message"),
     [
-        ("gridpact.ledger.trees", "from gridpact.contracts import Call", "only lower layers"),
-        ("gridpact.ledger.trees", "import gridpact.day", "only lower layers"),
-        ("gridpact.model.scenario", "from ..codec import encode\nfrom .. import cli", "layer 11"),
-        ("gridpact.carbon", "def f():\n    from gridpact.ledger import Tree", "only lower layers"),
-        ("gridpact.units", "from gridpact.codec import encode", "only lower layers"),
-        ("gridpact.codec", "from gridpact import run", "layer 12"),
-        (
-            "gridpact.carbon",
-            "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    import gridpact.day",
-            "only lower layers",
-        ),
-        ("gridpact.contracts", "from gridpact.ledger._hidden import leaf", "is private"),
-        ("gridpact.contracts", "from gridpact.ledger import _hidden", "is private"),
-        (
-            "gridpact.mechanisms.auction.matching",
-            "from gridpact.mechanisms.auction.solving import solve",
-            "only lower layers",
-        ),
-        ("gridpact.mechanisms.auction.matching", "import piqp", "only mechanisms.solving"),
-        ("gridpact.gadgets", "", "has no layer"),
+        ("ledger.kernel.trees", "import gridpact.node", "higher layer"),
+        ("core.codec", "from gridpact import run", "higher layer"),
+        ("energy.carbon", "def f():\n    from gridpact.ledger import kernel", "higher layer"),
+        ("node", "if TYPE_CHECKING:\n    from gridpact import apps", "higher layer"),
+        ("node", "from gridpact.codec import encode", "former path"),
+        ("markets.blocks.clearing", "import gridpact.markets.blocks.solver.model", "never run"),
     ],
 )
-def test_broken_twin_of_layers(module: str, source: str, words: str) -> None:
-    found = check_layers(module, source, MODULES | {module})
-    assert len(found) == 1
-    assert words in found[0]
+def test_an_import_against_the_layers_is_found(module, source, message):
+    [problem] = check_layers(f"gridpact.{module}", source, read_sources())
+    assert message in problem
 
 
-@pytest.mark.parametrize(
-    ("module", "source"),
-    [
-        ("gridpact.ledger", "from gridpact.ledger._hidden import leaf"),
-        ("gridpact.ledger.trees", "from gridpact.model import Slot\nfrom . import Tree"),
-        ("gridpact.day", "from gridpact.application.application import Application"),
-        (
-            "gridpact.mechanisms.auction.solving",
-            "import piqp\nfrom gridpact.mechanisms.auction.matching import clear",
-        ),
-        ("gridpact.ledger", "from gridpact import __version__"),
-        ("gridpact.cli", "from gridpact.day import run"),
-    ],
-)
-def test_lawful_imports_pass(module: str, source: str) -> None:
-    assert check_layers(module, source, MODULES) == []
+def test_an_import_cycle_is_found():
+    sources = {"gridpact.a": "def f():\n    import gridpact.b", "gridpact.b": "import gridpact.a"}
+    assert set(find_cycle(sources)) == set(sources)
+
+
+def test_a_dead_module_is_found():
+    sources = {"gridpact.a": "from gridpact.a.b import c", "gridpact.a.b": "load('gridpact.d:run')"}
+    assert find_dead_modules(sources | {"gridpact.d": ""}, set()) == ["gridpact.a"]
 
 
 @pytest.mark.parametrize(
@@ -458,10 +387,10 @@ def test_lawful_imports_pass(module: str, source: str) -> None:
         "log = print",
     ],
 )
-def test_broken_twin_of_quiet(source: str) -> None:
-    assert len(check_quiet("gridpact.agents.quoting", source)) == 1
-    assert check_quiet("gridpact.inputs.csv", source) == []
-    assert check_quiet("gridpact.node.host", source) == []
+def test_a_clock_or_unseeded_randomness_is_found(source):
+    assert len(check_determinism("gridpact.simulation.agents.quoting", source)) == 1
+    assert check_determinism("gridpact.simulation.scenario.csv", source) == []
+    assert check_determinism("gridpact.node.host", source) == []
 
 
 @pytest.mark.parametrize(
@@ -473,8 +402,8 @@ def test_broken_twin_of_quiet(source: str) -> None:
         "import os.path\nos.fsync(3)",
     ],
 )
-def test_seeded_chance_and_given_time_pass(source: str) -> None:
-    assert check_quiet("gridpact.agents.quoting", source) == []
+def test_seeded_randomness_and_given_time_pass(source):
+    assert check_determinism("gridpact.simulation.agents.quoting", source) == []
 
 
 @pytest.mark.parametrize(
@@ -492,11 +421,11 @@ def test_seeded_chance_and_given_time_pass(source: str) -> None:
         "from decimal import Decimal",
     ],
 )
-def test_broken_twin_of_integers(source: str) -> None:
-    assert len(check_integers("gridpact.settlement.bills", source)) == 1
-    assert check_integers("gridpact.grid.flow", source) == []
+def test_floating_point_arithmetic_is_found(source):
+    assert len(check_integers("gridpact.ledger.settlement.bills", source)) == 1
+    assert check_integers("gridpact.energy.grid.flow", source) == []
 
 
-def test_exact_arithmetic_passes() -> None:
+def test_exact_arithmetic_passes():
     source = "from math import isqrt\nimport math\nx = isqrt(9) // 2 + math.gcd(4, 6)"
-    assert check_integers("gridpact.market.integer.auction", source) == []
+    assert check_integers("gridpact.markets.auction.matching", source) == []

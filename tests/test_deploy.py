@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from typer.main import get_group
 
-from gridpact.cli import app
-from gridpact.cli.output import EXIT_BAD_INPUT
-from gridpact.web.community.office.uploads import REQUEST_BYTES_MAX
-from gridpact.web.serving import Place
+from gridpact.apps.cli import app
+from gridpact.apps.cli.output import EXIT_BAD_INPUT
+from gridpact.apps.web.community.office.uploads import REQUEST_BYTES_MAX
+from gridpact.apps.web.server import Place
 
 DEPLOY = Path(__file__).parent.parent / "deploy"
 

@@ -12,19 +12,19 @@ from textwrap import dedent
 
 import pytest
 from nacl.pwhash import argon2id
-from tests.ledger_bench import genesis_with
-from tests.unit.cli.small_run import call, write_scenario
-from tests.unit.invoicing.payments.books import COMMUNITY, document, member
+from tests.support.ledger_harness import genesis_with
+from tests.unit.apps.cli.small_run import call, write_scenario
+from tests.unit.community.banking.books import COMMUNITY, document, member
 
-from gridpact.application.genesis_files import genesis_from_json
-from gridpact.contracts.bodies import Ballot
-from gridpact.contracts.genesis import Genesis
-from gridpact.contracts.keys import ballot_key
 from gridpact.lab.load import validator_names
 from gridpact.lab.workload import Workload
+from gridpact.ledger.app.genesis_files import genesis_from_json
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import ballot_key
+from gridpact.ledger.rules.transactions import Ballot
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
-from gridpact.node.door import LocalApi, NodeStatus, door_path
-from gridpact.node.signing.keyfile import PASSPHRASE, Effort
+from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.signer.keyfile import PASSPHRASE, Effort
 
 ROOT = Path(__file__).resolve().parent.parent
 SEED = 20160609
@@ -156,7 +156,7 @@ def test_a_master_chain_of_ones_own(
     monkeypatch.setenv(PASSPHRASE, "secret")
     monkeypatch.setattr("getpass.getpass", lambda: "secret")
     quick = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
-    monkeypatch.setattr("gridpact.node.signing.keyfile.Effort", lambda: quick)
+    monkeypatch.setattr("gridpact.node.signer.keyfile.Effort", lambda: quick)
     making, founding, moving = examples("chains.md", "## Three communities on four computers")
     for name in ("talheim", "auberg", "seedorf", "association"):
         monkeypatch.setattr("sys.argv", ["key.py", name])
@@ -253,3 +253,10 @@ def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
     exec(code, {})  # noqa: S102
     page = (ROOT / "docs" / "country.md").read_text(encoding="utf-8")
     assert f"```\n{capsys.readouterr().out}```\n" in page
+
+
+def test_the_index_of_decision_records_is_complete():
+    folder = ROOT / "docs" / "adr"
+    index = (folder / "README.md").read_text(encoding="utf-8")
+    listed = set(re.findall(r"\]\((\d{3}-[\w-]+\.md)\)", index))
+    assert listed == {path.name for path in folder.glob("*.md")} - {"README.md"}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.tutorials import follow, runner, shell
+from tests.support.tutorials import follow, runner, shell
 
 
 @pytest.mark.usefixtures("quick_keys")

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from gridpact.reports.markup import Html, joined, tag
-from gridpact.reports.palette import css_variables
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.page.palette import css_variables
 
 PICTURE = Path(__file__).resolve().parent.parent / "docs" / "how-it-works.svg"
 STEPS = (

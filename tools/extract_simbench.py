@@ -26,7 +26,7 @@ import numpy as np
 import pandas as pd
 import simbench
 
-from gridpact.quantize import ppm_from_relative
+from gridpact.core.quantize import ppm_from_relative
 
 CODE = "1-LV-rural2--0-sw"
 FOLDER = Path(__file__).resolve().parents[1] / "src/gridpact/data/lv_rural2"

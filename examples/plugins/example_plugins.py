@@ -10,9 +10,9 @@ import polars as pl
 
 from gridpact.consensus.pbft.protocol import PbftProtocol
 from gridpact.consensus.pbft.replica import PbftReplica
-from gridpact.mechanisms.order_book.matching import Matching, match_quotes
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
+from gridpact.core.model import TieRule
+from gridpact.ledger.orderbook.matching import Matching, match_quotes
+from gridpact.ledger.orderbook.orders import Orders
 
 
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.version import __version__
+from gridpact.compat.finder import install_finder
+from gridpact.core.version import __version__
 
 if TYPE_CHECKING:
-    from gridpact.api import (
+    from gridpact.apps.api import (
         CarbonTrace,
         Clearing,
         Manifest,
@@ -46,12 +47,14 @@ __all__ = [
     "verify_carbon",
 ]
 
+install_finder()
+
 
 def __getattr__(name: str) -> object:
     """Load the Python interface when one of its names is first used."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from gridpact import api
+    from gridpact.apps import api
 
     value: object = getattr(api, name)
     globals()[name] = value

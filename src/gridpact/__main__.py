@@ -1,5 +1,5 @@
 """`python -m gridpact` is the command `gridpact`."""
 
-from gridpact.cli import main
+from gridpact.apps.cli import main
 
 main()

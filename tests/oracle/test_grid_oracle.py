@@ -17,14 +17,14 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.unit.grid.small_grids import power_flow
+from tests.unit.energy.grid.small_grids import power_flow
 
-from gridpact.errors import InputError
-from gridpact.grid import GridModel, load_network, nominal_load
-from gridpact.inputs import builtin_scenario
+from gridpact.core.errors import InputError
+from gridpact.core.model import Scenario
+from gridpact.core.model.grid import Network
+from gridpact.energy.grid import GridModel, load_network, nominal_load
 from gridpact.lab.benches.powerflow import load_of, pandapower_net
-from gridpact.model import Scenario
-from gridpact.model.grid import Network
+from gridpact.simulation.scenario import builtin_scenario
 
 with warnings.catch_warnings():
     warnings.simplefilter("ignore")  # its own deprecations

@@ -12,11 +12,11 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.unit.carbon.flows import dense
+from tests.unit.energy.carbon.flows import dense
 
-from gridpact.carbon import Tracer, allocate, dense_shares, trace
-from gridpact.inputs.solved_flow import read_solved_flow
-from gridpact.model.carbon import SolvedFlow
+from gridpact.core.model.carbon import SolvedFlow
+from gridpact.energy.carbon import Tracer, allocate, dense_shares, trace
+from gridpact.energy.carbon.io.solved_flow import read_solved_flow
 
 with warnings.catch_warnings():
     warnings.simplefilter("ignore")  # its own deprecations

@@ -15,16 +15,16 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.unit.mechanisms.microgrid.solving.windows import STANDIN, changed, standin
+from tests.unit.markets.microgrid.solver.windows import STANDIN, changed, standin
 
-from gridpact.mechanisms.microgrid.solving import (
+from gridpact.core.model.microgrids import Column, MicrogridBid, Storage, Turbine
+from gridpact.markets.microgrid.solver import (
     clear_microgrids,
     programme_of,
     roll,
     solve_together,
 )
-from gridpact.mechanisms.microgrid.solving.sparse import form_of
-from gridpact.model.microgrids import Column, MicrogridBid, Storage, Turbine
+from gridpact.markets.microgrid.solver.sparse import form_of
 
 EXPECTED: dict[str, Any] = json.loads(STANDIN.read_text(encoding="utf-8"))["expected"]
 BUYERS, SELLERS = [0, 3], [1, 2]

@@ -14,9 +14,10 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.codec import encode
-from gridpact.lab.studies.byzantine.altering import (
+from gridpact.apps.cli import app
+from gridpact.core.codec import encode
+from gridpact.core.model import Verdict
+from gridpact.lab.studies.byzantine.alterations import (
     first_costs,
     gains,
     sale_prices,
@@ -36,8 +37,7 @@ from gridpact.lab.studies.byzantine.rounds import (
     play,
     results_decided,
 )
-from gridpact.mechanisms.microgrid.files.days import standin_window
-from gridpact.model import Verdict
+from gridpact.markets.microgrid.io.days import standin_window
 
 both_profiles = pytest.mark.parametrize("profile", PROFILES)
 

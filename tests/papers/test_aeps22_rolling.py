@@ -15,7 +15,8 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.cli import app
+from gridpact.apps.cli import app
+from gridpact.core.model.microgrids import Column
 from gridpact.lab.studies.microgrids.bargain import (
     bargain_of,
     misreport,
@@ -37,10 +38,9 @@ from gridpact.lab.studies.microgrids.payments import (
     widest_choice,
 )
 from gridpact.lab.studies.microgrids.penalties import played_of
-from gridpact.lab.studies.microgrids.rolling import Day, rolling_day, unified_day
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow, load_microgrids
-from gridpact.mechanisms.microgrid.playing.sites import PERFECT, STAND_IN, ForecastError
-from gridpact.model.microgrids import Column
+from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
+from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN, ForecastError
+from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
 
 CASE = Path(__file__).resolve().parents[2] / "src/gridpact/data/microgrids/aeps22.json"
 MG1, MG2, MG3, MG4 = range(4)

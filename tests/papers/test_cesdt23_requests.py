@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.community import study
 from gridpact.lab.studies.community.days import (

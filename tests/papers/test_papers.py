@@ -7,7 +7,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.auction.study import run_study as auction
 from gridpact.lab.studies.chains import study as chains

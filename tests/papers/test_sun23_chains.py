@@ -6,7 +6,7 @@ import pytest
 
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS
 from gridpact.lab.studies.chains import study as chains
-from gridpact.lab.studies.chains.collecting import ANSWERED, TLS, UDP, Network, collect
+from gridpact.lab.studies.chains.collection import ANSWERED, TLS, UDP, Network, collect
 from gridpact.lab.studies.chains.study import (
     BLOCK_BYTES,
     GROUP,
@@ -18,7 +18,7 @@ from gridpact.lab.studies.chains.study import (
 from gridpact.lab.studies.chains.study import (
     PROTOCOLS as COMPARED,
 )
-from gridpact.lab.studies.protocols.steady import measure
+from gridpact.lab.studies.protocols.steady_state import measure
 
 READINGS = 12
 _, pbft_messages = PROTOCOLS["PBFT"]

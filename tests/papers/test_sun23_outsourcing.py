@@ -15,8 +15,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gridpact.carbon import trace
-from gridpact.carbon.outsourcing import (
+from gridpact.energy.carbon import trace
+from gridpact.energy.carbon.io.solved_flow import read_solved_flow
+from gridpact.energy.carbon.masking import (
     carbon_rates,
     dense_mask,
     diagonal_mask,
@@ -29,12 +30,11 @@ from gridpact.carbon.outsourcing import (
     unmask_curves,
     unmask_solution,
 )
-from gridpact.carbon.outsourcing.checks import RESIDUAL_MAX, SAME, difference, residual
-from gridpact.carbon.outsourcing.cloud import solve_clear
-from gridpact.carbon.outsourcing.masks import Mask, MaskedProblem, uniform
-from gridpact.carbon.outsourcing.problem import Problem
-from gridpact.inputs.solved_flow import read_solved_flow
-from gridpact.lab.studies.tracing.lies import (
+from gridpact.energy.carbon.masking.checks import RESIDUAL_MAX, SAME, difference, residual
+from gridpact.energy.carbon.masking.masks import Mask, MaskedProblem, uniform
+from gridpact.energy.carbon.masking.problem import Problem
+from gridpact.energy.carbon.masking.provider import solve_clear
+from gridpact.lab.studies.tracing.attacks import (
     Lie,
     Passed,
     bits,

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from tests.unit.carbon.flows import solved
+from tests.unit.energy.carbon.flows import solved
 
-from gridpact.carbon import Tracer, dense_shares, trace
+from gridpact.core.model.carbon import SolvedFlow
+from gridpact.energy.carbon import Tracer, dense_shares, trace
 from gridpact.lab.studies.tracing.study import four_nodes
-from gridpact.model.carbon import SolvedFlow
 
 HALF_DIGIT = 0.6e-6
 """The figures have six decimals."""

@@ -13,11 +13,11 @@ from fractions import Fraction
 
 import pytest
 
-from gridpact.mechanisms.auction.matching import match
-from gridpact.mechanisms.order_book.matching import Matching
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
-from gridpact.units import money_nano, split_half_unit
+from gridpact.core.model import TieRule
+from gridpact.core.units import money_nano, split_half_unit
+from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.auction.matching import match
 
 FEED_IN, RETAIL = 450_000, 670_000
 """0.45 and 0.67 yuan per kWh, in micro."""

@@ -12,8 +12,8 @@ from tests.unit.consensus.pbft_world import world_of
 
 from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.simulator.paper import PAPERS
-from gridpact.lab.studies.delegates.halves import go_apart
+from gridpact.lab.simulator.paper_protocols import PAPERS
+from gridpact.lab.studies.delegates.partition import go_apart
 
 PAPER, SDBFT = PAPERS["score-dpos"], PAPERS["sdbft"]
 

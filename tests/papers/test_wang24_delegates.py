@@ -9,8 +9,14 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.contracts.delegates import chosen
+from gridpact.apps.cli import app
+from gridpact.lab.studies.delegates.reputation import (
+    DELEGATES,
+    NODES,
+    Rules,
+    elected,
+    malicious_share,
+)
 from gridpact.lab.studies.delegates.study import (
     BANNED,
     LITERAL,
@@ -20,7 +26,7 @@ from gridpact.lab.studies.delegates.study import (
     Played,
     play,
 )
-from gridpact.lab.studies.delegates.turning import DELEGATES, NODES, Rules, elected, malicious_share
+from gridpact.ledger.rules.delegates import chosen
 
 
 @pytest.fixture(scope="module")

@@ -12,10 +12,10 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from tests.unit.cli.small_run import call as command
+from tests.unit.apps.cli.small_run import call as command
 
 import gridpact
-from gridpact.errors import InputError
+from gridpact.core.errors import InputError
 from gridpact.lab.studies.auction.year import year
 from gridpact.lab.studies.ethereum import study
 from gridpact.lab.studies.ethereum.books import Trade, cleared_apart, random_book
@@ -29,7 +29,7 @@ from gridpact.lab.studies.ethereum.day import (
     careless_day,
     honest_day,
 )
-from gridpact.lab.studies.ethereum.playing import (
+from gridpact.lab.studies.ethereum.evm_client import (
     DEPOSIT_NANO,
     Call,
     Game,

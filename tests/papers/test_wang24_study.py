@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.auction import study
 from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, SELLERS, Days, clear_days

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
+from gridpact.core.model import LineKind
 from gridpact.lab.studies.consensus.market import DEFAULTERS, NAMES
 from gridpact.lab.studies.contracts import study
-from gridpact.lab.studies.contracts.cheating import OUR_RULES, WASHERS, joint_default, mean_score
+from gridpact.lab.studies.contracts.incentives import OUR_RULES, WASHERS, joint_default, mean_score
 from gridpact.lab.studies.contracts.season import Season, agree, play_season
-from gridpact.mechanisms.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
-from gridpact.model import LineKind
+from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
 
 ROUNDS = 8
 

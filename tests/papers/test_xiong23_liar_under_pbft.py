@@ -16,14 +16,14 @@ from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.quorum import majority
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.studies.byzantine.lies import (
+from gridpact.lab.studies.byzantine.attacks import (
     favouring_leader,
     leave_view,
     lies_to_pbft,
     repeating_voter,
     signers_of,
 )
-from gridpact.lab.studies.consensus.lies import (
+from gridpact.lab.studies.consensus.attacks import (
     ANN,
     BOB,
     FORKED,

@@ -7,18 +7,14 @@ printed (`pytest -s`); each is from many seeds, all of them counted.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
-from pathlib import Path
 from random import Random
 from statistics import mean
 
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from tests.support.raft_harness import Group
 
 from gridpact.consensus.raft import Profile, Rules, Timing, raft, weighted_raft
-from raft_bench import Group
 
 WEIGHTS = {"a": 40, "b": 33, "c": 31, "d": 26, "e": 21}
 LAN_MS = 1

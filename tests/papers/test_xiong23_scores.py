@@ -11,8 +11,8 @@ from itertools import pairwise
 
 import pytest
 
-from gridpact.settlement.score_parts import POINT_MICRO, ScoreParts
-from gridpact.settlement.scores import PAPER_RULES, Delivery, after_round, after_trades
+from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts
+from gridpact.ledger.settlement.scores import PAPER_RULES, Delivery, after_round, after_trades
 
 PAIRS = 15
 ENERGY_WH = 1000

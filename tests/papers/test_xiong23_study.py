@@ -15,23 +15,13 @@ from random import Random
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.cli import app
+from gridpact.apps.cli import app
 from gridpact.consensus.raft import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.raft.protocol import WEIGHTED_RAFT, RaftProtocol
-from gridpact.consensus.shape import Propose
+from gridpact.consensus.state_machine import Propose
 from gridpact.lab.simulator import Violation
 from gridpact.lab.studies.consensus import study as study_module
-from gridpact.lab.studies.consensus.elections import (
-    HARDENED_RANK,
-    PAPER_RANDOM,
-    PAPER_RANK,
-    WAN_MS,
-    plain_elections,
-    sweep_point,
-    weighted_elections,
-    winners,
-)
-from gridpact.lab.studies.consensus.lies import (
+from gridpact.lab.studies.consensus.attacks import (
     PAPER,
     REQUESTS,
     TWO_SIDES,
@@ -41,6 +31,16 @@ from gridpact.lab.studies.consensus.lies import (
     silent_leader,
     two_sides,
     vote_request,
+)
+from gridpact.lab.studies.consensus.elections import (
+    HARDENED_RANK,
+    PAPER_RANDOM,
+    PAPER_RANK,
+    WAN_MS,
+    plain_elections,
+    sweep_point,
+    weighted_elections,
+    winners,
 )
 from gridpact.lab.studies.consensus.market import NAMES
 from gridpact.lab.studies.consensus.rounds import (

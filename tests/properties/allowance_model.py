@@ -10,8 +10,8 @@ from collections import Counter
 from fractions import Fraction
 from math import ceil, floor
 
-from gridpact.allowances.shapes import CycleState, SchemeRules
-from gridpact.model import Side, Verdict
+from gridpact.core.model import Side, Verdict
+from gridpact.ledger.allowances.types import CycleState, SchemeRules
 
 NANO = 1000
 """In a micro-currency."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from gridpact.model import Side
+from gridpact.core.model import Side
 
 
 @dataclass

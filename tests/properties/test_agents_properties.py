@@ -12,11 +12,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from gridpact.agents import HomePlanner, LinearSolver
-from gridpact.agents.storage import floors_uwh, step, storage_of
-from gridpact.model import Slot, SlotRow
-from gridpact.model.asset_checks import home_problems
-from gridpact.model.assets import (
+from gridpact.core.model import Slot, SlotRow
+from gridpact.core.model.asset_checks import home_problems
+from gridpact.core.model.assets import (
     UWH_PER_WH,
     Battery,
     DeferrableLoad,
@@ -30,6 +28,8 @@ from gridpact.model.assets import (
     Stay,
     Window,
 )
+from gridpact.simulation.agents import HomePlanner, LinearSolver
+from gridpact.simulation.agents.storage import floors_uwh, step, storage_of
 
 LENGTH_S = 900
 START_S = 1_711_839_600  # 2024-03-31 00:00 in Berlin, the day of 23 hours

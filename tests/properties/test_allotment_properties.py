@@ -13,8 +13,7 @@ from dataclasses import dataclass
 import msgspec
 from hypothesis import given, settings
 from hypothesis import strategies as st
-
-from carbon_bench import (
+from tests.support.carbon_harness import (
     IMPORT_MG_PER_KWH,
     RULES,
     barrier,
@@ -26,9 +25,10 @@ from carbon_bench import (
     statement,
     sums,
 )
-from gridpact.carbon.allocation import allot
-from gridpact.model import MemberCarbon, Phase, SlotCarbon, Verdict
-from ledger_bench import LENGTH_S, SLOT, Bench
+from tests.support.ledger_harness import LENGTH_S, SLOT, Bench
+
+from gridpact.core.model import MemberCarbon, Phase, SlotCarbon, Verdict
+from gridpact.energy.carbon.allocation import allot
 
 MEMBERS = ("ann", "bob", "cyd")
 HOURS = 0.25

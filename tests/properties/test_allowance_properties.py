@@ -17,11 +17,13 @@ from hypothesis import Phase as Step
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
-from tests.allowance_bench import AUTHORITY, AllowanceBench, allocation
 from tests.properties.allowance_model import Model
+from tests.support.allowance_harness import AUTHORITY, AllowanceBench, allocation
+from tests.support.ledger_harness import Bench, Signed
 
-from gridpact.allowances import closing, holding
-from gridpact.allowances.shapes import (
+from gridpact.core.model import Side, Verdict
+from gridpact.ledger.allowances import cycle_close, transfers
+from gridpact.ledger.allowances.types import (
     AllowancesPayload,
     Basis,
     CycleState,
@@ -30,13 +32,11 @@ from gridpact.allowances.shapes import (
     SchemeRules,
     TransferAllowances,
 )
-from gridpact.application.kinds import KINDS
-from gridpact.contracts.bodies import Kind
-from gridpact.contracts.call import Call
-from gridpact.goods import trading
-from gridpact.ledger import Account, account_key
-from gridpact.model import Side, Verdict
-from ledger_bench import Bench, Signed
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.goods import trading
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.transactions import Kind
 
 MEMBERS = ["ann", "bob", "dan"]
 MONEY = 10**9
@@ -223,12 +223,12 @@ def test_the_registry_is_what_the_model_says() -> None:
 
 
 TWINS = {
-    "spends what is on its way": (holding, "_free", lambda held: held.flows.held),
-    "gives and keeps": (holding, "_move", lambda *_: None),
-    "leaves orders in the book": (closing, "empty_book", lambda *_: None),
-    "forgets what was banked": (closing, "_carry_over", lambda *_: None),
+    "spends what is on its way": (transfers, "_free", lambda held: held.flows.held),
+    "gives and keeps": (transfers, "_move", lambda *_: None),
+    "leaves orders in the book": (cycle_close, "empty_book", lambda *_: None),
+    "forgets what was banked": (cycle_close, "_carry_over", lambda *_: None),
     "sells an order twice": (trading, "_keep_rest", lambda *_: None),
-    "fines nobody": (closing, "_post_fines", lambda *_: None),
+    "fines nobody": (cycle_close, "_post_fines", lambda *_: None),
 }
 """What is wrong: module, function, and what stands in its place."""
 
@@ -314,10 +314,10 @@ def test_a_transfer_that_arrives_at_once_is_found_out(monkeypatch: pytest.Monkey
     """Then who comes first decides whether Bob may spend what Ann gives him."""
 
     def hasty(call: Call, body: TransferAllowances, payload: AllowancesPayload) -> Verdict:
-        verdict = holding.lock(call.rules, call.draft, call.sender, body.scheme, payload.quantity)
+        verdict = transfers.lock(call.rules, call.draft, call.sender, body.scheme, payload.quantity)
         if verdict != Verdict.ACCEPTED:
             return verdict
-        holding._move(call.draft, call.sender, body.participant, body.scheme, payload.quantity)
+        transfers._move(call.draft, call.sender, body.participant, body.scheme, payload.quantity)
         return Verdict.ACCEPTED
 
     rule = KINDS[Kind.ALLOWANCE_TRANSFER]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from tests.chain_bench import (
+from tests.support.chain_harness import (
     ANCHORER,
     CHAIN_BODIES,
     PLAIN,
@@ -17,13 +17,13 @@ from tests.chain_bench import (
     record,
     registration,
 )
-from tests.ledger_bench import Signed
+from tests.support.ledger_harness import Signed
 
-from gridpact.anchoring import instructions
-from gridpact.anchoring.instructions import Instruction, NotePackage, instruction_key
-from gridpact.anchoring.shapes import AnchorBlocks, AnchorPayload
-from gridpact.contracts.bodies import Kind
-from gridpact.model import Role
+from gridpact.core.model import Role
+from gridpact.ledger.anchoring import instructions
+from gridpact.ledger.anchoring.instructions import Instruction, NotePackage, instruction_key
+from gridpact.ledger.anchoring.types import AnchorBlocks, AnchorPayload
+from gridpact.ledger.rules.transactions import Kind
 
 NORTH = "north"
 SLAVES = [bytes([number]) * 32 for number in range(20, 26)]

@@ -10,13 +10,13 @@ from dataclasses import replace
 
 import numpy as np
 from hypothesis import given
-from tests.order_books import TIED, WIDE, Book, books, ties
+from tests.support.order_books import TIED, WIDE, Book, books, ties
 
-from gridpact.mechanisms.auction.matching import match
-from gridpact.mechanisms.order_book.matching import Matching
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
-from gridpact.units import QUANTITY_MAX
+from gridpact.core.model import TieRule
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.auction.matching import match
 
 
 def check_prices(book: Book, result: Matching) -> list[str]:

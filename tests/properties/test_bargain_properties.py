@@ -16,18 +16,26 @@ import msgspec
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from tests.support.bargain_harness import (
+    RULES,
+    bid_of,
+    bids_of,
+    certified,
+    genesis_of,
+    less_green,
+    terms_of,
+)
+from tests.support.ledger_harness import DAY, VALIDATORS, Bench, Signed
 
-from bargain_bench import RULES, bid_of, bids_of, certified, genesis_of, less_green, terms_of
-from gridpact.codec import decode, encode
-from gridpact.contracts.call import Call
-from gridpact.ledger.envelope import Envelope
-from gridpact.mechanisms.microgrid import bargaining
-from gridpact.mechanisms.microgrid.exact import exposure_nano
-from gridpact.mechanisms.microgrid.solving.proposal import Proposal, RepairError, propose
-from gridpact.model import AccountMode, MicrogridBid, Phase, SlotTariff, Verdict
-from gridpact.model.microgrids import Clearing, Storage, Turbine
+from gridpact.core.codec import decode, encode
+from gridpact.core.model import AccountMode, MicrogridBid, Phase, SlotTariff, Verdict
+from gridpact.core.model.microgrids import Clearing, Storage, Turbine
+from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.markets.microgrid import bargaining
+from gridpact.markets.microgrid.exact import exposure_nano
+from gridpact.markets.microgrid.solver.proposal import Proposal, RepairError, propose
 from gridpact.node import SimulatedKeys
-from ledger_bench import DAY, VALIDATORS, Bench, Signed
 
 SLOTS = 3
 LOOSE = msgspec.structs.replace(RULES, gap_ppb=10**6)

@@ -13,17 +13,17 @@ from random import Random
 
 import msgspec
 import pytest
-from tests.deal_bench import PAPER, DealBench, deal, terms_of
-from tests.ledger_bench import LENGTH_S, SLOT
+from tests.support.bilateral_harness import PAPER, DealBench, deal, terms_of
+from tests.support.ledger_harness import LENGTH_S, SLOT
 
-from gridpact.mechanisms.bilateral.rules import (
+from gridpact.core.model import LineKind, Phase
+from gridpact.markets.bilateral.rules import (
     DEFAULT_RULES,
     PAPER_PENALTIES,
     BilateralRules,
     Split,
 )
-from gridpact.mechanisms.bilateral.terms import ContractTerms
-from gridpact.model import LineKind, Phase
+from gridpact.markets.bilateral.terms import ContractTerms
 
 MEMBERS = ("ann", "bob", "cem", "dan", "eve")
 SLOTS = 3

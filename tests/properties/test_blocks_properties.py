@@ -12,16 +12,16 @@ from random import Random
 from typing import Any
 
 import pytest
-from tests.block_bench import LEAST, MOST, BlockBench, block, proposal, quotes, random_day
-from tests.ledger_bench import TARIFF
+from tests.support.block_harness import LEAST, MOST, BlockBench, block, proposal, quotes, random_day
+from tests.support.ledger_harness import TARIFF
 
-from gridpact.mechanisms.blocks import clearing, settling
-from gridpact.mechanisms.blocks.clearing import Cleared, Day, clear_day
-from gridpact.mechanisms.blocks.ladder import Ladder
-from gridpact.mechanisms.blocks.solving.choosing import choose_blocks
-from gridpact.mechanisms.blocks.terms import Accepted
-from gridpact.model import Phase, Side, Verdict
-from gridpact.settlement import Registers
+from gridpact.core.model import Phase, Side, Verdict
+from gridpact.ledger.settlement import Registers
+from gridpact.markets.blocks import clearing, settlement
+from gridpact.markets.blocks.clearing import Cleared, Day, clear_day
+from gridpact.markets.blocks.ladder import Ladder
+from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
+from gridpact.markets.blocks.terms import Accepted
 
 SEEDS = range(60)
 Clear = Callable[[Day, Sequence[Accepted]], Cleared | Verdict]
@@ -136,7 +136,7 @@ def play(seed: int) -> None:
         later = SLOTS - len(energies)
         bench.accept(block(bench, name, *energies, side=side, price=price, later=later))
     bench.day(Phase.CLOSED)
-    day = settling.book_of(bench.draft, bench.genesis.markets[0], bench.starts).day
+    day = settlement.book_of(bench.draft, bench.genesis.markets[0], bench.starts).day
     choice = choose_blocks(day)
     bench.accept(proposal(bench, *((one.block, one.later_slots) for one in choice.accepted)))
     bench.day(Phase.CLEARED)
@@ -166,18 +166,18 @@ def test_nobody_pays_more_than_without_the_market(seed: int) -> None:
 
 def test_a_division_that_believes_positions_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
     """As if every meter had seen all that its owner traded."""
-    monkeypatch.setattr(settling, "registers_of", lambda _: Registers(10**6, 10**6))
+    monkeypatch.setattr(settlement, "registers_of", lambda _: Registers(10**6, 10**6))
     with pytest.raises(AssertionError, match="more than meters saw"):
         play_all()
 
 
 def test_a_settlement_that_pays_sellers_more_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
-    exact = settling.exchange_lines
+    exact = settlement.exchange_lines
 
     def generous(at_s: int, side: Side, name: str, wh: int, price_sum: int, *more: Any) -> Any:
         return exact(at_s, side, name, wh, price_sum + 2 * (side == Side.OFFER), *more)
 
-    monkeypatch.setattr(settling, "exchange_lines", generous)
+    monkeypatch.setattr(settlement, "exchange_lines", generous)
     with pytest.raises(AssertionError, match="money appears"):
         play_all()
 

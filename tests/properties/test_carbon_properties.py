@@ -11,11 +11,11 @@ import numpy as np
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
-from tests.unit.carbon.flows import dense, random_flow, stacked
+from tests.unit.energy.carbon.flows import dense, random_flow, stacked
 
-from gridpact.carbon import Tracer, allocate, dense_shares, trace
-from gridpact.carbon.series import trace_series
-from gridpact.model.carbon import FlowToTrace, SolvedFlow
+from gridpact.core.model.carbon import FlowToTrace, SolvedFlow
+from gridpact.energy.carbon import Tracer, allocate, dense_shares, trace
+from gridpact.energy.carbon.series import trace_series
 
 flows = st.builds(
     random_flow,

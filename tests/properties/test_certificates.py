@@ -24,16 +24,16 @@ from hypothesis.stateful import (
     rule,
     run_state_machine_as_test,
 )
-from tests.certificate_bench import ZONE, CertificateBench
-from tests.ledger_bench import LENGTH_S, SLOT, Bench, Signed
 from tests.properties.certificate_book import Book, Order
+from tests.support.certificate_harness import ZONE, CertificateBench
+from tests.support.ledger_harness import LENGTH_S, SLOT, Bench, Signed
 
-from gridpact.certificates import booked, issuing, retiring, withdrawing
-from gridpact.codec import decode
-from gridpact.goods.shapes import GoodsOrders
-from gridpact.model import Phase as SlotPhase
-from gridpact.model import Side, Verdict
-from gridpact.model.certificates import FREE, ON_OFFER, DailyUse, Holding, UseLine
+from gridpact.core.codec import decode
+from gridpact.core.model import Phase as SlotPhase
+from gridpact.core.model import Side, Verdict
+from gridpact.core.model.certificates import FREE, ON_OFFER, DailyUse, Holding, UseLine
+from gridpact.ledger.certificates import issuance, order_book, retirement, withdrawal
+from gridpact.ledger.goods.types import GoodsOrders
 
 MEMBERS = ("sun", "ann", "bob")
 SLOTS = 2
@@ -324,27 +324,27 @@ Patch = pytest.MonkeyPatch
 
 def retired_ones_stay(patch: Patch) -> None:
     """A certificate can be retired and still be sold."""
-    patch.setattr(retiring, "put_unretired", lambda *_: None)
+    patch.setattr(retirement, "put_unretired", lambda *_: None)
 
 
 def corrections_withdraw_nothing(patch: Patch) -> None:
-    patch.setattr(withdrawing, "_take_back", lambda *_: None)
+    patch.setattr(withdrawal, "_take_back", lambda *_: None)
 
 
 def issued_again_and_again(patch: Patch) -> None:
     """What is certified of a register is forgotten."""
-    patch.setattr(issuing, "put_register", lambda *_: None)
+    patch.setattr(issuance, "put_register", lambda *_: None)
 
 
 def claims_without_use(patch: Patch) -> None:
     """What others of a member's certificates cover is covered again."""
-    patch.setattr(retiring._Room, "cover", lambda *_: None)
-    patch.setattr(retiring._Room, "_read", lambda *_: [9] * SLOTS)
+    patch.setattr(retirement._Room, "cover", lambda *_: None)
+    patch.setattr(retirement._Room, "_read", lambda *_: [9] * SLOTS)
 
 
 def what_is_on_offer_stays_free(patch: Patch) -> None:
     """Owners can retire and transfer what buyers are about to get."""
-    patch.setattr(booked, "ON_OFFER", FREE)
+    patch.setattr(order_book, "ON_OFFER", FREE)
 
 
 @pytest.mark.parametrize(

@@ -18,36 +18,8 @@ from random import Random
 
 import msgspec
 import pytest
-
-from carbon_bench import IMPORT_MG_PER_KWH, part, sums, with_carbon
-from gridpact.application.application import Application, Candidate
-from gridpact.application.kinds import KINDS
-from gridpact.codec import Wire, decode, sha256
-from gridpact.contracts import claims, readings
-from gridpact.contracts.bodies import Ballot, CastBallot, GrantRole, Kind, OrderPayload, RotateKey
-from gridpact.contracts.call import Call, Claimed
-from gridpact.contracts.genesis import Validator
-from gridpact.ledger import Document, Draft, Event
-from gridpact.ledger.blocks import FORMAT_VERSION, Proposal
-from gridpact.ledger.envelope import Envelope, Transaction
-from gridpact.mechanisms.order_book.ledger import clearing, sealing, settling
-from gridpact.model import (
-    AccountMode,
-    BillLine,
-    LineKind,
-    MemberCarbon,
-    Phase,
-    Quality,
-    Reading,
-    Role,
-    Settlement,
-    Side,
-    SlotTariff,
-    TieRule,
-    Verdict,
-)
-from gridpact.node import SimulatedKeys
-from ledger_bench import (
+from tests.support.carbon_harness import IMPORT_MG_PER_KWH, part, sums, with_carbon
+from tests.support.ledger_harness import (
     AUDITOR,
     LENGTH_S,
     METERING,
@@ -63,6 +35,42 @@ from ledger_bench import (
     settled_by,
     verify_once,
 )
+
+from gridpact.core.codec import Wire, decode, sha256
+from gridpact.core.model import (
+    AccountMode,
+    BillLine,
+    LineKind,
+    MemberCarbon,
+    Phase,
+    Quality,
+    Reading,
+    Role,
+    Settlement,
+    Side,
+    SlotTariff,
+    TieRule,
+    Verdict,
+)
+from gridpact.ledger.app.application import Application, Candidate
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.kernel import Document, Draft, Event
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
+from gridpact.ledger.kernel.envelope import Envelope, Transaction
+from gridpact.ledger.rules import deferred, readings
+from gridpact.ledger.rules.genesis import Validator
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.transactions import (
+    Ballot,
+    CastBallot,
+    GrantRole,
+    Kind,
+    OrderPayload,
+    RotateKey,
+)
+from gridpact.markets.order_book.ledger import clearing, sealed_orders
+from gridpact.markets.order_book.ledger import settlement as settling
+from gridpact.node import SimulatedKeys
 
 SECOND, OTHER_PRICES, READER = "operator-b", "prices-b", "reader"
 MEMBERS = ("ann", "bob", "dan", "eve", "zoe")
@@ -624,7 +632,7 @@ def unsorted(rows: Iterable[object], **_: object) -> list[object]:
 
 def claims_by_arrival(patch: Patch) -> None:
     patch.setattr(Draft, "group", as_they_came)
-    patch.setattr(claims, "sorted", unsorted, raising=False)
+    patch.setattr(deferred, "sorted", unsorted, raising=False)
 
 
 def queue_by_arrival(patch: Patch) -> None:
@@ -634,7 +642,7 @@ def queue_by_arrival(patch: Patch) -> None:
 
 def deposits_lost_by_arrival(patch: Patch) -> None:
     patch.setattr(Draft, "group", as_they_came)
-    patch.setattr(sealing, "sorted", unsorted, raising=False)
+    patch.setattr(sealed_orders, "sorted", unsorted, raising=False)
 
 
 def the_last_word_counts(patch: Patch) -> None:

@@ -15,33 +15,8 @@ import msgspec
 import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
-
-from carbon_bench import IMPORT_MG_PER_KWH, part, sums, with_carbon
-from gridpact.application.kinds import KINDS
-from gridpact.contracts.bodies import CancelOrder, Kind, OrderPayload
-from gridpact.contracts.call import Call
-from gridpact.contracts.keys import position_key, slot_carbon_key, slot_key
-from gridpact.contracts.postings import SlotPostings
-from gridpact.contracts.slots import advance
-from gridpact.errors import InvariantError
-from gridpact.ledger import Account, Leg, account_key
-from gridpact.mechanisms.order_book.ledger import clearing, sealing, settling
-from gridpact.model import (
-    AccountMode,
-    BillLine,
-    LineKind,
-    Phase,
-    Quality,
-    Seal,
-    Settlement,
-    Side,
-    SlotCarbon,
-    SlotOrders,
-    SlotState,
-    Verdict,
-)
-from gridpact.node import SimulatedKeys
-from ledger_bench import (
+from tests.support.carbon_harness import IMPORT_MG_PER_KWH, part, sums, with_carbon
+from tests.support.ledger_harness import (
     LENGTH_S,
     MARKET,
     METERING,
@@ -55,6 +30,33 @@ from ledger_bench import (
     genesis_with,
     settled_by,
 )
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import (
+    AccountMode,
+    BillLine,
+    LineKind,
+    Phase,
+    Quality,
+    Seal,
+    Settlement,
+    Side,
+    SlotCarbon,
+    SlotOrders,
+    SlotState,
+    Verdict,
+)
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.kernel import Account, Leg, account_key
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.slots import advance
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload
+from gridpact.markets.order_book.ledger import clearing
+from gridpact.markets.order_book.ledger import sealed_orders as sealing
+from gridpact.markets.order_book.ledger import settlement as settling
+from gridpact.node import SimulatedKeys
 
 MEMBERS = ("ann", "bob", "dan")
 MODES = {

@@ -14,14 +14,14 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.ledger_bench import KWH, TARIFF, UNIT, WAY, Bench, genesis_with
+from tests.support.ledger_harness import KWH, TARIFF, UNIT, WAY, Bench, genesis_with
 
-from gridpact.mechanisms.order_book.ledger import settling
-from gridpact.mechanisms.order_book.ledger.terms import Terms
-from gridpact.mechanisms.order_book.rules import book_rules
-from gridpact.model import FeePayer, Phase, Settlement, Side
+from gridpact.core.model import FeePayer, Phase, Settlement, Side
+from gridpact.ledger.orderbook.rules import book_rules
+from gridpact.ledger.settlement import contracted_net_wh
+from gridpact.markets.order_book.ledger import settlement
+from gridpact.markets.order_book.ledger.terms import Terms
 from gridpact.node import SimulatedKeys
-from gridpact.settlement import contracted_net_wh
 
 POOR, RICH = ("ann", "bob"), ("cem", "dan")
 MEMBERS = POOR + RICH
@@ -99,12 +99,12 @@ Patch = pytest.MonkeyPatch
 
 
 def a_fee_on_each_trade(patch: Patch) -> None:
-    honest = settling.trade_lines
+    honest = settlement.trade_lines
 
     def lines(**given: Any) -> object:
         return [line for line in honest(**given) if not line.reference.endswith(".resold")]
 
-    patch.setattr(settling, "trade_lines", lines)
+    patch.setattr(settlement, "trade_lines", lines)
 
 
 def sellers_that_hold_nothing(patch: Patch) -> None:

@@ -18,14 +18,10 @@ import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from tests.unit.grid.small_grids import power_flow
+from tests.unit.energy.grid.small_grids import power_flow
 
-from gridpact.errors import InputError
-from gridpact.grid import GridModel, curtail, load_network, violations
-from gridpact.grid.csv_folder import load_csv_folder
-from gridpact.grid.pandapower_json import load_pandapower_json
-from gridpact.grid.pgm_json import load_pgm_json
-from gridpact.model.grid import (
+from gridpact.core.errors import InputError
+from gridpact.core.model.grid import (
     BranchEnd,
     Bus,
     BusTrade,
@@ -44,6 +40,10 @@ from gridpact.model.grid import (
     SwitchKind,
     Transformer,
 )
+from gridpact.energy.grid import GridModel, curtail, load_network, violations
+from gridpact.energy.grid.csv_folder import load_csv_folder
+from gridpact.energy.grid.pandapower_json import load_pandapower_json
+from gridpact.energy.grid.pgm_json import load_pgm_json
 
 CASES = Path(__file__).resolve().parents[2] / "cases" / "grid"
 SAME_PU = 1e-9

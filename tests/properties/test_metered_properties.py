@@ -18,14 +18,20 @@ from typing import Any
 
 import msgspec
 import pytest
+from tests.support.ledger_harness import (
+    LENGTH_S,
+    MARKET,
+    PRICES,
+    SLOT,
+    UNIT,
+    Bench,
+    Signed,
+    genesis_with,
+    settled_by,
+)
 
-from gridpact.contracts.bodies import Kind, OrderPayload, SetDayTariff
-from gridpact.contracts.keys import credit_key, shared_key
-from gridpact.contracts.postings import SlotPostings
-from gridpact.errors import InvariantError
-from gridpact.mechanisms.order_book.ledger import counting
-from gridpact.mechanisms.order_book.rules import book_rules
-from gridpact.model import (
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import (
     AccountMode,
     BillLine,
     CreditNote,
@@ -38,20 +44,14 @@ from gridpact.model import (
     SlotTariff,
     Verdict,
 )
+from gridpact.ledger.orderbook.rules import book_rules
+from gridpact.ledger.rules.keys import credit_key, shared_key
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.transactions import Kind, OrderPayload, SetDayTariff
+from gridpact.ledger.settlement import Registers, deliverable_wh
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.order_book.ledger import metered_volume
 from gridpact.node import SimulatedKeys
-from gridpact.settlement import Registers, deliverable_wh
-from gridpact.settlement.network_fees import price_limits
-from ledger_bench import (
-    LENGTH_S,
-    MARKET,
-    PRICES,
-    SLOT,
-    UNIT,
-    Bench,
-    Signed,
-    genesis_with,
-    settled_by,
-)
 
 MEMBERS = ("ann", "bob", "dan", "eve", "zoe")
 METERS = {name: (f"{name}.meter",) for name in MEMBERS} | {"zoe": ("zoe.meter", "zoe.b")}
@@ -214,13 +214,13 @@ Patch = pytest.MonkeyPatch
 
 
 def registers_by_their_difference(patch: Patch) -> None:
-    honest = counting.registers_of
+    honest = metered_volume.registers_of
 
     def seen(readings: list[Reading]) -> Registers:
         net_wh = honest(readings).surplus_wh - honest(readings).need_wh
         return Registers(max(0, net_wh), max(0, -net_wh))
 
-    patch.setattr(counting, "registers_of", seen)
+    patch.setattr(metered_volume, "registers_of", seen)
 
 
 def contracts_that_are_firm(patch: Patch) -> None:
@@ -229,17 +229,17 @@ def contracts_that_are_firm(patch: Patch) -> None:
         assert isinstance(contracts, dict)
         return {one.trade: deliverable_wh(one) for held in contracts.values() for one in held}
 
-    patch.setattr(counting, "_counted_wh", in_full)
+    patch.setattr(metered_volume, "_counted_wh", in_full)
 
 
 def a_price_beyond_the_band(patch: Patch) -> None:
     """Sharing at retail, on which the fee comes."""
-    honest = counting.exchange_lines
+    honest = metered_volume.exchange_lines
 
     def at_retail(*found: Any) -> list[BillLine]:
         return honest(*found[:4], 2 * found[5].retail_micro_per_kwh, found[5])
 
-    patch.setattr(counting, "exchange_lines", at_retail)
+    patch.setattr(metered_volume, "exchange_lines", at_retail)
 
 
 def late_readings_that_settle_nothing(patch: Patch) -> None:

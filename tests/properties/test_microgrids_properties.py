@@ -8,10 +8,11 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.microgrid_strategies import duals, rough_plans, windows
+from tests.support.microgrid_strategies import duals, rough_plans, windows
 
+from gridpact.core.model.microgrids import Column
 from gridpact.lab.studies.microgrids.windows import random_bids, solved
-from gridpact.mechanisms.microgrid.exact import (
+from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
     Solution,
@@ -22,17 +23,16 @@ from gridpact.mechanisms.microgrid.exact import (
     window_of,
     without_trade,
 )
-from gridpact.mechanisms.microgrid.exact.bargain import savings_pico, transfers_nano
-from gridpact.mechanisms.microgrid.exact.bound import lower_bounds_pico
-from gridpact.mechanisms.microgrid.exact.dispatch import Place, places
-from gridpact.mechanisms.microgrid.exact.packing import SIZE_MAX, pack, unpack
-from gridpact.mechanisms.microgrid.exact.plain import (
+from gridpact.markets.microgrid.exact.array_codec import SIZE_MAX, pack, unpack
+from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
+from gridpact.markets.microgrid.exact.bound import lower_bounds_pico
+from gridpact.markets.microgrid.exact.dispatch import Place, places
+from gridpact.markets.microgrid.exact.plan import cost_terms, exact_sums, fault
+from gridpact.markets.microgrid.exact.reference import (
     bound_plain,
     cost_parts_plain,
     feasible_plain,
 )
-from gridpact.mechanisms.microgrid.exact.plan import cost_terms, exact_sums, fault
-from gridpact.model.microgrids import Column
 
 
 @given(st.data())

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.order_books import (
+from tests.support.order_books import (
     PLAIN,
     TIED,
     TIES,
@@ -27,11 +27,11 @@ from tests.order_books import (
     ties,
 )
 
-from gridpact.mechanisms import load, order_books
-from gridpact.mechanisms.order_book.matching import Matching, match_quotes
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
-from gridpact.units import QUANTITY_MAX
+from gridpact.core.model import TieRule
+from gridpact.core.registry import load, order_books
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.orderbook.matching import Matching, match_quotes
+from gridpact.ledger.orderbook.orders import Orders
 
 MATCH = {name: load(market.match) for name, market in order_books().items()}
 every_market = pytest.mark.parametrize("market", MATCH)

@@ -12,15 +12,15 @@ from random import Random
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.order_books import Book, books, filled, ties
+from tests.support.order_books import Book, books, filled, ties
 
-from gridpact.mechanisms import load, order_books
-from gridpact.mechanisms.order_book.matching import Matching
-from gridpact.mechanisms.order_book.orders import Orders, Senders
-from gridpact.mechanisms.requests.matching import accept_offers
-from gridpact.model import TieRule
-from gridpact.model.preferences import NO_CHOICE, Preference, SellerChoice
-from gridpact.settlement.partners import partners
+from gridpact.core.model import TieRule
+from gridpact.core.model.preferences import NO_CHOICE, Preference, SellerChoice
+from gridpact.core.registry import load, order_books
+from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.orders import Orders, Senders
+from gridpact.ledger.settlement.partners import partners
+from gridpact.markets.requests.matching import accept_offers
 
 NAMES = [f"home-{number}" for number in range(8)]
 MATCH = {name: load(market.match) for name, market in order_books().items()}

@@ -14,16 +14,16 @@ import msgspec
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.certificate_bench import ROOF, CertificateBench
-from tests.ledger_bench import SLOT
+from tests.support.certificate_harness import ROOF, CertificateBench
+from tests.support.ledger_harness import SLOT
 
-from gridpact.certificates import issuing
-from gridpact.certificates.bundles import split
-from gridpact.certificates.premiums import shares_of
-from gridpact.contracts.call import Sale
-from gridpact.model import AccountMode, Phase
-from gridpact.model.certificate_schemes import SCHEMES
-from gridpact.model.certificates import Bundle
+from gridpact.core.model import AccountMode, Phase
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import Bundle
+from gridpact.ledger.certificates import issuance
+from gridpact.ledger.certificates.bundles import split
+from gridpact.ledger.certificates.premiums import shares_of
+from gridpact.ledger.rules.interfaces import Sale
 
 SELLERS, BUYERS = ("roof-1", "roof-2", "wind"), ("ann", "bob", "cem", "dan")
 """Of the sellers all but the last have certificates."""
@@ -140,6 +140,6 @@ def test_a_wh_that_two_hold_is_found_with_premiums_too(monkeypatch: pytest.Monke
     sold = {"roof-1": 5, "roof-2": 5, "wind": 9}
     orders = {"ann": (9, 0), "bob": (5, 2), "cem": (5, 3)}
     assert play(sold, orders, [SELLERS[:2]]).held["cem"] == 5
-    monkeypatch.setattr(issuing, "split", copied)
+    monkeypatch.setattr(issuance, "split", copied)
     with pytest.raises(AssertionError, match="two hold the same"):
         play(sold, orders, [SELLERS[:2]])

@@ -15,15 +15,15 @@ from random import Random
 import msgspec
 import numpy as np
 import pytest
-from tests.ledger_bench import TARIFF
-from tests.request_bench import MOST, RequestBench
+from tests.support.ledger_harness import TARIFF
+from tests.support.request_harness import MOST, RequestBench
 
-from gridpact.mechanisms.order_book.matching import Matching
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.mechanisms.requests import dividing, matching
-from gridpact.mechanisms.requests.rules import DEFAULT_RULES
-from gridpact.model import Phase, Side, TieRule
-from gridpact.settlement import Registers
+from gridpact.core.model import Phase, Side, TieRule
+from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.ledger.settlement import Registers
+from gridpact.markets.requests import delivery, matching
+from gridpact.markets.requests.rules import DEFAULT_RULES
 
 CONSUMERS, GENERATORS = ("ann", "bob", "cem"), ("sky", "sol", "sun", "tau")
 MEMBERS = (*CONSUMERS, *GENERATORS)
@@ -98,7 +98,7 @@ def check_slots() -> None:
 
 def test_a_division_that_believes_contracts_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
     """As if every meter had seen all that its owner asked for."""
-    monkeypatch.setattr(dividing, "registers_of", lambda _: Registers(10**6, 10**6))
+    monkeypatch.setattr(delivery, "registers_of", lambda _: Registers(10**6, 10**6))
     with pytest.raises(AssertionError, match="more than meters saw"):
         check_slots()
 

@@ -13,15 +13,15 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gridpact.codec import encode
-from gridpact.settlement.score_parts import (
+from gridpact.core.codec import encode
+from gridpact.ledger.settlement.score_parts import (
     CONSUMER_FACTORS,
     GENERATOR_FACTORS,
     SCORE_MAX_MICRO,
     ScoreParts,
     score_micro,
 )
-from gridpact.settlement.scores import (
+from gridpact.ledger.settlement.scores import (
     CarbonPosition,
     Delivery,
     after_certificates,

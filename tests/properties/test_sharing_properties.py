@@ -12,9 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gridpact.mechanisms.sharing.allocation import Allocation, Community
-from gridpact.mechanisms.sharing.market import price_of
-from gridpact.mechanisms.sharing.rules import (
+from gridpact.core.model import SlotPrices
+from gridpact.markets.sharing.allocation import Allocation, Community
+from gridpact.markets.sharing.market import price_of
+from gridpact.markets.sharing.rules import (
     ALWAYS_S,
     MIDDLE,
     Participation,
@@ -22,7 +23,6 @@ from gridpact.mechanisms.sharing.rules import (
     SharingKey,
     SharingRules,
 )
-from gridpact.model import SlotPrices
 
 Split = Callable[[SharingRules, Sequence[str], Sequence[int], Sequence[int]], Allocation]
 Case = tuple[SharingRules, list[str], list[int], list[int]]

@@ -19,22 +19,22 @@ from random import Random
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.unit.contracts.test_tracing_jobs import assert_as_the_machine
+from tests.support.ledger_harness import LENGTH_S, OPERATOR, UNIT, Signed, engine_of, verify_once
+from tests.support.trace_harness import DSO, PROVIDERS, STATIONS, TraceBench
+from tests.unit.ledger.rules.test_tracing_jobs import assert_as_the_machine
 
-from gridpact.application.application import Application, Candidate
-from gridpact.application.kinds import KINDS
-from gridpact.codec import Wire, decode, sha256
-from gridpact.contracts import tracing_jobs, tracing_moves
-from gridpact.contracts.bodies import CloseAccount, Kind
-from gridpact.contracts.call import Call
-from gridpact.ledger import Entry
-from gridpact.ledger.blocks import FORMAT_VERSION, Proposal
-from gridpact.ledger.envelope import Envelope, Transaction
-from gridpact.model import AccountMode, Phase, Role, Verdict
-from gridpact.model.trace_jobs import TraceJob, TraceMode, TraceNeed, TraceState
-from gridpact.settlement.arbitration import CENTRE, GRID
-from ledger_bench import LENGTH_S, OPERATOR, UNIT, Signed, engine_of, verify_once
-from trace_bench import DSO, PROVIDERS, STATIONS, TraceBench
+from gridpact.core.codec import Wire, decode, sha256
+from gridpact.core.model import AccountMode, Phase, Role, Verdict
+from gridpact.core.model.trace_jobs import TraceJob, TraceMode, TraceNeed, TraceState
+from gridpact.ledger.app.application import Application, Candidate
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.kernel import Entry
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
+from gridpact.ledger.kernel.envelope import Envelope, Transaction
+from gridpact.ledger.rules import tracing_jobs, tracing_steps
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.transactions import CloseAccount, Kind
+from gridpact.ledger.settlement.arbitration import CENTRE, GRID
 
 OTHER = "other-dso"
 COMPANIES = (DSO, OTHER)
@@ -291,7 +291,7 @@ def hired_at_once(patch: Patch) -> None:
     @wraps(rule.handler)
     def handler(call: Call, body: Wire, payload: Wire | None) -> Verdict:
         verdict = rule.handler(call, body, payload)
-        tracing_moves.move_jobs(call.draft, call.rules)
+        tracing_steps.move_jobs(call.draft, call.rules)
         return verdict
 
     patch.setitem(KINDS, Kind.TRACE_PACKAGE, replace(rule, handler=handler))
@@ -322,6 +322,6 @@ def test_a_broken_twin_is_caught(twin: Callable[[Patch], None], monkeypatch: Pat
 
 def test_money_that_is_not_posted_is_noticed(monkeypatch: Patch) -> None:
     """A job that says that it holds nothing, while the account still does."""
-    monkeypatch.setattr(tracing_moves, "_legs", lambda *_: [])
+    monkeypatch.setattr(tracing_steps, "_legs", lambda *_: [])
     with pytest.raises(AssertionError, match="escrow"):
         TraceBench().play({PROVIDERS[0]: "R", PROVIDERS[1]: "R"})

@@ -15,10 +15,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from gridpact.codec import decode, encode
-from gridpact.ledger import statemap
-from gridpact.ledger.statemap import MapLeaf, MapProof, StateMap, verify_map_proof
-from gridpact.ledger.trees import (
+from gridpact.core.codec import decode, encode
+from gridpact.ledger.kernel import statemap
+from gridpact.ledger.kernel.statemap import MapLeaf, MapProof, StateMap, verify_map_proof
+from gridpact.ledger.kernel.trees import (
     Frontier,
     inclusion_proof,
     leaf_hash,

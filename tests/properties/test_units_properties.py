@@ -10,7 +10,7 @@ from fractions import Fraction
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gridpact.units import (
+from gridpact.core.units import (
     INT64_MAX,
     INT64_MIN,
     ceil_divide,

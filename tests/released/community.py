@@ -21,9 +21,9 @@ from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
 import httpx
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
-from gridpact.node.ports import free_ports
+from gridpact.node.runtime.ports import free_ports
 
 PASSPHRASE = "throw-away passphrase 1"  # noqa: S105 - protects test data only
 PASSWORD = "throw-away password 1"  # noqa: S105
@@ -144,12 +144,12 @@ def bill_september(folder: Path) -> None:
     run_office(folder, "import", readings.name)
     run_office(folder, "close", "2024-09", "--date", "2024-10-04")
     # `cancel` and `pay` have no option for the date.
-    with patch("gridpact.cli.community_office.today", return_value=date(2024, 10, 5)):
+    with patch("gridpact.apps.cli.office.commands.today", return_value=date(2024, 10, 5)):
         run_office(folder, "cancel", "2024-0004")
     run_office(folder, "close", "2024-09", "--date", "2024-10-05")
     write_statement(statement, "10.10.2024;2024-0004;2,00")
     run_office(folder, "pay", statement.name)
-    with patch("gridpact.cli.community_pay.datetime") as clock:
+    with patch("gridpact.apps.cli.office.pay.datetime") as clock:
         clock.now.return_value = datetime(2024, 10, 11, 12, tzinfo=VIENNA)
         run_office(folder, "pay")
     readings.unlink()

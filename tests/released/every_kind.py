@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec
-from tests.bargain_bench import bids_of, certified
-from tests.bargain_rows import BARGAINS, MARKET_OF_BARGAINS
-from tests.carbon_bench import ANN, BOB, SLOTS, part, with_carbon
-from tests.ledger_bench import (
+from tests.support.bargain_cases import BARGAINS, MARKET_OF_BARGAINS
+from tests.support.bargain_harness import bids_of, certified
+from tests.support.carbon_harness import ANN, BOB, SLOTS, part, with_carbon
+from tests.support.ledger_harness import (
     DELAY_S,
     LENGTH_S,
     MARKET,
@@ -31,7 +31,7 @@ from tests.ledger_bench import (
     Signed,
     genesis_with,
 )
-from tests.trace_rows import (
+from tests.support.trace_cases import (
     ACCEPTED,
     GRIDCO,
     HASH,
@@ -42,8 +42,21 @@ from tests.trace_rows import (
     open_traces,
 )
 
-from gridpact.codec import Wire, sha256
-from gridpact.contracts.bodies import (
+from gridpact.core.codec import Wire, sha256
+from gridpact.core.model import (
+    AccountMode,
+    Metering,
+    MicrogridBid,
+    Phase,
+    Quality,
+    Role,
+    Side,
+    Verdict,
+)
+from gridpact.core.model.trace_jobs import TraceMode, TraceRight, TraceSame
+from gridpact.ledger.kernel.envelope import sealed_payload
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.transactions import (
     BatchPayload,
     CancelOrder,
     CloseAccount,
@@ -64,19 +77,6 @@ from gridpact.contracts.bodies import (
     SlotReading,
     order_commitment,
 )
-from gridpact.contracts.genesis import Genesis
-from gridpact.ledger.envelope import sealed_payload
-from gridpact.model import (
-    AccountMode,
-    Metering,
-    MicrogridBid,
-    Phase,
-    Quality,
-    Role,
-    Side,
-    Verdict,
-)
-from gridpact.model.trace_jobs import TraceMode, TraceRight, TraceSame
 from gridpact.node import SimulatedKeys
 
 MICROGRIDS = ("a", "a-b", "a.b")
@@ -250,7 +250,7 @@ AGREED_WH = {"a": [-3_000], "a-b": [-1_000], "a.b": [3_900]}
 
 
 def bids(slots: int = 1) -> dict[str, MicrogridBid]:
-    """Those of `bargain_bench` under awkward names."""
+    """Those of `bargain_harness` under awkward names."""
     return dict(zip(MICROGRIDS, bids_of(slots).values(), strict=True))
 
 
@@ -396,7 +396,7 @@ def let_claims_meet(bench: Bench, number: int) -> None:
     """Claims of all kinds wait for one barrier, sent in the reverse of the order of their effects.
 
     Somebody comes and somebody leaves with it; what is done for them before and after shows in the
-    state. Carbon is that of `carbon_bench`, with `a` as Ann and `b` as Bob.
+    state. Carbon is that of `carbon_harness`, with `a` as Ann and `b` as Bob.
     """
     first_s = SLOT + (10 + 5 * number) * LENGTH_S
     cleared_s, later_s = first_s + 2 * LENGTH_S, first_s + 3 * LENGTH_S

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import msgspec
 
-from gridpact.codec import sha256
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
+from gridpact.core.codec import sha256
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import EmbeddedEngine, LedgerStore
 
 Told = tuple[str, str, int]

@@ -11,15 +11,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from unittest.mock import patch
 
-from tests import allowance_rows, community_rows
 from tests.golden.ledger.test_verdicts import TABLE, WORLDS, fork, pass_barrier, world
-from tests.ledger_bench import Bench, Signed
+from tests.support import allowance_cases, community_cases
+from tests.support.ledger_harness import Bench, Signed
 from tests.unit.node.written_ledger import WrittenBench
 
-from gridpact.allowances.shapes import AllowancesPayload, CancelAllowances, TransferAllowances
-from gridpact.application.application import Unreadable
-from gridpact.contracts.bodies import Kind
-from gridpact.model import Verdict
+from gridpact.core.model import Verdict
+from gridpact.ledger.allowances.types import AllowancesPayload, CancelAllowances, TransferAllowances
+from gridpact.ledger.app.application import Unreadable
+from gridpact.ledger.rules.transactions import Kind
 
 PAYLOAD_MAX = 8_192
 """Rows with longer payloads are skipped to keep the files small."""
@@ -59,7 +59,7 @@ def store_world(make_world: Callable[[], Bench], folder: Path) -> WrittenBench:
 
 def move_allowances(bench: Bench) -> None:
     """Cancel and transfer Dan's allowances, because the table's rows compete for Ann's."""
-    scheme, one_allowance = allowance_rows.OPEN, AllowancesPayload(1, "")
+    scheme, one_allowance = allowance_cases.OPEN, AllowancesPayload(1, "")
     transfer = TransferAllowances(scheme, "ann", 0)
     bench.accept(
         bench.write("dan", Kind.ALLOWANCE_CANCEL, CancelAllowances(scheme), one_allowance),
@@ -104,8 +104,8 @@ class World:
         self.pass_barrier(bench)
 
     def pass_barrier(self, bench: Bench) -> None:
-        if self.make is community_rows.world:
-            bench.accept(community_rows.next_barrier(bench))
+        if self.make is community_cases.world:
+            bench.accept(community_cases.next_barrier(bench))
         else:
             pass_barrier(bench)
 

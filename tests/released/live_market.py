@@ -15,15 +15,15 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
-from tests.unit.cli.small_run import SCENARIO, write_scenario
-from tests.unit.live.stepped_clock import Clocks, live
+from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
+from tests.unit.simulation.live.stepped_clock import Clocks, live
 
-from gridpact.contracts.bodies import Kind, ReadingPayload, ReportReading
-from gridpact.contracts.keys import party_key
-from gridpact.inputs import load_scenario
-from gridpact.live import LiveMarket, StandingLimits
-from gridpact.model import Quality, Verdict
+from gridpact.core.model import Quality, Verdict
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
 from gridpact.node import SimulatedKeys, Wallet, audit_ledger
+from gridpact.simulation.live import LiveMarket, StandingLimits
+from gridpact.simulation.scenario import load_scenario
 
 HOUR_S = 3600
 START_S = 1_709_852_400

@@ -15,11 +15,11 @@ from typing import Any
 
 import msgspec
 
-from gridpact.meter.keeping import Kept, KeptOrder
-from gridpact.meter.prices import SlotPrice
-from gridpact.meter.settings import read_meter
-from gridpact.meter.slots import Direction, Register
-from gridpact.model import Side
+from gridpact.apps.meter.prices import SlotPrice
+from gridpact.apps.meter.settings import read_meter
+from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.store import Kept, KeptOrder
+from gridpact.core.model import Side
 
 SETTINGS = '[source]\ntopic = "tele/meter/SENSOR"\n\n[prices]\nretail = 32\nfeed_in = 8\n'
 START_S = 1_717_365_600

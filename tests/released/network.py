@@ -12,8 +12,8 @@ from pathlib import Path
 
 import msgspec
 
+from gridpact.core.model import Verdict
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.model import Verdict
 from gridpact.node.devnet import Devnet
 
 SLOTS = 2

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from tests.released.live_market import NEXT_READING_WH, resume_market
 
-from gridpact.model import Quality
+from gridpact.core.model import Quality
 from gridpact.node import audit_ledger
 
 RELEASES = ["583b1d35"]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from tests.released.meter import count_next_hour, open_store, read_contents
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
 RELEASES = ["583b1d35"]
 

@@ -15,12 +15,12 @@ import msgspec
 import pytest
 from tests.released.feeding import Next, Stays, go_on
 
-from gridpact.application.kinds import KINDS
-from gridpact.application.statements import open_claim
-from gridpact.contracts.bodies import Kind
-from gridpact.ledger.envelope import Envelope
-from gridpact.ledger.proofs import check_proof, read_proof
-from gridpact.model import Verdict
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.proof_values import open_claim
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.kernel.proofs import check_proof, read_proof
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import (
     LedgerStore,
     audit_ledger,

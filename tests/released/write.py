@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import msgspec
-from tests.bargain_bench import RULES, certified, genesis_of
 from tests.golden.ledger.test_verdicts import (
     ENVELOPES,
     TABLE,
@@ -23,7 +22,10 @@ from tests.golden.ledger.test_verdicts import (
     told_at_barrier,
     world,
 )
-from tests.ledger_bench import (
+from tests.released import every_kind, feeding, kinds
+from tests.released.feeding import Next, Stays, Told
+from tests.support.bargain_harness import RULES, certified, genesis_of
+from tests.support.ledger_harness import (
     DAY,
     LENGTH_S,
     MARKET,
@@ -34,9 +36,7 @@ from tests.ledger_bench import (
     Signed,
     genesis_with,
 )
-from tests.released import every_kind, feeding, kinds
-from tests.released.feeding import Next, Stays, Told
-from tests.trace_bench import PROVIDERS, STATIONS, TraceBench
+from tests.support.trace_harness import PROVIDERS, STATIONS, TraceBench
 from tests.unit.node.written_ledger import (
     LATER,
     SEED,
@@ -45,13 +45,14 @@ from tests.unit.node.written_ledger import (
     written_day,
 )
 
-from gridpact.application.application import BlockResult, Candidate, Unreadable
-from gridpact.codec import sha256
-from gridpact.contracts.genesis import Genesis
-from gridpact.ledger.blocks import Proposal
-from gridpact.ledger.proofs import proof_bytes
-from gridpact.model import Phase, Role, Verdict
-from gridpact.model.trace_jobs import TraceMode
+from gridpact.core.codec import sha256
+from gridpact.core.model import Phase, Role, Verdict
+from gridpact.core.model.trace_jobs import TraceMode
+from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.kernel.blocks import Proposal
+from gridpact.ledger.kernel.proofs import proof_bytes
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.settlement.arbitration import CENTRE
 from gridpact.node import (
     LedgerStore,
     SimulatedKeys,
@@ -61,7 +62,6 @@ from gridpact.node import (
     prove_transaction,
     snapshot_ledger,
 )
-from gridpact.settlement.arbitration import CENTRE
 
 HERE = Path(__file__).parent
 WINDOW_S = SLOT + LENGTH_S

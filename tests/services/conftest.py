@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Browser, sync_playwright
 
-from gridpact.errors import InputError
+from gridpact.core.errors import InputError
 from gridpact.node.cometbft import find_program
 
 

@@ -7,8 +7,8 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node.replica import serve
 from gridpact.node.replica.engine import ReplicaEngine
 

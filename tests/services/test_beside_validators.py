@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 from litestar.testing import TestClient
 
-from gridpact.codec import sha256
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.sites import validator_site
+from gridpact.core.codec import sha256
+from gridpact.core.model import Verdict
 from gridpact.lab.load import validator_names
 from gridpact.lab.workload import Workload
-from gridpact.model import Verdict
 from gridpact.node import LedgerStore
 from gridpact.node.devnet import Devnet
-from gridpact.web.app import make_app
-from gridpact.web.sites import validator_site
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

@@ -8,14 +8,14 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import SCENARIO, call, write_scenario
-from tests.unit.outsourcing.test_jobs import share_of
+from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
+from tests.unit.simulation.outsourcing.test_jobs import share_of
 
 from gridpact.lab.chains import Communities, begin_anchoring, found_communities, make_communities
 from gridpact.lab.load import SEED, workload_of
 from gridpact.lab.workload import send
 from gridpact.node import LedgerStore, audit_ledger
-from gridpact.node.anchoring import compare_anchors
+from gridpact.node.verification.anchoring import compare_anchors
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

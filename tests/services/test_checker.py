@@ -15,18 +15,18 @@ from threading import Thread
 import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
-from tests.community_folder import ADA, SUNS, TODAY, join, month, new_office
-from tests.document_forgeries import FORGERIES, Sent
-from tests.unit.cli.small_run import call
+from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
+from tests.support.document_forgeries import FORGERIES, Sent
+from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.cancelling import cancel
-from gridpact.community.closing import close
-from gridpact.community.issued import DOCUMENTS, plan_of
+from gridpact.apps.web.checker import checker_page
+from gridpact.apps.web.checker.page import _script
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.model import LineKind
-from gridpact.node.signing.keyfile import unlock
-from gridpact.web.checker import checker_page
-from gridpact.web.checker.page import _script
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import DOCUMENTS, plan_of
+from gridpact.core.model import LineKind
+from gridpact.node.signer.keyfile import unlock
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

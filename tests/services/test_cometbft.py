@@ -20,17 +20,14 @@ from typing import Self
 
 import msgspec
 import pytest
-from tests.ledger_bench import LENGTH_S, SLOT, WAY, Bench, Signed, decided_by
-from tests.unit.cli.small_run import SCENARIO, write_scenario
+from tests.support.ledger_harness import LENGTH_S, SLOT, WAY, Bench, Signed, decided_by
+from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
-from gridpact.codec import decode, sha256
-from gridpact.contracts.genesis import Genesis
-from gridpact.day.opening import genesis_of
-from gridpact.day.trader import DayTrader
-from gridpact.errors import InputError, StoreError
-from gridpact.inputs import load_profiles, load_scenario
-from gridpact.ledger.blocks import EngineState, Record, validators_id
-from gridpact.model import Phase, Scenario, Verdict
+from gridpact.core.codec import decode, sha256
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Phase, Scenario, Verdict
+from gridpact.ledger.kernel.blocks import EngineState, Record, validators_id
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import (
     EmbeddedEngine,
     EnginePort,
@@ -45,9 +42,12 @@ from gridpact.node.cometbft import (
     begin_from_peers,
     write_homes,
 )
-from gridpact.node.cometbft.homes import read_settings, validator_keys
+from gridpact.node.cometbft.folders import read_settings, validator_keys
 from gridpact.node.cometbft.rpc import RpcClient
-from gridpact.node.intake import Outcome
+from gridpact.node.engine.intake import Outcome
+from gridpact.simulation.runner.genesis import genesis_of
+from gridpact.simulation.runner.trader import DayTrader
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 pytestmark = [
     pytest.mark.service,

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.community_folder import (
+from tests.support.community_folder import (
     ADA,
     BOOKED,
     DAYS,
@@ -31,21 +31,21 @@ from tests.community_folder import (
 )
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.community.accounts import BATCHES, PAYMENTS
-from gridpact.community.issued import PLAN
+from gridpact.apps.cli import app
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.community.people import read_people
-from gridpact.contracts.keys import party_key
-from gridpact.errors import InputError, StoreError
-from gridpact.ledger import Account
-from gridpact.mechanisms.sharing.days.shapes import (
+from gridpact.community.payments.balances import BATCHES, PAYMENTS
+from gridpact.community.periods.issue_log import PLAN
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Bill
+from gridpact.ledger.kernel import Account
+from gridpact.ledger.rules.keys import party_key
+from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
     DocumentCount,
     MemberDay,
 )
-from gridpact.model import Bill
 from gridpact.node import audit_ledger
 
 KILLS = int(os.environ.get("GRIDPACT_KILLS", "10"))
@@ -53,7 +53,12 @@ KILLS = int(os.environ.get("GRIDPACT_KILLS", "10"))
 COMMANDS = "members", "import", "close", "pay", "cancel"
 RULED = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
 """What the state has of people, without what counts transactions."""
-LOADED = ["gridpact.community.importing", "gridpact.community.pages", "facturx", "typst"]
+LOADED = [
+    "gridpact.community.readings.importer",
+    "gridpact.community.preview_pages",
+    "facturx",
+    "typst",
+]
 """What commands would load each time."""
 FORKS = get_context("forkserver")
 TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Erzeugung\n"
@@ -62,7 +67,7 @@ TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Er
 def run(arguments: list[str]) -> None:
     """Run a command to its end, in December."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.cli.community_office.today", lambda: BOOKED)
+        patch.setattr("gridpact.apps.cli.office.commands.today", lambda: BOOKED)
         result = CliRunner().invoke(app, ["community", *arguments])
     if result.exception is not None:
         raise result.exception

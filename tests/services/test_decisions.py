@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from tests.released.network import ORDERS, SLOTS, decide
-from tests.unit.cli.small_run import call, write_scenario
+from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.lab.workload import Workload
 from gridpact.node import audit_ledger

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
-from gridpact.contracts.keys import VOTING, VotingWeights
+from gridpact.core.model import OPEN_PHASES, Phase, Verdict
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.model import OPEN_PHASES, Phase, Verdict
+from gridpact.ledger.rules.keys import VOTING, VotingWeights
 from gridpact.node import EnginePort, audit_ledger
 from gridpact.node.devnet import Devnet
 

@@ -10,10 +10,10 @@ import os
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import call, write_scenario
+from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.consensus.engines import NETWORK_ENGINES, VALIDATORS
-from gridpact.errors import InputError
+from gridpact.core.errors import InputError
 from gridpact.lab.faults.history import read_chain
 from gridpact.node import audit_ledger
 from gridpact.node.cometbft import find_program

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page
-from tests.served_site import serving
-from tests.tutorials import follow, runner, steps
-from tests.unit.live.stepped_clock import Clocks, SteppedClock
+from tests.support.served_site import serving
+from tests.support.tutorials import follow, runner, steps
+from tests.unit.simulation.live.stepped_clock import Clocks, SteppedClock
 
-from gridpact.community.issued import plan_of
+from gridpact.apps.web.sites import community_site, live_site
 from gridpact.community.office import Office
-from gridpact.live.demo import demo_scenario
-from gridpact.web.sites import community_site, live_site
+from gridpact.community.periods.issue_log import plan_of
+from gridpact.simulation.live.demo import demo_scenario
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 PAGE = "start-member.md"

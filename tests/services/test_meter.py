@@ -13,14 +13,14 @@ from contextlib import contextmanager
 import pytest
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
-from tests.ledger_bench import SLOT
-from tests.market_server import serving
+from tests.support.ledger_harness import SLOT
+from tests.support.market_server import serving
 
-from gridpact.meter.counting import Limits
-from gridpact.meter.home_assistant import ENTITIES
-from gridpact.meter.keeping import Kept
-from gridpact.model import Verdict
-from gridpact.node.ports import free_ports
+from gridpact.apps.meter.home_assistant import ENTITIES
+from gridpact.apps.meter.registers import Limits
+from gridpact.apps.meter.store import Kept
+from gridpact.core.model import Verdict
+from gridpact.node.runtime.ports import free_ports
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 SPEED = 600

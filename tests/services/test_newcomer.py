@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 from tests.released.network import ORDERS, SLOTS, decide
-from tests.unit.cli.small_run import call
+from tests.unit.apps.cli.small_run import call
 
-from gridpact.application.genesis_files import genesis_to_json
+from gridpact.core.model import Verdict
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.model import Verdict
+from gridpact.ledger.app.genesis_files import genesis_to_json
 from gridpact.node import audit_ledger
 from gridpact.node.devnet import Devnet
-from gridpact.node.ports import free_ports
+from gridpact.node.runtime.ports import free_ports
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

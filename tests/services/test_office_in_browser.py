@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page
-from tests.community_folder import DAYS, FIRST, KEY, TODAY, day_file, new_office, unlock
-from tests.served_site import serving
+from tests.support.community_folder import DAYS, FIRST, KEY, TODAY, day_file, new_office, unlock
+from tests.support.served_site import serving
 
-from gridpact.web.accounts import Role
-from gridpact.web.sites import community_site
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.sites import community_site
 
 pytestmark = pytest.mark.service
 NOON_S = int(datetime.combine(TODAY, time(12), UTC).timestamp())

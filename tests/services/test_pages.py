@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page
-from tests.community_folder import KEY, TODAY, month, new_office, unlock
-from tests.served_site import serving
-from tests.unit.day.small_day import scenario_in
-from tests.unit.live.stepped_clock import SteppedClock
+from tests.support.community_folder import KEY, TODAY, month, new_office, unlock
+from tests.support.served_site import serving
+from tests.unit.simulation.live.stepped_clock import SteppedClock
+from tests.unit.simulation.runner.small_day import scenario_in
 
-from gridpact.community.closing import close
-from gridpact.community.issued import plan_of
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.sites import community_site, live_site
 from gridpact.community.office import Office
-from gridpact.web.accounts import Role
-from gridpact.web.sites import community_site, live_site
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import plan_of
 
 pytestmark = pytest.mark.service
 HOUR_S = 3600

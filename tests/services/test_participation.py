@@ -8,10 +8,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.participation_day import DAYS, HOMES, credited, scenario_in, took_part
+from tests.support.participation_day import DAYS, HOMES, credited, scenario_in, took_part
 
-from gridpact.day.run import run_scenario
 from gridpact.node import audit_ledger
+from gridpact.simulation.runner.run import run_scenario
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser
-from tests.community_folder import new_office
-from tests.served_site import serving
+from tests.support.community_folder import new_office
+from tests.support.served_site import serving
 
-from gridpact.web.accounts import Role
-from gridpact.web.passkeys.store import passkeys_of
-from gridpact.web.sites import community_site
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.passkeys.store import passkeys_of
+from gridpact.apps.web.sites import community_site
 
 pytestmark = pytest.mark.service
 DEVICE = {

@@ -13,8 +13,8 @@ from tests.released.network import decide
 from gridpact.lab.workload import Signed
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.node.devnet import Devnet
-from gridpact.node.ports import free_ports
 from gridpact.node.replica import read_settings, write_settings
+from gridpact.node.runtime.ports import free_ports
 
 pytestmark = pytest.mark.slow
 

@@ -12,18 +12,18 @@ import signal
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench, decided_by
+from tests.support.ledger_harness import Bench, decided_by
 
-from gridpact.codec import sha256
-from gridpact.contracts.genesis import Genesis
-from gridpact.files import OWNER_ONLY, write_atomically
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
+from gridpact.core.codec import sha256
+from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import Refusal, SimulatedKeys
 from gridpact.node.cometbft import CometbftValidator, Timing, write_homes
-from gridpact.node.signing import SignerGoneError, allow, show
-from gridpact.node.signing.cometbft_signer import CometbftPosition
-from gridpact.node.signing.keyfile import PASSPHRASE
+from gridpact.node.signer import SignerGoneError, allow, show
+from gridpact.node.signer.cometbft_signer import CometbftPosition
+from gridpact.node.signer.keyfile import PASSPHRASE
 
 pytestmark = [
     pytest.mark.service,

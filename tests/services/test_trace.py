@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.application.genesis_files import genesis_hash
-from gridpact.cli import app
-from gridpact.codec import decode
-from gridpact.consensus.shape import Decide
+from gridpact.apps.cli import app
+from gridpact.consensus.state_machine import Decide
 from gridpact.consensus.trace import Step, read_trace, replica_of
+from gridpact.core.codec import decode
 from gridpact.lab.load import load_network, put_load, workload_of
 from gridpact.lab.simulator.replay import replay, trace_files
-from gridpact.ledger.blocks import record_hash
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.node import LedgerStore
 from gridpact.node.devnet import Devnet
 from gridpact.node.replica.blocks import Block

@@ -10,17 +10,17 @@ import asyncio
 from pathlib import Path
 
 import pytest
-from tests.unit.cli.small_run import SCENARIO, write_scenario
+from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
-from gridpact.contracts.keys import VOTING, VotingWeights
-from gridpact.day.opening import genesis_of
-from gridpact.day.run import run_scenario
-from gridpact.day.trader import DayTrader
-from gridpact.inputs import load_profiles, load_scenario
-from gridpact.model import Scenario, SlotResult
+from gridpact.core.model import Scenario, SlotResult
+from gridpact.ledger.rules.keys import VOTING, VotingWeights
 from gridpact.node import LedgerStore, SimulatedKeys, Wallet, audit_ledger
 from gridpact.node.devnet import Devnet
-from gridpact.node.door import RemoteEngine
+from gridpact.node.rpc import RemoteEngine
+from gridpact.simulation.runner.genesis import genesis_of
+from gridpact.simulation.runner.run import run_scenario
+from gridpact.simulation.runner.trader import DayTrader
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from gridpact.application.application import BlockResult, Candidate
 from gridpact.lab.faults.kill_writer import write
-from gridpact.ledger.blocks import Proposal
+from gridpact.ledger.app.application import BlockResult, Candidate
+from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.node import LedgerStore
 
 

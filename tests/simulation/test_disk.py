@@ -18,10 +18,10 @@ from pathlib import Path
 
 import pytest
 
-from gridpact.codec import sha256
-from gridpact.errors import InputError, StoreError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Phase, Verdict
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.model import Phase, Verdict
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 
 SLOTS = 4

@@ -20,18 +20,8 @@ from random import Random
 
 import pytest
 
-from gridpact.application.genesis_files import genesis_from_json
-from gridpact.contracts.bodies import (
-    Deposit,
-    GrantRole,
-    Kind,
-    MoneyPayload,
-    MovePhase,
-    OrderPayload,
-    PlaceOrder,
-    RotateKey,
-)
-from gridpact.errors import InputError, StoreError
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import OPERATOR, Phase, Side, Verdict
 from gridpact.lab.workload import (
     MARKET,
     NEVER_S,
@@ -41,10 +31,20 @@ from gridpact.lab.workload import (
     send,
     start_of,
 )
-from gridpact.model import OPERATOR, Phase, Side, Verdict
+from gridpact.ledger.app.genesis_files import genesis_from_json
+from gridpact.ledger.rules.transactions import (
+    Deposit,
+    GrantRole,
+    Kind,
+    MoneyPayload,
+    MovePhase,
+    OrderPayload,
+    PlaceOrder,
+    RotateKey,
+)
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
-from gridpact.node.audit import AuditReport
-from gridpact.node.signature_worker import verify_signature
+from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.verification.audit import AuditReport
 
 pytestmark = pytest.mark.slow
 
@@ -98,7 +98,7 @@ class InThisProcess:
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Starting a worker for each of a thousand audits would be most of the time."""
-    monkeypatch.setattr("gridpact.node.audit.VerifierProcess", InThisProcess)
+    monkeypatch.setattr("gridpact.node.verification.audit.VerifierProcess", InThisProcess)
 
 
 def refused(load: Workload) -> list[Signed]:

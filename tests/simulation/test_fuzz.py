@@ -13,23 +13,23 @@ from random import Random
 import msgspec
 import pytest
 
-from gridpact.application.application import Application, Candidate
-from gridpact.application.kinds import KINDS
-from gridpact.codec import CodecError, decode, encode, sha256
-from gridpact.contracts.bodies import (
+from gridpact.core.codec import CodecError, decode, encode, sha256
+from gridpact.core.model import AccountMode, Phase, Quality, Role, Verdict
+from gridpact.lab.fuzzing import transaction_mutants
+from gridpact.lab.fuzzing.corruption import broken
+from gridpact.lab.fuzzing.strategies import Shapes, examples
+from gridpact.lab.fuzzing.transactions import fuzz_transactions
+from gridpact.lab.workload import Workload, meter_of, send, start_of
+from gridpact.ledger.app.application import Application, Candidate
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.kernel import Account, Draft, Entry
+from gridpact.ledger.rules.transactions import (
     Kind,
     MoneyPayload,
     ReadingPayload,
     ReportReading,
     Withdraw,
 )
-from gridpact.lab.fuzzing import forge
-from gridpact.lab.fuzzing.damage import broken
-from gridpact.lab.fuzzing.shapes import Shapes, examples
-from gridpact.lab.fuzzing.transactions import fuzz_transactions
-from gridpact.lab.workload import Workload, meter_of, send, start_of
-from gridpact.ledger import Account, Draft, Entry
-from gridpact.model import AccountMode, Phase, Quality, Role, Verdict
 from gridpact.node import EmbeddedEngine
 
 COUNT = 2_000
@@ -44,10 +44,12 @@ def test_two_thousand_mutants_are_refused_by_name() -> None:
     assert report.sent >= COUNT
     assert sum(report.by_verdict.values()) == sum(report.by_mutation.values()) == report.sent
     assert told[-1] == (COUNT, COUNT)
-    by_bytes = {verdict.name for verdict in forge.ENVELOPE_VERDICTS - {Verdict.MEMPOOL_FULL}}
+    by_bytes = {
+        verdict.name for verdict in transaction_mutants.ENVELOPE_VERDICTS - {Verdict.MEMPOOL_FULL}
+    }
     assert by_bytes < set(report.by_verdict)
     assert len(set(report.by_verdict) - by_bytes) >= 20
-    assert len(report.by_mutation) == len(set(forge.FAULTS) | {"strange"})
+    assert len(report.by_mutation) == len(set(transaction_mutants.FAULTS) | {"strange"})
 
 
 def test_same_seed_sends_the_same_bytes() -> None:
@@ -80,7 +82,7 @@ def test_twin_that_believes_every_signature(monkeypatch: pytest.MonkeyPatch) -> 
         answer.set_result(b"\x01" * len(checks))
         return answer
 
-    monkeypatch.setattr("gridpact.node.verifier.VerifierProcess.ask", believed)
+    monkeypatch.setattr("gridpact.node.engine.verifier.VerifierProcess.ask", believed)
     assert any("not BAD_SIGNATURE" in text for text in found_by())
 
 
@@ -115,7 +117,7 @@ def test_twin_whose_refusals_leave_a_trace(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_twin_that_forgets_to_use_a_nonce(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "gridpact.application.application.uses_nonce", lambda verdict: verdict == Verdict.ACCEPTED
+        "gridpact.ledger.app.application.uses_nonce", lambda verdict: verdict == Verdict.ACCEPTED
     )
     assert found_by()
 
@@ -173,7 +175,7 @@ def test_flood_in_one_name_leaves_room_for_others(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Anybody can write junk in a member's name; it fills that member's share and no more."""
-    monkeypatch.setattr("gridpact.node.intake.WAITING_PER_SENDER_MAX", 50)
+    monkeypatch.setattr("gridpact.node.engine.intake.WAITING_PER_SENDER_MAX", 50)
 
     async def run() -> None:
         load = Workload(1, 3)

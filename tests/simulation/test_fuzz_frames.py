@@ -11,11 +11,11 @@ from itertools import islice
 import pytest
 from typer.testing import CliRunner
 
-from gridpact.cli import app
+from gridpact.apps.cli import app
 from gridpact.consensus import frames
 from gridpact.consensus.raft import RaftMessage, RaftReplica
 from gridpact.consensus.raft.messages import TimeoutNow
-from gridpact.consensus.shape import Reason
+from gridpact.consensus.state_machine import Reason
 from gridpact.lab.fuzzing.frames import FAULTS, fuzz_frames, mutants
 
 COUNT = 10_000

@@ -12,16 +12,16 @@ from pathlib import Path
 
 import pytest
 
-from gridpact.codec import sha256
-from gridpact.errors import StoreError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import StoreError
+from gridpact.core.model import Verdict
 from gridpact.lab.faults import kill
 from gridpact.lab.faults.kill import ROUNDS_PER_LEDGER, KillReport, kill_rounds
 from gridpact.lab.faults.kill_writer import READY, STARTING
 from gridpact.lab.workload import Workload, send
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
-from gridpact.node.verifier import VerifierProcess
+from gridpact.node.engine.verifier import VerifierProcess
 
 pytestmark = pytest.mark.slow
 

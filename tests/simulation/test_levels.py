@@ -7,7 +7,7 @@ import pytest
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator import Request
 from gridpact.lab.simulator.levels import BROKEN_LEVELS
-from gridpact.lab.simulator.levels.slaves import slave_run
+from gridpact.lab.simulator.levels.child_chains import slave_run
 from gridpact.lab.simulator.schedule import BEARS_LIARS, CHAINS_NAME
 
 pytestmark = pytest.mark.slow

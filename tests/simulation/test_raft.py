@@ -14,7 +14,7 @@ import pytest
 from gridpact.consensus.quorum import CountedQuorum
 from gridpact.consensus.raft import Profile, Rules
 from gridpact.consensus.raft.timeouts import RandomTimeout
-from gridpact.consensus.shape import Propose
+from gridpact.consensus.state_machine import Propose
 from gridpact.lab.simulator import (
     KINDS,
     PROTOCOLS,
@@ -27,8 +27,8 @@ from gridpact.lab.simulator import (
     shrink,
 )
 from gridpact.lab.simulator.faults import Action
+from gridpact.lab.simulator.mutants import BROKEN, BrokenTwin
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.twins import BROKEN, BrokenTwin
 
 pytestmark = pytest.mark.slow
 

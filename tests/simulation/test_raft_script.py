@@ -25,11 +25,11 @@ from gridpact.consensus.raft import (
     recover,
     weighted_raft,
 )
-from gridpact.consensus.shape import Decide, Propose, Reconfigure, TimerFired
+from gridpact.consensus.state_machine import Decide, Propose, Reconfigure, TimerFired
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.raft_watch import RaftWatch
+from gridpact.lab.simulator.raft_invariants import RaftWatch
 from gridpact.lab.simulator.world import World
 
 NAMES = ("a", "b", "c", "d", "e")

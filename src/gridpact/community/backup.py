@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.lists import write_list
+from gridpact.community.json_lists import write_list
 from gridpact.community.office import LEDGER, SETTINGS
-from gridpact.errors import InputError, Problem, StoreError
-from gridpact.files import OWNER_ONLY, write_durably, written_aside
-from gridpact.node.copying import copy_database, copy_ledger
-from gridpact.node.store import GENESIS
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
+from gridpact.node.storage.backup import copy_database, copy_ledger
+from gridpact.node.storage.store import GENESIS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

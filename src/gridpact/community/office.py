@@ -13,12 +13,13 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.application.genesis_files import GENESIS_VERSION, genesis_hash
-from gridpact.codec import Wire, WireType
 from gridpact.community.settings import Settings, read_settings
-from gridpact.contracts.bodies import Barrier, Kind
-from gridpact.contracts.call import RULES_VERSION
-from gridpact.contracts.genesis import (
+from gridpact.core.codec import Wire, WireType
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
+from gridpact.core.model import Clock, Party, Role, Verdict
+from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
+from gridpact.ledger.rules.genesis import (
     FallbackRule,
     Genesis,
     GenesisParty,
@@ -26,22 +27,21 @@ from gridpact.contracts.genesis import (
     Market,
     Validator,
 )
-from gridpact.contracts.keys import CLOCK, claim_key, party_key
-from gridpact.errors import InputError, Problem
-from gridpact.files import LOCK, take_lock, write_atomically, written_aside
-from gridpact.mechanisms.sharing.days.shapes import CommunityDay
-from gridpact.mechanisms.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
-from gridpact.model import Clock, Party, Role, Verdict
-from gridpact.node.engines import EMBEDDED
-from gridpact.node.local_engine import LiveLedger
-from gridpact.node.sending import Author, Written, send
-from gridpact.node.signing.keyfile import SigningKey, new_key, public_key
-from gridpact.node.store import LedgerStore
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.keys import CLOCK, claim_key, party_key
+from gridpact.ledger.rules.transactions import Barrier, Kind
+from gridpact.markets.sharing.days.types import CommunityDay
+from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
+from gridpact.node.client.submission import Author, Written, send
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.engine.local import LiveLedger
+from gridpact.node.signer.keyfile import SigningKey, new_key, public_key
+from gridpact.node.storage.store import LedgerStore
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.ledger import Entry
+    from gridpact.ledger.kernel import Entry
 
 SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
 OFFICE, MARKET = "office", "community"

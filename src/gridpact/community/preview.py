@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
-from gridpact.community.billing import Billing, Outcome, Prices
-from gridpact.community.energies import ALLOCATED, FED_IN, SHARED, by_day, rules_for
-from gridpact.community.members import key_of, read_members
-from gridpact.community.meter_files import odd_peaks, read_meter_files
-from gridpact.community.operator_report import Difference, differences
+from gridpact.community.invoicing import Party
+from gridpact.community.invoicing.words import Wording
+from gridpact.community.membership.table import key_of, read_members
+from gridpact.community.periods.billing import Billing, Outcome, Prices
+from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
+from gridpact.community.readings.operator_report import Difference, differences
+from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day, rules_for
 from gridpact.community.settings import SHARED_CENTS, cents_text
 from gridpact.community.words import say
-from gridpact.errors import InputError, Problem
-from gridpact.inputs.calendar import parse_zone
-from gridpact.inputs.profile_table import listed
-from gridpact.invoicing import Party
-from gridpact.invoicing.words import Wording
-from gridpact.reports.amounts import counted, energy_text, price_text
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.amounts import counted, energy_text, price_text
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.simulation.scenario.profile_table import listed
 
 NAMES_MAX = 5
 """Of members that a remark names."""
@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.energies import Energies
-    from gridpact.community.members import Holding, Member
+    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.readings.series import Energies
 
     Days = NDArray[np.bool_]
 

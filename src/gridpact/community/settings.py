@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from gridpact.errors import InputError, Problem
-from gridpact.inputs.calendar import FIRST_DATE, LAST_DATE, parse_zone
-from gridpact.inputs.toml_file import read_toml
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone
+from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
     from datetime import tzinfo

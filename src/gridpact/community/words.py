@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from gridpact.invoicing.words import Wording
+    from gridpact.community.invoicing.words import Wording
 
 WORDS = {
     "community": ("Energiegemeinschaft", "Energy community"),

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from enum import Enum
 
-from gridpact.codec import CodecError, Name, Natural, PositiveQuantity, Wire, decode, encode
 from gridpact.consensus.quorum import majority
+from gridpact.core.codec import CodecError, Name, Natural, PositiveQuantity, Wire, decode, encode
 
 BASE_WEIGHT = 20
 LEVELS_MAX = 20

@@ -9,7 +9,7 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, NamedTuple, cast
 
-from gridpact.plugins import added
+from gridpact.core.plugins import added
 
 if TYPE_CHECKING:
     from gridpact.consensus.protocol import ConsensusProtocol

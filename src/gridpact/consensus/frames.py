@@ -12,7 +12,7 @@ from typing import Generic, TypeVar
 
 import msgspec
 
-from gridpact.consensus.shape import Reason, Signer, Suspect, Verifier
+from gridpact.consensus.state_machine import Reason, Signer, Suspect, Verifier
 
 FRAME_VERSION = 1
 CHAIN_BYTES = 8

@@ -15,7 +15,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.consensus.configuration import Configuration
-from gridpact.consensus.shape import Finality, Replica, Signer, Verifier
+from gridpact.consensus.state_machine import Finality, Replica, Signer, Verifier
 
 Position = Any
 """How far a replica has bound itself: a small frozen struct of the protocol, kept by the signer."""

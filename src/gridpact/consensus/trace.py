@@ -19,8 +19,16 @@ import msgspec
 
 from gridpact.consensus.engines import REPLICA_ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin
-from gridpact.consensus.shape import Decide, Effect, Event, Finality, Replica, Signer, Verifier
-from gridpact.errors import InputError, Problem
+from gridpact.consensus.state_machine import (
+    Decide,
+    Effect,
+    Event,
+    Finality,
+    Replica,
+    Signer,
+    Verifier,
+)
+from gridpact.core.errors import InputError, Problem
 
 TRACE = "trace"
 """Name of the first trace in a validator's folder; each start makes one more, `trace-1` and on."""

@@ -14,7 +14,7 @@ from msgspec import Meta
 
 from gridpact.consensus.configuration import VOTERS_MAX
 from gridpact.consensus.frames import PAYLOAD_MAX, signed
-from gridpact.consensus.shape import Verifier
+from gridpact.consensus.state_machine import Verifier
 
 Number = Annotated[int, Meta(ge=0, le=2**62)]
 Digest = Annotated[bytes, Meta(min_length=32, max_length=32)]

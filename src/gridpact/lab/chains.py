@@ -6,15 +6,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from gridpact.day import genesis_of
-from gridpact.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Role, Scenario
 from gridpact.lab.community_days import scenario_of
 from gridpact.lab.load import SEED, found_network, load_network
-from gridpact.model import Role, Scenario
 from gridpact.node import EnginePort, SimulatedKeys
 from gridpact.node.devnet import LEDGER, Devnet
-from gridpact.outsourcing.anchorers import Anchorers
-from gridpact.outsourcing.driver import ChainDriver, genesis_of_trace
+from gridpact.simulation.outsourcing.anchorers import Anchorers
+from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
+from gridpact.simulation.runner import genesis_of
 
 MASTER = "master"
 MASTER_ENGINE, SLAVE_ENGINE = "ea-dpos", "improved-pbft"

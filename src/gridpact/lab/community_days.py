@@ -8,27 +8,27 @@ from dataclasses import fields, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from gridpact.day import DayTrader
-from gridpact.day.slot_carbon import SECONDS_PER_HOUR, T_PER_MWH_PER_MG_PER_KWH
-from gridpact.errors import InvariantError
-from gridpact.grid import lagging_q_var
-from gridpact.inputs import import_mg_per_kwh, load_profiles
-from gridpact.lab.lying_clouds import command_of
-from gridpact.mechanisms import MARKETS, load
-from gridpact.model import Scenario, SlotResult
-from gridpact.model.grid import Bus, NominalLoad, Switch, SwitchKind
-from gridpact.model.trace_jobs import TraceMode
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import Scenario, SlotResult
+from gridpact.core.model.grid import Bus, NominalLoad, Switch, SwitchKind
+from gridpact.core.model.trace_jobs import TraceMode
+from gridpact.core.registry import MARKETS, load
+from gridpact.energy.grid import lagging_q_var
+from gridpact.lab.faulty_providers import command_of
 from gridpact.node import SimulatedKeys, Wallet
-from gridpact.outsourcing.communities import Community
-from gridpact.outsourcing.driver import ChainDriver
-from gridpact.outsourcing.jobs import JobTerms, OutsourcedRun, trace_on
-from gridpact.outsourcing.packages import PLACES, GridPart
+from gridpact.simulation.outsourcing.communities import Community
+from gridpact.simulation.outsourcing.driver import ChainDriver
+from gridpact.simulation.outsourcing.jobs import JobTerms, OutsourcedRun, trace_on
+from gridpact.simulation.outsourcing.packages import PLACES, GridPart
+from gridpact.simulation.runner import DayTrader
+from gridpact.simulation.runner.slot_carbon import SECONDS_PER_HOUR, T_PER_MWH_PER_MG_PER_KWH
+from gridpact.simulation.scenario import import_mg_per_kwh, load_profiles
 
 if TYPE_CHECKING:
-    from gridpact.day.lines import Lines
-    from gridpact.model import CarbonPolicy
+    from gridpact.core.model import CarbonPolicy
     from gridpact.node import EnginePort
-    from gridpact.outsourcing.anchorers import Anchorers
+    from gridpact.simulation.outsourcing.anchorers import Anchorers
+    from gridpact.simulation.runner.grid_operator import Lines
 
 BUSBAR = "busbar"
 """Joins the communities' transformers with the grid beyond them."""

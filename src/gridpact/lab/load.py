@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from time import perf_counter
 
-from gridpact.application.genesis_files import genesis_from_json, genesis_hash
-from gridpact.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
 from gridpact.lab.workload import Signed, Workload, send, voting_on
-from gridpact.model import Verdict
+from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash
 from gridpact.node import EnginePort
 from gridpact.node.devnet import Devnet
 

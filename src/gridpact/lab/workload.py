@@ -15,32 +15,10 @@ from random import Random
 
 import msgspec
 
-from gridpact.application.genesis_files import genesis_hash
-from gridpact.codec import Wire, sha256
 from gridpact.consensus.engines import ENGINES
-from gridpact.contracts.bodies import (
-    Ballot,
-    CancelOrder,
-    CastBallot,
-    Kind,
-    MoneyPayload,
-    MovePhase,
-    OrderPayload,
-    PlaceOrder,
-    ReadingPayload,
-    ReportReading,
-    SetTariff,
-    Withdraw,
-)
-from gridpact.contracts.genesis import DEFAULT_LIMITS, FallbackRule, Limits, Validator
-from gridpact.contracts.keys import CLOCK, party_key, position_key, slot_key
-from gridpact.contracts.voting import ELECTED, ELECTED_MIN, FIXED
-from gridpact.day.opening import simulated_genesis
-from gridpact.day.outbox import NEVER_S
-from gridpact.day.registration import Joining, registration
-from gridpact.errors import invariant
-from gridpact.mechanisms.order_book.rules import book_market
-from gridpact.model import (
+from gridpact.core.codec import Wire, sha256
+from gridpact.core.errors import invariant
+from gridpact.core.model import (
     METER_SUFFIX,
     METERING_OPERATOR,
     OPEN_PHASES,
@@ -59,7 +37,29 @@ from gridpact.model import (
     SlotTariff,
     Verdict,
 )
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, FallbackRule, Limits, Validator
+from gridpact.ledger.rules.keys import CLOCK, party_key, position_key, slot_key
+from gridpact.ledger.rules.transactions import (
+    Ballot,
+    CancelOrder,
+    CastBallot,
+    Kind,
+    MoneyPayload,
+    MovePhase,
+    OrderPayload,
+    PlaceOrder,
+    ReadingPayload,
+    ReportReading,
+    SetTariff,
+    Withdraw,
+)
+from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN, FIXED
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
+from gridpact.simulation.runner.genesis import simulated_genesis
+from gridpact.simulation.runner.outbox import NEVER_S
+from gridpact.simulation.runner.registration import Joining, registration
 
 MARKET, SEALED_MARKET = "m", "sealed"
 """With open orders, where members trade; with sealed ones, for studies that send those."""

@@ -1,37 +1,14 @@
-"""The ledger kernel: accounts, trees, blocks, proofs. It knows nothing of electricity."""
+"""The deterministic state machine: kernel, transaction rules, settlement and registries."""
 
-from gridpact.ledger.state import (
-    Account,
-    AmountOverflowError,
-    Document,
-    Draft,
-    Entry,
-    Event,
-    Leg,
-    Namespace,
-    Privacy,
-    Secret,
-    State,
-    account_key,
-    owner_of,
-    secret_key,
-    system_key,
-)
+from typing import TYPE_CHECKING
 
-__all__ = [
-    "Account",
-    "AmountOverflowError",
-    "Document",
-    "Draft",
-    "Entry",
-    "Event",
-    "Leg",
-    "Namespace",
-    "Privacy",
-    "Secret",
-    "State",
-    "account_key",
-    "owner_of",
-    "secret_key",
-    "system_key",
-]
+if not TYPE_CHECKING:  # the type checker must still reject these imports in our own code
+
+    def __getattr__(name: str) -> object:
+        """Serve the names that were released here and now live in `gridpact.ledger.kernel`."""
+        from importlib import import_module
+
+        kernel = import_module("gridpact.ledger.kernel")
+        if name != "__all__" and name not in kernel.__all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(kernel, name)

@@ -9,17 +9,17 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from gridpact.node.audit import audit_ledger
-    from gridpact.node.embedded import EmbeddedEngine
-    from gridpact.node.export import export_participant
-    from gridpact.node.forgetting import forget_participant
-    from gridpact.node.keys import SimulatedKeys
-    from gridpact.node.port import EnginePort, Refusal
-    from gridpact.node.prover import prove_bill, prove_state, prove_transaction
-    from gridpact.node.signature_worker import verify_signature
-    from gridpact.node.snapshot import restore_ledger, snapshot_ledger
-    from gridpact.node.store import LedgerStore
-    from gridpact.node.wallet import Wallet
+    from gridpact.node.client.keys import SimulatedKeys
+    from gridpact.node.client.wallet import Wallet
+    from gridpact.node.engine.embedded import EmbeddedEngine
+    from gridpact.node.engine.port import EnginePort, Refusal
+    from gridpact.node.engine.signature_worker import verify_signature
+    from gridpact.node.privacy.erasure import forget_participant
+    from gridpact.node.privacy.export import export_participant
+    from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
+    from gridpact.node.storage.store import LedgerStore
+    from gridpact.node.verification.audit import audit_ledger
+    from gridpact.node.verification.prover import prove_bill, prove_state, prove_transaction
 
 __all__ = [
     "EmbeddedEngine",
@@ -39,21 +39,21 @@ __all__ = [
     "verify_signature",
 ]
 _PLACES = {
-    "EmbeddedEngine": "embedded",
-    "EnginePort": "port",
-    "LedgerStore": "store",
-    "Refusal": "port",
-    "SimulatedKeys": "keys",
-    "Wallet": "wallet",
-    "audit_ledger": "audit",
-    "export_participant": "export",
-    "forget_participant": "forgetting",
-    "prove_bill": "prover",
-    "prove_state": "prover",
-    "prove_transaction": "prover",
-    "restore_ledger": "snapshot",
-    "snapshot_ledger": "snapshot",
-    "verify_signature": "signature_worker",
+    "EmbeddedEngine": "engine.embedded",
+    "EnginePort": "engine.port",
+    "LedgerStore": "storage.store",
+    "Refusal": "engine.port",
+    "SimulatedKeys": "client.keys",
+    "Wallet": "client.wallet",
+    "audit_ledger": "verification.audit",
+    "export_participant": "privacy.export",
+    "forget_participant": "privacy.erasure",
+    "prove_bill": "verification.prover",
+    "prove_state": "verification.prover",
+    "prove_transaction": "verification.prover",
+    "restore_ledger": "storage.snapshot",
+    "snapshot_ledger": "storage.snapshot",
+    "verify_signature": "engine.signature_worker",
 }
 
 

@@ -7,9 +7,9 @@ import sys
 import threading
 from pathlib import Path
 
-from gridpact.errors import GridpactError
+from gridpact.core.errors import GridpactError
 from gridpact.node.devnet import CHILD, serve_home
-from gridpact.node.logs import log_as_json
+from gridpact.node.runtime.logs import log_as_json
 
 
 def end_with_parent() -> None:

@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any
 
 from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
-from gridpact.contracts.genesis import Genesis
-from gridpact.errors import GridpactError, InputError, Problem
-from gridpact.files import written_aside
+from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.files import written_aside
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import cometbft, replica
-from gridpact.node.door import NodeStatus, RemoteEngine, door_path
-from gridpact.node.engines import COMETBFT
-from gridpact.node.private_files import check_private_files
+from gridpact.node.engine.identity import COMETBFT
+from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
+from gridpact.node.runtime.private_files import check_private_files
 
 LOG = "validator.log"
 LEDGER = "ledger"

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import structlog
 
-from gridpact.node.door import LocalApi, NodeStatus, door_path
-from gridpact.node.local_engine import LocalEngine
-from gridpact.node.metrics import Counts, Health, Metrics
+from gridpact.node.engine.local import LocalEngine
+from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.runtime.metrics import Counts, Health, Metrics
 
 _log = structlog.get_logger(__name__)
 

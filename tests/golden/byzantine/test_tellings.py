@@ -19,11 +19,11 @@ from gridpact.consensus.dpos.hardened.replica import TURN_BLOCKS
 from gridpact.consensus.frames import Frame
 from gridpact.consensus.pbft.improved.protocol import IMPROVED
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
+from gridpact.consensus.pbft.reconfiguration import read_change
 from gridpact.consensus.pbft.records import open_record
-from gridpact.consensus.pbft.succession import read_change
 from gridpact.consensus.pbft.views import epoch_of, replaced_in, turn_of
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import Decide, Overdue, Persist, Propose, Reconfigure
+from gridpact.consensus.state_machine import Decide, Overdue, Persist, Propose, Reconfigure
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.world import World
 

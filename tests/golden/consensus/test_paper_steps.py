@@ -14,12 +14,12 @@ from pathlib import Path
 from types import FrameType
 
 import pytest
+from tests.support.raft_script import run_script
 
 from gridpact.consensus import raft
-from raft_script import run_script
 
 SOURCES = sorted(Path(raft.__file__).parent.glob("*.py"))
-TRANSITIONS = ("replica.py", "elections.py", "following.py", "leading.py", "state.py")
+TRANSITIONS = ("replica.py", "elections.py", "follower.py", "leader.py", "state.py")
 """Where what happens to a replica stands."""
 STEPS = {
     ("election", 1): "a follower that hears no heartbeat stands, term + 1",
@@ -91,7 +91,7 @@ def test_the_papers_own_profile_does_all_of_them_alone() -> None:
 
 
 def test_a_step_that_no_script_executes_is_reported() -> None:
-    entered = executed(scripts()) - {("leading.py", "on_propose")}
+    entered = executed(scripts()) - {("leader.py", "on_propose")}
     assert missing(entered) == {("consensus", 1)}
 
 

@@ -1,7 +1,7 @@
 """Raft told as scripts: commands, and what follows from each to the byte.
 
-How to read and write them: `tests/raft_script.py`. `--update-golden` writes what happens under the
-commands of each file; read the difference before it is committed.
+How to read and write them: `tests/support/raft_script.py`. `--update-golden` writes what happens
+under the commands of each file; read the difference before it is committed.
 """
 
 from __future__ import annotations
@@ -10,8 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-
-from raft_script import run_script
+from tests.support.raft_script import run_script
 
 SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))
 

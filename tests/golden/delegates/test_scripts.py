@@ -21,16 +21,16 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import Answers, connected, world_of
 
 from gridpact.consensus.dpos.agents.protocol import AGENTS
 from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
 from gridpact.consensus.frames import Frame, Framing
-from gridpact.consensus.shape import Decide, Overdue, Propose
+from gridpact.consensus.state_machine import Decide, Overdue, Propose
 from gridpact.lab.simulator.faults import Action, arrange
 from gridpact.lab.simulator.host import Host
-from gridpact.lab.simulator.paper import PAPERS
+from gridpact.lab.simulator.paper_protocols import PAPERS
 from gridpact.lab.simulator.world import World
 
 SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))

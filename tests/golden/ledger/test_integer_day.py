@@ -11,19 +11,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from gridpact.codec import decode
-from gridpact.contracts.keys import credit_key
-from gridpact.ledger import Document
-from gridpact.model import AccountMode, Bill, BillLine, Phase, Quality, Side, SlotTariff, Verdict
-from ledger_bench import (
-    DAY,
-    LENGTH_S,
-    METERING,
-    SLOT,
-    UNIT,
-    Bench,
-    Signed,
+from tests.support.ledger_harness import DAY, LENGTH_S, METERING, SLOT, UNIT, Bench, Signed
+
+from gridpact.core.codec import decode
+from gridpact.core.model import (
+    AccountMode,
+    Bill,
+    BillLine,
+    Phase,
+    Quality,
+    Side,
+    SlotTariff,
+    Verdict,
 )
+from gridpact.ledger.kernel import Document
+from gridpact.ledger.rules.keys import credit_key
 
 MARKET_ROOT = "8a9cc86de6878e0f082a15938e1c62812079b0369fad234be03f67d57325ffbe"
 

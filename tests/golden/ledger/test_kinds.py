@@ -12,14 +12,95 @@ from pathlib import Path
 
 import msgspec
 from nacl.bindings import crypto_sign_open, crypto_sign_seed_keypair
-from tests.allowance_bodies import ALLOWANCE_BODIES, RULES
-from tests.certificate_bench import ROOF
-from tests.certificate_rows import CERTIFICATE_BODIES
-from tests.chain_bench import CHAIN_BODIES, VALIDATORS
-from tests.community_rows import COMMUNITY_BODIES, COMMUNITY_VALUES
-from tests.path_rows import PATH_BODIES, ROUTES, SENT
+from tests.support.allowance_bodies import ALLOWANCE_BODIES, RULES
+from tests.support.certificate_cases import CERTIFICATE_BODIES
+from tests.support.certificate_harness import ROOF
+from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
+from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
+from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
 
-from gridpact.allowances.shapes import (
+from gridpact.core.codec import Wire, decode, encode, sha256, tagged_hash
+from gridpact.core.model import (
+    AccountMode,
+    Agreement,
+    Bill,
+    BillLine,
+    CarbonLine,
+    CarbonRules,
+    CarbonStatement,
+    CarbonStore,
+    Certificate,
+    Clearing,
+    Clock,
+    Closure,
+    Contract,
+    CreditNote,
+    Flow,
+    LineKind,
+    MemberCarbon,
+    MemberParts,
+    Meter,
+    Metering,
+    MicrogridBid,
+    Order,
+    Party,
+    Phase,
+    Quality,
+    Reading,
+    Role,
+    Seal,
+    SharedEnergy,
+    Side,
+    SlotBid,
+    SlotCarbon,
+    SlotContracts,
+    SlotOrders,
+    SlotReadings,
+    SlotSeals,
+    SlotState,
+    SlotTariff,
+    TieRule,
+)
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import (
+    BoughtPart,
+    Bundle,
+    CorrectedUse,
+    DailyUse,
+    DatedPremium,
+    Device,
+    FinalSlots,
+    Holding,
+    ListedDevice,
+    MeasuredDay,
+    Origin,
+    OwnCertificates,
+    PowerLimits,
+    Premiums,
+    Registers,
+    Retired,
+    SoldPart,
+    SourceSums,
+    Support,
+    UseLine,
+    Zone,
+    ZoneDay,
+)
+from gridpact.core.model.microgrids import GreenStep, SlotSteps, SteppedBid, Storage, Turbine
+from gridpact.core.model.preferences import Preference
+from gridpact.core.model.trace_jobs import (
+    ProviderStanding,
+    TraceJob,
+    TraceMode,
+    TraceNeed,
+    TracePayment,
+    TraceRight,
+    TraceRun,
+    TraceSame,
+    TraceState,
+    TraceTerms,
+)
+from gridpact.ledger.allowances.types import (
     Allocation,
     AllocationPayload,
     AllowanceHolding,
@@ -32,13 +113,53 @@ from gridpact.allowances.shapes import (
     Flows,
     Scheme,
 )
-from gridpact.anchoring.instructions import Instruction, Noted
-from gridpact.anchoring.shapes import Anchor, SlaveChain
-from gridpact.application import genesis3
-from gridpact.application.genesis_files import GENESIS_VERSION, genesis_hash
-from gridpact.application.kinds import KINDS, LEAVES
-from gridpact.codec import Wire, decode, encode, sha256, tagged_hash
-from gridpact.contracts.bodies import (
+from gridpact.ledger.anchoring.instructions import Instruction, Noted
+from gridpact.ledger.anchoring.types import Anchor, SlaveChain
+from gridpact.ledger.app import genesis3
+from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
+from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.goods.types import GoodsOrder, GoodsOrders, GoodsTrades
+from gridpact.ledger.kernel import Account, Secret
+from gridpact.ledger.kernel.blocks import (
+    FORMAT_VERSION,
+    EngineState,
+    Proposal,
+    Receipt,
+    Record,
+    engine_root,
+    proposal_hash,
+    record_hash,
+    validators_id,
+)
+from gridpact.ledger.kernel.envelope import (
+    ENVELOPE_VERSION,
+    Envelope,
+    countersign_digest,
+    sealed_payload,
+    sign_envelope,
+    signing_digest,
+)
+from gridpact.ledger.rules.calendar import Calendar, Run
+from gridpact.ledger.rules.genesis import (
+    PAPER_SCORING,
+    FallbackRule,
+    GenesisParty,
+    Limits,
+    Validator,
+)
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.keys import (
+    Participation,
+    RoundDeal,
+    RoundDeals,
+    Rounds,
+    RulesInForce,
+    VotingWeights,
+)
+from gridpact.ledger.rules.participation import ReportParticipation
+from gridpact.ledger.rules.paths import Connection
+from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
     Ballot,
@@ -85,51 +206,11 @@ from gridpact.contracts.bodies import (
     Withdraw,
     order_commitment,
 )
-from gridpact.contracts.calendar import Calendar, Run
-from gridpact.contracts.call import RULES_VERSION
-from gridpact.contracts.genesis import (
-    PAPER_SCORING,
-    FallbackRule,
-    GenesisParty,
-    Limits,
-    Validator,
-)
-from gridpact.contracts.keys import (
-    Participation,
-    RoundDeal,
-    RoundDeals,
-    Rounds,
-    RulesInForce,
-    VotingWeights,
-)
-from gridpact.contracts.participation import ReportParticipation
-from gridpact.contracts.preferring import StatePreference
-from gridpact.contracts.stating_paths import Connection
-from gridpact.goods.shapes import GoodsOrder, GoodsOrders, GoodsTrades
-from gridpact.ledger import Account, Secret
-from gridpact.ledger.blocks import (
-    FORMAT_VERSION,
-    EngineState,
-    Proposal,
-    Receipt,
-    Record,
-    engine_root,
-    proposal_hash,
-    record_hash,
-    validators_id,
-)
-from gridpact.ledger.envelope import (
-    ENVELOPE_VERSION,
-    Envelope,
-    countersign_digest,
-    sealed_payload,
-    sign_envelope,
-    signing_digest,
-)
-from gridpact.mechanisms.bilateral.defaults import Default, SlotDefaults
-from gridpact.mechanisms.bilateral.offering import ContractOffer, OpenOffer, OpenOffers
-from gridpact.mechanisms.bilateral.pairs import Partner, Partners
-from gridpact.mechanisms.bilateral.terms import (
+from gridpact.ledger.settlement.score_parts import ScoreParts
+from gridpact.markets.bilateral.defaults import Default, SlotDefaults
+from gridpact.markets.bilateral.offers import ContractOffer, OpenOffer, OpenOffers
+from gridpact.markets.bilateral.pairs import Partner, Partners
+from gridpact.markets.bilateral.terms import (
     ContractBody,
     ContractTerms,
     Deal,
@@ -138,7 +219,7 @@ from gridpact.mechanisms.bilateral.terms import (
     contract_id,
     end_of,
 )
-from gridpact.mechanisms.blocks.terms import (
+from gridpact.markets.blocks.terms import (
     Accepted,
     BestProposal,
     BlockPayload,
@@ -151,95 +232,14 @@ from gridpact.mechanisms.blocks.terms import (
     QuotesPayload,
     SlotOutcome,
 )
-from gridpact.mechanisms.order_book.ledger.gates import EarlierGates
-from gridpact.mechanisms.requests.terms import (
+from gridpact.markets.order_book.ledger.gates import EarlierGates
+from gridpact.markets.requests.terms import (
     Asked,
     RecentTrades,
     RequestBody,
     RequestPayload,
     SupplyCall,
 )
-from gridpact.model import (
-    AccountMode,
-    Agreement,
-    Bill,
-    BillLine,
-    CarbonLine,
-    CarbonRules,
-    CarbonStatement,
-    CarbonStore,
-    Certificate,
-    Clearing,
-    Clock,
-    Closure,
-    Contract,
-    CreditNote,
-    Flow,
-    LineKind,
-    MemberCarbon,
-    MemberParts,
-    Meter,
-    Metering,
-    MicrogridBid,
-    Order,
-    Party,
-    Phase,
-    Quality,
-    Reading,
-    Role,
-    Seal,
-    SharedEnergy,
-    Side,
-    SlotBid,
-    SlotCarbon,
-    SlotContracts,
-    SlotOrders,
-    SlotReadings,
-    SlotSeals,
-    SlotState,
-    SlotTariff,
-    TieRule,
-)
-from gridpact.model.certificate_schemes import SCHEMES
-from gridpact.model.certificates import (
-    BoughtPart,
-    Bundle,
-    CorrectedUse,
-    DailyUse,
-    DatedPremium,
-    Device,
-    FinalSlots,
-    Holding,
-    ListedDevice,
-    MeasuredDay,
-    Origin,
-    OwnCertificates,
-    PowerLimits,
-    Premiums,
-    Registers,
-    Retired,
-    SoldPart,
-    SourceSums,
-    Support,
-    UseLine,
-    Zone,
-    ZoneDay,
-)
-from gridpact.model.microgrids import GreenStep, SlotSteps, SteppedBid, Storage, Turbine
-from gridpact.model.preferences import Preference
-from gridpact.model.trace_jobs import (
-    ProviderStanding,
-    TraceJob,
-    TraceMode,
-    TraceNeed,
-    TracePayment,
-    TraceRight,
-    TraceRun,
-    TraceSame,
-    TraceState,
-    TraceTerms,
-)
-from gridpact.settlement.score_parts import ScoreParts
 
 CHAIN, SALT = b"\x11" * 32, b"\x22" * 32
 PUBLIC_KEY, SIGNING_KEY = crypto_sign_seed_keypair(b"\x33" * 32)

@@ -10,28 +10,28 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import msgspec
-from tests import (
-    allowance_rows,
-    bargain_rows,
-    certificate_rows,
-    chain_rows,
-    community_rows,
-    deal_rows,
-    participation_rows,
-    path_rows,
-    trace_rows,
+from tests.support import (
+    allowance_cases,
+    bargain_cases,
+    bilateral_cases,
+    certificate_cases,
+    chain_cases,
+    community_cases,
+    participation_cases,
+    path_cases,
+    trace_cases,
 )
-from tests.ballot_rows import ballots, raises
-from tests.block_rows import block_table, block_world
-from tests.carbon_bench import with_carbon
-from tests.carbon_rows import (
+from tests.support.ballot_cases import ballots, raises
+from tests.support.block_cases import block_table, block_world
+from tests.support.carbon_cases import (
     HEAVY,
     carbon_at_the_barrier,
     member_carbons,
     settle_two,
     slot_carbons,
 )
-from tests.ledger_bench import (
+from tests.support.carbon_harness import with_carbon
+from tests.support.ledger_harness import (
     AUDITOR,
     DAY,
     DELAY_S,
@@ -53,12 +53,25 @@ from tests.ledger_bench import (
     genesis_with,
     verify_once,
 )
-from tests.reading_rows import batches, reports
-from tests.request_rows import request_table, request_world
+from tests.support.reading_cases import batches, reports
+from tests.support.request_cases import request_table, request_world
 
-from gridpact.application.application import Application, Candidate
-from gridpact.codec import Wire, decode, encode, sha256
-from gridpact.contracts.bodies import (
+from gridpact.core.codec import Wire, decode, encode, sha256
+from gridpact.core.model import (
+    AccountMode,
+    Phase,
+    Role,
+    Side,
+    SlotTariff,
+    Verdict,
+)
+from gridpact.core.model.preferences import Preference
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.app.application import Application, Candidate
+from gridpact.ledger.kernel.envelope import Envelope, sealed_payload
+from gridpact.ledger.rules.genesis import Genesis, Validator
+from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.transactions import (
     CancelOrder,
     CloseAccount,
     Curtail,
@@ -82,20 +95,7 @@ from gridpact.contracts.bodies import (
     Withdraw,
     order_commitment,
 )
-from gridpact.contracts.genesis import Genesis, Validator
-from gridpact.contracts.preferring import StatePreference
-from gridpact.ledger.envelope import Envelope, sealed_payload
-from gridpact.model import (
-    AccountMode,
-    Phase,
-    Role,
-    Side,
-    SlotTariff,
-    Verdict,
-)
-from gridpact.model.preferences import Preference
 from gridpact.node import SimulatedKeys
-from gridpact.units import QUANTITY_MAX
 
 GUEST = "guest"
 """A member by role who is no participant."""
@@ -129,7 +129,11 @@ def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
     genesis = genesis_with(keys, parties=added, other_deposit_nano=1_000)
     genesis = msgspec.structs.replace(
         genesis,
-        markets=[*genesis.markets, bargain_rows.MARKET_OF_BARGAINS, deal_rows.MARKET_OF_DEALS],
+        markets=[
+            *genesis.markets,
+            bargain_cases.MARKET_OF_BARGAINS,
+            bilateral_cases.MARKET_OF_DEALS,
+        ],
         validators=[Validator(name, 1) for name in DECIDING],
         voting="elected",
     )
@@ -171,10 +175,10 @@ def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
     bench.accept(bench.phase(Phase.OPEN, first_s=SHUT_S, slots=2, market=SEALED))
     bench.accept(sealed(bench, "dan", SHUT_S), *(sealed(bench, "ann", SEALED_S) for _ in "abc"))
     bench.accept(bench.phase(Phase.CLOSED, first_s=SHUT_S, market=SEALED))
-    bargain_rows.open_bargains(bench)
-    allowance_rows.open_schemes(bench, pass_barrier)
-    deal_rows.open_deals(bench, ("ann", "dan", "fay", "gus", "max", "ned", "sun"))
-    trace_rows.open_traces(bench, pass_barrier)
+    bargain_cases.open_bargains(bench)
+    allowance_cases.open_schemes(bench, pass_barrier)
+    bilateral_cases.open_deals(bench, ("ann", "dan", "fay", "gus", "max", "ned", "sun"))
+    trace_cases.open_traces(bench, pass_barrier)
     return bench
 
 
@@ -618,7 +622,7 @@ def barrier_rows() -> list[Row]:
         ),
         ("end of a member with open orders", OPERATOR, close("ann")),
         *carbon_at_the_barrier(OPERATOR),
-        *deal_rows.at_the_barrier(),
+        *bilateral_cases.at_the_barrier(),
         ("", OPERATOR, close("eve")),
         (
             "",
@@ -627,7 +631,7 @@ def barrier_rows() -> list[Row]:
         ),
         ("", OPERATOR, lambda b: b.register("zoe")),
         ("", "ann", lambda b: b.withdraw("ann", 1)),
-        *allowance_rows.allowances_at_the_barrier(),
+        *allowance_cases.allowances_at_the_barrier(),
     ]
 
 
@@ -659,7 +663,7 @@ def told_at_barrier(bench: Bench, write: Write) -> Verdict:
 
 def told_at_community(bench: Bench, write: Write) -> Verdict:
     bench.accept(write(bench))
-    bench.accept(community_rows.next_barrier(bench))
+    bench.accept(community_cases.next_barrier(bench))
     return list(bench.events.values())[-1]
 
 
@@ -673,8 +677,8 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("close_account", closings()),
     ("raise_rules", raises(row(Kind.RAISE_RULES), AUDITOR, OPERATOR)),
     ("ballot", ballots(row(Kind.BALLOT), Odd(1), DECIDING, AUDITOR, GUEST)),
-    ("participation", participation_rows.reports(row(Kind.PARTICIPATION))),
-    ("barrier", community_rows.barriers(row(Kind.BARRIER))),
+    ("participation", participation_cases.reports(row(Kind.PARTICIPATION))),
+    ("barrier", community_cases.barriers(row(Kind.BARRIER))),
     ("deposit", deposits()),
     ("withdraw", withdrawals()),
     ("payout", deposits(Kind.PAYOUT)),
@@ -685,40 +689,40 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("sealed_order", seals()),
     ("reveal", reveals()),
     ("curtailment", curtailments()),
-    ("bid", bargain_rows.microgrids(row(Kind.BID), Odd(1), AUDITOR, GUEST, OPEN_S)),
-    ("clearing", bargain_rows.clearings(row(Kind.CLEARING), Odd(1), AUDITOR, OPERATOR, OPEN_S)),
+    ("bid", bargain_cases.microgrids(row(Kind.BID), Odd(1), AUDITOR, GUEST, OPEN_S)),
+    ("clearing", bargain_cases.clearings(row(Kind.CLEARING), Odd(1), AUDITOR, OPERATOR, OPEN_S)),
     ("day_tariff", day_tariffs()),
     ("reading", reports(row(Kind.READING), Odd(1))),
     ("reading_batch", batches(row(Kind.READING_BATCH), Odd(1))),
-    ("stepped_bid", bargain_rows.stepped(row(Kind.STEPPED_BID), Odd(1), AUDITOR, GUEST, OPEN_S)),
+    ("stepped_bid", bargain_cases.stepped(row(Kind.STEPPED_BID), Odd(1), AUDITOR, GUEST, OPEN_S)),
     *request_table(Odd(1)),
     ("preference", preferences()),
     QUOTES_ROWS,
     ("member_carbon", member_carbons(row(Kind.MEMBER_CARBON), Odd(1))),
     ("slot_carbon", slot_carbons(row(Kind.SLOT_CARBON))),
-    ("trace_request", trace_rows.requests(row(Kind.TRACE_REQUEST), AUDITOR)),
-    ("trace_package", trace_rows.packages(row(Kind.TRACE_PACKAGE), AUDITOR)),
-    ("trace_result", trace_rows.results(row(Kind.TRACE_RESULT), AUDITOR)),
-    ("trace_judgement", trace_rows.judgements(row(Kind.TRACE_JUDGEMENT), AUDITOR)),
-    ("trace_rates", trace_rows.rates(row(Kind.TRACE_RATES), AUDITOR)),
+    ("trace_request", trace_cases.requests(row(Kind.TRACE_REQUEST), AUDITOR)),
+    ("trace_package", trace_cases.packages(row(Kind.TRACE_PACKAGE), AUDITOR)),
+    ("trace_result", trace_cases.results(row(Kind.TRACE_RESULT), AUDITOR)),
+    ("trace_judgement", trace_cases.judgements(row(Kind.TRACE_JUDGEMENT), AUDITOR)),
+    ("trace_rates", trace_cases.rates(row(Kind.TRACE_RATES), AUDITOR)),
     *BLOCKS_ROWS,
-    *((kind.name.lower(), rows(row(kind))) for kind, rows in certificate_rows.ROWS.items()),
-    *allowance_rows.table(row, Odd(1), Odd(-1), AUDITOR, GUEST),
-    ("contract", deal_rows.contracts(Odd(1), AUDITOR)),
-    ("contract_end", deal_rows.ends(Odd(1), AUDITOR)),
-    ("line_fault", deal_rows.faults(Odd(1), AUDITOR, trace_rows.GRIDCO)),
-    ("contract_offer", deal_rows.offers(AUDITOR, GUEST)),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in certificate_cases.ROWS.items()),
+    *allowance_cases.table(row, Odd(1), Odd(-1), AUDITOR, GUEST),
+    ("contract", bilateral_cases.contracts(Odd(1), AUDITOR)),
+    ("contract_end", bilateral_cases.ends(Odd(1), AUDITOR)),
+    ("line_fault", bilateral_cases.faults(Odd(1), AUDITOR, trace_cases.GRIDCO)),
+    ("contract_offer", bilateral_cases.offers(AUDITOR, GUEST)),
     *(
         (kind.name.lower(), rows(row(kind), Odd(1)))
-        for kind, rows in (path_rows.ROWS | chain_rows.ROWS | community_rows.ROWS).items()
+        for kind, rows in (path_cases.ROWS | chain_cases.ROWS | community_cases.ROWS).items()
     ),
 ]
-BY_KIND = (certificate_rows, path_rows, chain_rows, community_rows)
+BY_KIND = (certificate_cases, path_cases, chain_cases, community_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
-WORLDS["participation"] = participation_rows.world
-WORLDS["barrier"] = community_rows.world
+WORLDS["participation"] = participation_cases.world
+WORLDS["barrier"] = community_cases.world
 """Where the rows of a block are not about the usual world."""
 
 
@@ -752,9 +756,9 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
         shown |= set(verdicts)
     lines.append("# What waits for a barrier is accepted first; this is what its claim comes to.")
     text, verdicts = block("at the barrier", barrier_rows(), start, told_at_barrier)
-    certified = certificate_rows.barrier_rows(row), starts[certificate_rows.world]
+    certified = certificate_cases.barrier_rows(row), starts[certificate_cases.world]
     more, told_later = block("at the barrier", *certified, told_at_barrier)
-    shared = community_rows.barrier_rows(row), starts[community_rows.world]
+    shared = community_cases.barrier_rows(row), starts[community_cases.world]
     days, told_of_days = block("at the barrier", *shared, told_at_community)
     golden("verdicts.txt", "\n".join([*lines, *text, *more, *days]))
     elsewhere = {Verdict.MEMPOOL_FULL, Verdict.NO_ELECTION}  # by hosts; where nobody is elected

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from tests.microgrid_cases import one_hour, two_hours
+from tests.support.microgrid_cases import one_hour, two_hours
 
-from gridpact.codec import encode
-from gridpact.mechanisms.microgrid.exact import certificate_of
-from gridpact.model import Certificate
+from gridpact.core.codec import encode
+from gridpact.core.model import Certificate
+from gridpact.markets.microgrid.exact import certificate_of
 
 
 def test_certificates_by_hand(golden: Callable[[str, str], None]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.community_folder import BOOKED, new_office
+from tests.support.community_folder import BOOKED, new_office
 
 from gridpact.community.office import Office
 
@@ -13,5 +13,5 @@ from gridpact.community.office import Office
 @pytest.fixture
 def office(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Office:
     """In December, whatever the clock says."""
-    monkeypatch.setattr("gridpact.cli.community_office.today", lambda: BOOKED)
+    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: BOOKED)
     return new_office(tmp_path)

@@ -11,11 +11,11 @@ from tests.unit.community.test_office import DAYS, TODAY, day_file, month, take
 
 from gridpact.community import backup
 from gridpact.community.backup import back_up, surplus, thin_out
-from gridpact.community.closing import close
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.errors import InputError, StoreError
+from gridpact.community.periods.close import close
+from gridpact.core.errors import InputError, StoreError
 from gridpact.node import audit_ledger
-from gridpact.node.signing.keyfile import unlock
+from gridpact.node.signer.keyfile import unlock
 
 NOW = datetime(2026, 12, 24, 3, tzinfo=UTC)
 

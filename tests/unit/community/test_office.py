@@ -13,7 +13,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.community_folder import (
+from tests.support.community_folder import (
     ADA,
     BEN,
     BOOKED,
@@ -32,33 +32,33 @@ from tests.community_folder import (
 )
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.cli.community_office import ask
-from gridpact.community.accounts import account_items, dues, open_lines
-from gridpact.community.cancelling import cancel
-from gridpact.community.closing import close, end_days
-from gridpact.community.collecting import prepare, take_back
-from gridpact.community.forgetting import forget
-from gridpact.community.importing import import_of
-from gridpact.community.issued import PLAN, plan_of
-from gridpact.community.joining import update_of
+from gridpact.apps.cli import app
+from gridpact.apps.cli.office.commands import ask
+from gridpact.community.invoicing import write_pdf
+from gridpact.community.membership.erasure import forget
+from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
-from gridpact.community.paying import book, write_off
-from gridpact.contracts.bodies import Kind
-from gridpact.errors import InputError
-from gridpact.invoicing import write_pdf
-from gridpact.ledger import Account, account_key
-from gridpact.mechanisms.sharing.days.shapes import (
+from gridpact.community.payments.balances import account_items, dues, open_lines
+from gridpact.community.payments.batches import prepare, take_back
+from gridpact.community.payments.bookings import book, write_off
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.close import close, end_days
+from gridpact.community.periods.issue_log import PLAN, plan_of
+from gridpact.community.readings.importer import import_of
+from gridpact.core.errors import InputError
+from gridpact.core.model import Verdict
+from gridpact.core.text.amounts import NO_BREAK
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.sharing.days.types import (
     DayEnergy,
     DocumentCount,
     count_key,
     energy_key,
 )
-from gridpact.model import Verdict
 from gridpact.node import audit_ledger
-from gridpact.node.sending import Author, Written, send
-from gridpact.node.signing.keyfile import unlock
-from gridpact.reports.amounts import NO_BREAK
+from gridpact.node.client.submission import Author, Written, send
+from gridpact.node.signer.keyfile import unlock
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,7 @@ def test_closing_goes_on_where_it_was_interrupted(
         raise OSError("full")
 
     for place in ("issue", "write_papers"):
-        monkeypatch.setattr(f"gridpact.community.closing.{place}", fail)
+        monkeypatch.setattr(f"gridpact.community.periods.close.{place}", fail)
         with pytest.raises(OSError, match="full"):
             close(office, "2026-11", key, TODAY)
         monkeypatch.undo()
@@ -310,7 +310,7 @@ def test_the_status_names_days_that_wait(office: Office) -> None:
 
 
 def test_the_commands_say_what_they_do(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("gridpact.cli.community_office.today", lambda: TODAY)
+    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: TODAY)
     (tmp_path / "m.csv").write_text(TABLE, encoding="utf-8")
     path = day_file(tmp_path, FIRST)
     folder = str(tmp_path / "c")
@@ -711,7 +711,7 @@ def test_nothing_is_imported_while_documents_wait_for_their_numbers(
 ) -> None:
     """A correction would change bills whose documents are written already."""
     month(office)
-    monkeypatch.setattr("gridpact.community.closing.issue", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.periods.close.issue", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     path = day_file(office.folder.parent, FIRST, sun=0.5)

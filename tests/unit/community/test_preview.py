@@ -11,7 +11,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from tests.exchange_report import (
+from tests.support.exchange_report import (
     ALLOCATED,
     GIVEN,
     GIVEN_PART,
@@ -23,12 +23,12 @@ from tests.exchange_report import (
 )
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.community.billing import Prices
-from gridpact.community.pages import write_pages
+from gridpact.apps.cli import app
+from gridpact.community.periods.billing import Prices
 from gridpact.community.preview import Preview, preview
-from gridpact.errors import InputError
-from gridpact.reports.amounts import NO_BREAK
+from gridpact.community.preview_pages import write_pages
+from gridpact.core.errors import InputError
+from gridpact.core.text.amounts import NO_BREAK
 
 PRICES = Prices(retail=300_000, feed_in=60_000, network_fee=40_000, taken=120_000)
 ADA, BEN, CYD, SUN = (f"AT00300000000000000000000000000{end:02d}" for end in (1, 2, 3, 11))

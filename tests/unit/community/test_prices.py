@@ -8,17 +8,27 @@ from __future__ import annotations
 from datetime import date, timedelta
 
 import pytest
-from tests.community_folder import DAYS, FIRST, TABLE, TODAY, bill, day_file, join, month, take
+from tests.support.community_folder import (
+    DAYS,
+    FIRST,
+    TABLE,
+    TODAY,
+    bill,
+    day_file,
+    join,
+    month,
+    take,
+)
 from typer.testing import CliRunner
 
-from gridpact.cli import app
-from gridpact.community.closing import close
-from gridpact.community.days import settled_day
-from gridpact.community.issued import plan_of
+from gridpact.apps.cli import app
+from gridpact.community.ledger_days import settled_day
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.errors import InputError
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import plan_of
+from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
-from gridpact.node.signing.keyfile import unlock
+from gridpact.node.signer.keyfile import unlock
 
 LATE, DECEMBER = date(2026, 11, 14), date(2026, 12, 1)
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.pbft import PbftMessage, PbftReplica
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.protocol import Origin
-from gridpact.consensus.shape import Decide, Propose, ReadReady, Refused, Replica
-from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.consensus.state_machine import Decide, Propose, ReadReady, Refused, Replica
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
 from gridpact.lab.simulator.world import World

@@ -8,11 +8,10 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, propose, world_of
 
-from gridpact.consensus.dpos.agents.members import Elected, Words
-from gridpact.consensus.dpos.agents.merits import (
+from gridpact.consensus.dpos.agents.credit import (
     FIRST_CREDIT,
     PUNISHMENT,
     REWARD,
@@ -23,12 +22,13 @@ from gridpact.consensus.dpos.agents.merits import (
     ranked,
     wins,
 )
+from gridpact.consensus.dpos.agents.members import Elected, Words
 from gridpact.consensus.dpos.agents.messages import AgentMessage, Round, Word
 from gridpact.consensus.dpos.agents.protocol import AGENTS
 from gridpact.consensus.dpos.agents.replica import AgentVoting
 from gridpact.consensus.dpos.hardened.replica import TURN_BLOCKS
 from gridpact.consensus.frames import Framing
-from gridpact.consensus.shape import Overdue, Reason, Received, Suspect
+from gridpact.consensus.state_machine import Overdue, Reason, Received, Suspect
 from gridpact.lab.simulator.world import World
 
 BLOCKS = TURN_BLOCKS - 1

@@ -6,12 +6,12 @@ import msgspec
 import pytest
 from nacl.exceptions import BadSignatureError
 from nacl.signing import SigningKey, VerifyKey
+from tests.support.raft_harness import CHAIN, KeyedHash, framing
 
 from gridpact.consensus.frames import EVIDENCE_MAX, FRAME_MAX, Frame, Framing
 from gridpact.consensus.raft import RaftMessage
 from gridpact.consensus.raft.messages import VoteReply
-from gridpact.consensus.shape import Reason, Suspect
-from raft_bench import CHAIN, KeyedHash, framing
+from gridpact.consensus.state_machine import Reason, Suspect
 
 VOTE = VoteReply(5, granted=True, trial=False)
 GOOD = framing("b").seal(VOTE, "a")

@@ -8,17 +8,17 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, propose, world_of
 
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.pbft.improved.messages import ImprovedMessage, Turn
 from gridpact.consensus.pbft.improved.points import group_size, next_group, next_points
 from gridpact.consensus.pbft.improved.protocol import IMPROVED
-from gridpact.consensus.pbft.improved.turns import Turns
+from gridpact.consensus.pbft.improved.rotation import Turns
 from gridpact.consensus.pbft.messages import Commit, Prepare
-from gridpact.consensus.pbft.succession import Change, change_bytes, read_change
-from gridpact.consensus.shape import Overdue, Reason, Received, Suspect
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
+from gridpact.consensus.state_machine import Overdue, Reason, Received, Suspect
 from gridpact.lab.simulator.world import World
 
 CHECKPOINT = 3

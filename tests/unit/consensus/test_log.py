@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from gridpact.codec import encode
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.messages import BATCH_BYTES, ENTRIES_MAX, Entry
 from gridpact.consensus.raft.records import Snapshot, first_start
-from gridpact.errors import InvariantError
+from gridpact.core.codec import encode
+from gridpact.core.errors import InvariantError
 
 FIRST, SECOND, THIRD = (configuration_of(number, {"a": number + 1}) for number in range(3))
 

@@ -7,11 +7,11 @@ from hashlib import sha256
 
 import msgspec
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, Answers, Make, framing, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
-from gridpact.consensus.pbft import PbftMessage, changing
+from gridpact.consensus.pbft import PbftMessage, view_change
 from gridpact.consensus.pbft.certificates import proof_bytes, start_of
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import (
@@ -27,12 +27,19 @@ from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.pbft.records import Accepted, Entered, Left, Locked, record_bytes, recover
 from gridpact.consensus.quorum import majority
 from gridpact.consensus.raft import Profile
-from gridpact.consensus.shape import Compact, Overdue, Propose, ReadRequest, Received, Suspect
+from gridpact.consensus.state_machine import (
+    Compact,
+    Overdue,
+    Propose,
+    ReadRequest,
+    Received,
+    Suspect,
+)
 from gridpact.lab.simulator import Request
+from gridpact.lab.simulator.byzantine import Liar, equivocate
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.simulator.liars import Liar, equivocate
 
 
 @pytest.mark.parametrize("count", [1, 2, 4, 7])
@@ -269,7 +276,7 @@ def test_what_one_replica_alone_has_decided_stays_decided() -> None:
 def test_broken_twin_begins_views_without_what_was_prepared(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(changing, "start_of", lambda changes: (start_of(changes)[0], None))
+    monkeypatch.setattr(view_change, "start_of", lambda changes: (start_of(changes)[0], None))
     with pytest.raises(Violation, match="state machine agreement"):
         lonely_decision()
 

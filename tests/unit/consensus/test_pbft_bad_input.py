@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, propose, world_of
 
 from gridpact.consensus.frames import FRAME_MAX, PAYLOAD_MAX, Framing
@@ -34,7 +34,7 @@ from gridpact.consensus.pbft.messages import (
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.sdbft.hardened.messages import Blame, Blames, Claim, Shown
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Effect,
     Overdue,
@@ -46,7 +46,7 @@ from gridpact.consensus.shape import (
     Suspect,
 )
 from gridpact.lab.simulator.host import Host
-from gridpact.lab.simulator.orders.memories import memory_hash
+from gridpact.lab.simulator.orders.fingerprints import memory_hash
 from gridpact.lab.simulator.world import World
 
 BOTH = pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=["pbft", "sdbft"])

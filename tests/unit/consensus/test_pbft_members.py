@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.pbft.certificates import proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import Proof
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
-from gridpact.consensus.pbft.succession import Change, change_bytes, read_change
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import Decide, Overdue, Reconfigure, Refused
+from gridpact.consensus.state_machine import Decide, Overdue, Reconfigure, Refused
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.world import World
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, begin, connected
 
 from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
@@ -15,8 +15,8 @@ from gridpact.consensus.dpos.plain.messages import Block, Chain, Offer, digest_o
 from gridpact.consensus.dpos.plain.replica import NOTHING
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import Profile
-from gridpact.consensus.shape import Decide, Propose, Reason, Received, Suspect
-from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.consensus.state_machine import Decide, Propose, Reason, Received, Suspect
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.faults import Action, arrange
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.schedule import DPOS_NAME, plan_of

@@ -11,6 +11,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
+from tests.support.raft_harness import Group, message_in
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.raft import (
@@ -27,7 +28,7 @@ from gridpact.consensus.raft import (
 from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import AppendReply, Entry, VoteReply
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,
@@ -41,7 +42,6 @@ from gridpact.consensus.shape import (
     TimerFired,
     TransferLeadership,
 )
-from raft_bench import Group, message_in
 
 LAN = Timing(one_way_ms=1)
 NAMES = "abcdef"

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import msgspec
 import pytest
+from tests.support.raft_harness import Group
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.raft import Profile, Timing, raft, recover
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.records import Entries, Snapshot, Stored, Vote, record_bytes
-from gridpact.consensus.shape import Compact, Propose
-from gridpact.errors import InvariantError
-from raft_bench import Group
+from gridpact.consensus.state_machine import Compact, Propose
+from gridpact.core.errors import InvariantError
 
 START = configuration_of(0, {"a": 1, "b": 1, "c": 1})
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
+from tests.support.raft_harness import Group, framing, message_in
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.raft import (
@@ -30,7 +31,7 @@ from gridpact.consensus.raft.messages import (
 from gridpact.consensus.raft.records import Entries, Vote, record_bytes
 from gridpact.consensus.raft.replica import TERMS_AHEAD_MAX
 from gridpact.consensus.raft.timeouts import PaperRankTimeout, RandomTimeout, RankTimeout
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Effect,
     Persist,
     Persisted,
@@ -43,7 +44,6 @@ from gridpact.consensus.shape import (
     TimerFired,
     TransferLeadership,
 )
-from raft_bench import Group, framing, message_in
 
 THREE = {"a": 1, "b": 1, "c": 1}
 FIVE = dict.fromkeys("abcde", 1)

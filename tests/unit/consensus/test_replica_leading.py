@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from random import Random
 
 import pytest
+from tests.support.raft_harness import Group, Host, framing, message_in
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.quorum import majority
@@ -20,7 +21,7 @@ from gridpact.consensus.raft import (
     recover,
     weighted_raft,
 )
-from gridpact.consensus.raft.leading import READS_MAX, UNDECIDED_MAX
+from gridpact.consensus.raft.leader import READS_MAX, UNDECIDED_MAX
 from gridpact.consensus.raft.messages import (
     PAYLOAD_MAX,
     Append,
@@ -31,7 +32,7 @@ from gridpact.consensus.raft.messages import (
 )
 from gridpact.consensus.raft.progress import INFLIGHT_MAX, Progress
 from gridpact.consensus.raft.records import Entries, Vote, record_bytes
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,
@@ -47,7 +48,6 @@ from gridpact.consensus.shape import (
     Suspect,
     TimerFired,
 )
-from raft_bench import Group, Host, framing, message_in
 
 THREE = {"a": 1, "b": 1, "c": 1}
 START = configuration_of(0, THREE)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from tests.support.raft_harness import Group
 
-from gridpact.codec import encode
 from gridpact.consensus.configuration import configuration_of, weights_of
 from gridpact.consensus.quorum import WeightMajority
 from gridpact.consensus.raft import ChangeAtApply, Profile, Role, Timing, raft, weighted_raft
@@ -12,7 +12,7 @@ from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.membership import JointChange, Membership
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.records import first_start
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Propose,
     ReadReady,
@@ -21,7 +21,7 @@ from gridpact.consensus.shape import (
     Refused,
     TransferLeadership,
 )
-from raft_bench import Group
+from gridpact.core.codec import encode
 
 HARD = raft(Profile.HARDENED, Timing(1))
 THREE = {"a": 1, "b": 1, "c": 1}

@@ -21,9 +21,9 @@ from gridpact.consensus.dpos.hardened.queue import (
 from gridpact.consensus.dpos.hardened.replica import TURN_BLOCKS, QueueVoting
 from gridpact.consensus.pbft import PbftMessage, PbftReplica
 from gridpact.consensus.pbft.messages import Commit, Prepare, PrePrepare, digest_of
-from gridpact.consensus.pbft.succession import Change
-from gridpact.consensus.shape import Overdue, Reason, Received, Reconfigure, Suspect
-from gridpact.lab.simulator.liars import Liar, equivocate
+from gridpact.consensus.pbft.reconfiguration import Change
+from gridpact.consensus.state_machine import Overdue, Reason, Received, Reconfigure, Suspect
+from gridpact.lab.simulator.byzantine import Liar, equivocate
 from gridpact.lab.simulator.world import World
 
 BLOCKS = TURN_BLOCKS - 1

@@ -10,7 +10,7 @@ from hashlib import sha256
 from random import Random
 
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, begin, connected, propose
 
 from gridpact.consensus.configuration import configuration_of
@@ -28,7 +28,7 @@ from gridpact.consensus.sdbft.messages import (
     Publication,
     Question,
 )
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,
@@ -39,7 +39,7 @@ from gridpact.consensus.shape import (
     TimerFired,
 )
 from gridpact.lab.simulator.clients import ClosedClients
-from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.faults import TRAPS, Action, arrange
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.world import World

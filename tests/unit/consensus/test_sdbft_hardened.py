@@ -8,7 +8,7 @@ from tests.unit.consensus.pbft_world import SECOND_US, Answers, propose, world_o
 
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.sdbft.hardened.voting import WaitingVoting
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Effect,
     Event,
     Late,

@@ -6,7 +6,7 @@ from typing import get_args
 
 import msgspec
 import pytest
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.protocol import Origin
@@ -14,7 +14,7 @@ from gridpact.consensus.raft import Stored
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.protocol import RAFT
 from gridpact.consensus.raft.records import Snapshot
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Compact,
     Decide,
@@ -52,7 +52,7 @@ from gridpact.consensus.trace import (
     read_trace,
     replica_of,
 )
-from gridpact.errors import InputError
+from gridpact.core.errors import InputError
 
 FIRST = configuration_of(0, {"a": 1, "b": 2})
 ENTRIES = [Entry(2, configuration=False, payload=b"block")]

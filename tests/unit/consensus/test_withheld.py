@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from hashlib import sha256
 
 import msgspec
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 from tests.unit.consensus.pbft_world import SECOND_US, world_of
 
 from gridpact.consensus.configuration import configuration_of
@@ -22,7 +22,7 @@ from gridpact.consensus.sdbft.certificates import proves
 from gridpact.consensus.sdbft.hardened.messages import DelegateMessage
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.sdbft.messages import Answer, Publication
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Effect,
     Judge,
@@ -35,7 +35,7 @@ from gridpact.consensus.shape import (
     Send,
     TimerFired,
 )
-from gridpact.lab.simulator.liars import Liar
+from gridpact.lab.simulator.byzantine import Liar
 
 MEMBERS = configuration_of(0, {"a": 1, "b": 1, "c": 1})
 

@@ -7,7 +7,7 @@ from typing import Any, cast
 
 import pytest
 
-from gridpact.errors import GridpactError
+from gridpact.core.errors import GridpactError
 from gridpact.lab.load import put_load
 from gridpact.lab.workload import voting_on
 

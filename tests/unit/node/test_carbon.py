@@ -1,6 +1,6 @@
 """Goal: carbon in a ledger folder is audited, proved, exported, forgotten and handed on like money.
 
-Method: the small day of `carbon_bench` on disk, up to final slots. Whatever is changed in its
+Method: the small day of `carbon_harness` on disk, up to final slots. Whatever is changed in its
 database must be found; whatever somebody may have of it must open the commitments of the state.
 """
 
@@ -16,7 +16,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.carbon_bench import (
+from tests.support.carbon_harness import (
     ANN,
     BOB,
     NEXT,
@@ -26,18 +26,27 @@ from tests.carbon_bench import (
     sums,
     with_carbon,
 )
-from tests.ledger_bench import DAY, LENGTH_S, MARKET, SLOT, TARIFF, Bench, Signed, genesis_with
+from tests.support.ledger_harness import (
+    DAY,
+    LENGTH_S,
+    MARKET,
+    SLOT,
+    TARIFF,
+    Bench,
+    Signed,
+    genesis_with,
+)
 from tests.unit.node.cometbft.dialogue import Dialogue
 from tests.unit.node.written_ledger import SEED, WrittenBench
 
-from gridpact.application.statements import Statement, open_claim
-from gridpact.codec import decode, encode, sha256
-from gridpact.contracts import allotting
-from gridpact.errors import InputError
-from gridpact.ledger.blocks import record_hash
-from gridpact.ledger.proofs import ProofError, ProofFile, check_proof
-from gridpact.ledger.snapshots import read_snapshot, snapshot_bytes
-from gridpact.model import CarbonLine, CarbonStatement, CarbonStore, Phase, SlotCarbon
+from gridpact.core.codec import decode, encode, sha256
+from gridpact.core.errors import InputError
+from gridpact.core.model import CarbonLine, CarbonStatement, CarbonStore, Phase, SlotCarbon
+from gridpact.ledger.app.proof_values import Statement, open_claim
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.proofs import ProofError, ProofFile, check_proof
+from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
+from gridpact.ledger.rules import carbon_allocation
 from gridpact.node import (
     LedgerStore,
     SimulatedKeys,
@@ -49,7 +58,7 @@ from gridpact.node import (
     snapshot_ledger,
 )
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.prover import prove_carbon
+from gridpact.node.verification.prover import prove_carbon
 
 NEXT_DAY = "2023-11-15"
 GENESIS = with_carbon(genesis_with(SimulatedKeys(SEED)))
@@ -155,7 +164,7 @@ def test_an_auditor_asks_for_the_sums_of_a_release_that_lies(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, bare: bool
 ) -> None:
     """Its replay gives the same wrong state, so only the sums can tell."""
-    monkeypatch.setattr(allotting, "_held_after", lambda *_: None)
+    monkeypatch.setattr(carbon_allocation, "_held_after", lambda *_: None)
     bench = Unwatched(tmp_path / "ledger", GENESIS)
     settle(bench)
     past_s = SLOT - LENGTH_S

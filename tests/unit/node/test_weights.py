@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from tests.ledger_bench import LENGTH_S, decided_by, genesis_with
+from tests.support.ledger_harness import LENGTH_S, decided_by, genesis_with
 from tests.unit.node.written_ledger import (
     LATER,
     MEMBERS,
@@ -17,8 +17,8 @@ from tests.unit.node.written_ledger import (
     trade_a_slot,
 )
 
-from gridpact.application.application import Application
-from gridpact.contracts.bodies import Ballot, CastBallot, Kind
+from gridpact.ledger.app.application import Application
+from gridpact.ledger.rules.transactions import Ballot, CastBallot, Kind
 from gridpact.node import (
     SimulatedKeys,
     audit_ledger,

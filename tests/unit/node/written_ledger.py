@@ -1,16 +1,17 @@
-"""The chain of `ledger_bench`, written to a folder block by block, and what lies in that folder."""
+"""The chain of `ledger_harness`, written to a folder block by block, and what lies in that
+folder."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-from tests.ledger_bench import KWH, LENGTH_S, SLOT, UNIT, Bench, Signed, genesis_with
+from tests.support.ledger_harness import KWH, LENGTH_S, SLOT, UNIT, Bench, Signed, genesis_with
 
-from gridpact.application.application import BlockResult, Candidate, Unreadable
-from gridpact.contracts.bodies import CloseAccount, Kind
-from gridpact.contracts.genesis import Genesis
-from gridpact.ledger.blocks import Proposal
-from gridpact.model import Party, Phase, Quality
+from gridpact.core.model import Party, Phase, Quality
+from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.kernel.blocks import Proposal
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node import LedgerStore, SimulatedKeys
 
 SEED = 7

@@ -19,7 +19,7 @@ from gridpact.consensus.pbft.messages import (
     ViewChange,
     digest_of,
 )
-from gridpact.consensus.pbft.succession import Succession, read_change
+from gridpact.consensus.pbft.reconfiguration import Succession, read_change
 from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.votes import Vouches, signers
 

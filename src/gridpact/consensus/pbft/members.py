@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from gridpact.consensus.pbft.views import place_of, term_of
 from gridpact.consensus.quorum import byzantine_quorum
-from gridpact.consensus.shape import Finality
+from gridpact.consensus.state_machine import Finality
 
 
 class Members:

@@ -13,7 +13,7 @@ from gridpact.consensus.configuration import Configuration, weights_of
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import PbftMessage, Proof
-from gridpact.consensus.pbft.promises import PbftPosition, PbftPromises
+from gridpact.consensus.pbft.reconfiguration import Succession
 from gridpact.consensus.pbft.records import (
     Decided,
     Left,
@@ -24,10 +24,10 @@ from gridpact.consensus.pbft.records import (
     recover,
 )
 from gridpact.consensus.pbft.replica import PbftReplica
-from gridpact.consensus.pbft.succession import Succession
+from gridpact.consensus.pbft.sign_state import PbftPosition, PbftPromises
 from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.protocol import Kept, Leadership, Origin, View
-from gridpact.consensus.shape import Signer, Verifier
+from gridpact.consensus.state_machine import Signer, Verifier
 from gridpact.consensus.votes import vouching
 
 PATIENCE_MS = 2_000

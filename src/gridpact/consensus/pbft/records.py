@@ -8,7 +8,7 @@ import msgspec
 
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.pbft.messages import Answer, Certificate
-from gridpact.consensus.pbft.succession import OWN
+from gridpact.consensus.pbft.reconfiguration import OWN
 from gridpact.consensus.votes import Number, Signatures
 
 

@@ -11,8 +11,6 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from gridpact.consensus.frames import Framing
-from gridpact.consensus.pbft.catching_up import CATCH_UP, CatchingUp
-from gridpact.consensus.pbft.changing import Changing
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import (
     Answer,
@@ -28,9 +26,11 @@ from gridpact.consensus.pbft.messages import (
 )
 from gridpact.consensus.pbft.records import Stored
 from gridpact.consensus.pbft.state import WINDOW, State
+from gridpact.consensus.pbft.state_transfer import CATCH_UP, CatchingUp
+from gridpact.consensus.pbft.view_change import Changing
 from gridpact.consensus.pbft.views import turn_of
 from gridpact.consensus.pbft.voting import Voting
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Effect,
     Event,

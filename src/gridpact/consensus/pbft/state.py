@@ -13,6 +13,7 @@ from gridpact.consensus.frames import EVIDENCE_MAX, Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Certificate, Commit, Prepare, PrePrepare, Proof
+from gridpact.consensus.pbft.reconfiguration import Succession, is_own
 from gridpact.consensus.pbft.records import (
     Base,
     Decided,
@@ -22,8 +23,7 @@ from gridpact.consensus.pbft.records import (
     answer_of,
     record_bytes,
 )
-from gridpact.consensus.pbft.succession import Succession, is_own
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Decide,
     Effect,

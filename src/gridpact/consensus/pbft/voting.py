@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from gridpact.consensus.frames import PAYLOAD_MAX, signature_of
 from gridpact.consensus.pbft.messages import Certificate, Commit, Prepare, PrePrepare, digest_of
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, is_own, read_change
 from gridpact.consensus.pbft.records import Accepted, Locked
 from gridpact.consensus.pbft.state import Slot, State
-from gridpact.consensus.pbft.succession import Change, change_bytes, is_own, read_change
-from gridpact.consensus.shape import Judge, ReadReady, Refused
+from gridpact.consensus.state_machine import Judge, ReadReady, Refused
 
 OWN_SUBJECT = b"\x00"
 """What blocks of the protocol are called."""

@@ -8,7 +8,7 @@ from random import Random
 from gridpact.consensus.raft.messages import RaftMessage, VoteReply, VoteRequest
 from gridpact.consensus.raft.rules import CANDIDATE, ELECTION, LEADER, TRIAL
 from gridpact.consensus.raft.state import BecomeFollower, State
-from gridpact.consensus.shape import SetTimer
+from gridpact.consensus.state_machine import SetTimer
 
 
 class Elections:

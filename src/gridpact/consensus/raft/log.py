@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.codec import decode
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.raft.messages import (
     BATCH_BYTES,
@@ -12,7 +11,8 @@ from gridpact.consensus.raft.messages import (
     Append,
     InstallSnapshot,
 )
-from gridpact.errors import invariant
+from gridpact.core.codec import decode
+from gridpact.core.errors import invariant
 
 if TYPE_CHECKING:
     from gridpact.consensus.raft.messages import Entry

@@ -11,9 +11,9 @@ from typing import Annotated, Any
 import msgspec
 from msgspec import Meta
 
-from gridpact.codec import CodecError, decode
 from gridpact.consensus.configuration import Configuration, is_usable
 from gridpact.consensus.frames import PAYLOAD_MAX
+from gridpact.core.codec import CodecError, decode
 
 Number = Annotated[int, Meta(ge=0, le=2**62)]
 ENTRIES_MAX = 64

@@ -11,14 +11,14 @@ import msgspec
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.protocol import ConsensusProtocol, Leadership, Origin
-from gridpact.consensus.raft.kinds import Profile, Timing, raft, weighted_raft
 from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import RaftMessage
-from gridpact.consensus.raft.promises import RaftPosition, RaftPromises
 from gridpact.consensus.raft.records import Entries, Stored, Vote, record_bytes, recover
 from gridpact.consensus.raft.replica import RaftReplica
 from gridpact.consensus.raft.rules import HEARTBEAT, LEADER, Rules
-from gridpact.consensus.shape import Finality, Signer, Verifier
+from gridpact.consensus.raft.sign_state import RaftPosition, RaftPromises
+from gridpact.consensus.raft.variants import Profile, Timing, raft, weighted_raft
+from gridpact.consensus.state_machine import Finality, Signer, Verifier
 
 _encode = msgspec.msgpack.Encoder().encode
 

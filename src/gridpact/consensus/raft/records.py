@@ -15,7 +15,7 @@ from msgspec import Meta
 
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.raft.messages import Entry, Number
-from gridpact.errors import invariant
+from gridpact.core.errors import invariant
 
 
 class Vote(

@@ -19,8 +19,8 @@ from typing import Any, ClassVar
 
 from gridpact.consensus.frames import EVIDENCE_MAX, Framing
 from gridpact.consensus.raft.elections import Elections
-from gridpact.consensus.raft.following import Following
-from gridpact.consensus.raft.leading import Leading
+from gridpact.consensus.raft.follower import Following
+from gridpact.consensus.raft.leader import Leading
 from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import (
@@ -36,7 +36,7 @@ from gridpact.consensus.raft.messages import (
 from gridpact.consensus.raft.records import Snapshot, Stored
 from gridpact.consensus.raft.rules import ELECTION, FOLLOWER, HEARTBEAT, LEADER, Role, Rules
 from gridpact.consensus.raft.state import State
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Compact,
     Effect,

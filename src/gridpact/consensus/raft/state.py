@@ -14,7 +14,7 @@ from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import RaftMessage
 from gridpact.consensus.raft.records import RaftRecord, Snapshot, Stored, Vote, record_bytes
 from gridpact.consensus.raft.rules import FOLLOWER, Role, Rules
-from gridpact.consensus.shape import Decide, Effect, Finality, Persist, Send
+from gridpact.consensus.state_machine import Decide, Effect, Finality, Persist, Send
 
 _CRASH = Finality.CRASH
 BecomeFollower = Callable[[int, str], None]

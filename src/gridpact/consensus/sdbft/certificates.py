@@ -10,7 +10,7 @@ from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.quorum import majority
 from gridpact.consensus.sdbft.messages import Approval
 from gridpact.consensus.sdbft.records import Decided
-from gridpact.consensus.shape import Verifier
+from gridpact.consensus.state_machine import Verifier
 from gridpact.consensus.votes import Digest, Number, Signatures, Vouches, signers, vouching
 
 

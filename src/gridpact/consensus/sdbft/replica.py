@@ -30,7 +30,7 @@ from gridpact.consensus.sdbft.records import (
     Stored,
     record_bytes,
 )
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Compact,
     Decide,

@@ -14,7 +14,9 @@ from zoneinfo import ZoneInfo
 
 import numpy as np
 
-from gridpact.agents import (
+from gridpact.core.model import Profiles, Scenario
+from gridpact.core.model.assets import Battery, Home, Planning, PlanPrices
+from gridpact.simulation.agents import (
     HomePlanner,
     LearnedForecast,
     LinearSolver,
@@ -22,9 +24,7 @@ from gridpact.agents import (
     forecast_errors,
     seasonal_path,
 )
-from gridpact.inputs import builtin_scenario, load_profiles, slot_prices
-from gridpact.model import Profiles, Scenario
-from gridpact.model.assets import Battery, Home, Planning, PlanPrices
+from gridpact.simulation.scenario import builtin_scenario, load_profiles, slot_prices
 
 HOMES = 40
 REFERENCE_MICRO_PER_KWH = 150_000

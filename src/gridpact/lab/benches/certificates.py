@@ -12,25 +12,16 @@ from pathlib import Path
 
 import msgspec
 
-from gridpact.certificates.bodies import (
-    DevicePayload,
-    IssueCertificates,
-    IssuePayload,
-    OpenZone,
-    Pick,
-    RegisterDevice,
-    RetireCertificates,
-    RetirePayload,
+from gridpact.core.model import (
+    ISSUER,
+    PRICE_AUTHORITY,
+    Phase,
+    Quality,
+    Role,
+    Slot,
 )
-from gridpact.contracts.bodies import (
-    BatchPayload,
-    Kind,
-    ReportBatch,
-    SetDayTariff,
-    SlotReading,
-)
-from gridpact.contracts.genesis import GenesisParty
-from gridpact.day.outbox import Outbox, Signed
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import DeviceTerms, Support
 from gridpact.lab.benches.day import peak_memory_mb
 from gridpact.lab.workload import (
     MARKET,
@@ -41,18 +32,27 @@ from gridpact.lab.workload import (
     reporter_of,
     start_of,
 )
-from gridpact.model import (
-    ISSUER,
-    PRICE_AUTHORITY,
-    Phase,
-    Quality,
-    Role,
-    Slot,
+from gridpact.ledger.certificates.transactions import (
+    DevicePayload,
+    IssueCertificates,
+    IssuePayload,
+    OpenZone,
+    Pick,
+    RegisterDevice,
+    RetireCertificates,
+    RetirePayload,
 )
-from gridpact.model.certificate_schemes import SCHEMES
-from gridpact.model.certificates import DeviceTerms, Support
-from gridpact.node.engines import EMBEDDED
-from gridpact.node.hosting import hosted
+from gridpact.ledger.rules.genesis import GenesisParty
+from gridpact.ledger.rules.transactions import (
+    BatchPayload,
+    Kind,
+    ReportBatch,
+    SetDayTariff,
+    SlotReading,
+)
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.launcher import hosted
+from gridpact.simulation.runner.outbox import Outbox, Signed
 
 DEVICES = 100
 MONTH = (7, 31)

@@ -12,17 +12,17 @@ from time import perf_counter
 
 import numpy as np
 
-from gridpact.errors import invariant
-from gridpact.lab.benches.timing import best_of
-from gridpact.mechanisms import load, order_books
-from gridpact.mechanisms.auction.matching import match
-from gridpact.mechanisms.auction.plain import match_plain
-from gridpact.mechanisms.blocks.clearing import Day, clear_day
-from gridpact.mechanisms.blocks.ladder import Ladder
-from gridpact.mechanisms.order_book.orders import Orders, Senders
-from gridpact.mechanisms.requests.matching import accept_offers
-from gridpact.model import Side, TieRule
-from gridpact.model.preferences import Preference, SellerChoice
+from gridpact.core.errors import invariant
+from gridpact.core.model import Side, TieRule
+from gridpact.core.model.preferences import Preference, SellerChoice
+from gridpact.core.registry import load, order_books
+from gridpact.lab.benches.timer import best_of
+from gridpact.ledger.orderbook.orders import Orders, Senders
+from gridpact.markets.auction.matching import match
+from gridpact.markets.auction.reference import match_plain
+from gridpact.markets.blocks.clearing import Day, clear_day
+from gridpact.markets.blocks.ladder import Ladder
+from gridpact.markets.requests.matching import accept_offers
 
 SIZES = (1_000, 10_000, 100_000, 500_000)
 """Orders per side."""

@@ -12,11 +12,11 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gridpact.inputs import builtin_scenario, load_profiles
 from gridpact.lab.benches.day import Figures, processor_s, through_the_year
+from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:
-    from gridpact.quantize import IntArray
+    from gridpact.core.quantize import IntArray
 
 START = datetime(2025, 1, 1)  # noqa: DTZ001 (as files have it)
 """The profiles are of 2016, but a year of them has to begin with a month."""

@@ -9,10 +9,7 @@ import tempfile
 from datetime import date, timedelta
 from pathlib import Path
 
-from gridpact.day import run_scenario
-from gridpact.inputs import builtin_scenario
-from gridpact.lab.benches.verify_rate import verify_rate
-from gridpact.model import (
+from gridpact.core.model import (
     AccountMode,
     AccountPolicy,
     MeteringPolicy,
@@ -21,7 +18,10 @@ from gridpact.model import (
     Scenario,
     SlotResult,
 )
-from gridpact.node.engines import MEMORY
+from gridpact.lab.benches.verify_rate import verify_rate
+from gridpact.node.engine.identity import MEMORY
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario
 
 HOUSEHOLDS = 40
 FIRST_DAY = date(2016, 1, 2)

@@ -7,11 +7,11 @@ import tempfile
 from pathlib import Path
 from time import perf_counter
 
-from gridpact.codec import sha256
-from gridpact.errors import invariant
+from gridpact.core.codec import sha256
+from gridpact.core.errors import invariant
+from gridpact.core.model import Verdict
 from gridpact.lab.benches.verify_rate import verify_rate
 from gridpact.lab.workload import Workload
-from gridpact.model import Verdict
 from gridpact.node import EmbeddedEngine
 
 ORDERS = 20_000

@@ -13,18 +13,18 @@ from typing import Any
 
 import numpy as np
 
-from gridpact.errors import invariant
-from gridpact.lab.benches.timing import best_of
+from gridpact.core.errors import invariant
+from gridpact.lab.benches.timer import best_of
 from gridpact.lab.studies.microgrids.windows import random_bids
-from gridpact.mechanisms.microgrid.solving import (
+from gridpact.markets.microgrid.solver import (
     Programme,
     clear_microgrids,
     programme_of,
     solve_alone,
     solve_together,
 )
-from gridpact.mechanisms.microgrid.solving.solve import by_clarabel
-from gridpact.mechanisms.microgrid.solving.sparse import form_of
+from gridpact.markets.microgrid.solver.solve import by_clarabel
+from gridpact.markets.microgrid.solver.sparse import form_of
 
 SIZES = (4, 20, 100, 500)
 """Microgrids."""

@@ -13,7 +13,7 @@ from pathlib import Path
 from time import perf_counter
 
 from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
-from gridpact.errors import InputError, invariant
+from gridpact.core.errors import InputError, invariant
 from gridpact.lab.load import load_network, put_load, workload_of
 from gridpact.lab.workload import Signed, Workload
 from gridpact.node import EmbeddedEngine, EnginePort

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.carbon import Tracer
-from gridpact.carbon.outsourcing import (
+from gridpact.core.errors import invariant
+from gridpact.energy.carbon import Tracer
+from gridpact.energy.carbon.masking import (
     dense_mask,
     diagonal_mask,
     is_right,
@@ -25,20 +26,19 @@ from gridpact.carbon.outsourcing import (
     sparse_mask,
     unmask_solution,
 )
-from gridpact.carbon.outsourcing.checks import difference, is_conserved
-from gridpact.carbon.outsourcing.cloud import solve_clear
-from gridpact.carbon.outsourcing.curves import MaskedCurves
-from gridpact.carbon.outsourcing.masks import Bits, Mask
-from gridpact.carbon.outsourcing.problem import Problem
-from gridpact.errors import invariant
-from gridpact.lab.benches.timing import processor_ms
+from gridpact.energy.carbon.masking.checks import difference, is_conserved
+from gridpact.energy.carbon.masking.curves import MaskedCurves
+from gridpact.energy.carbon.masking.masks import Bits, Mask
+from gridpact.energy.carbon.masking.problem import Problem
+from gridpact.energy.carbon.masking.provider import solve_clear
+from gridpact.lab.benches.timer import processor_ms
 from gridpact.lab.benches.tracing import NOON, feeder
-from gridpact.node.clouds import Provider, outsource
-from gridpact.node.clouds.protocol import framed, result_of, task_of
-from gridpact.settlement.standings import Standings
+from gridpact.ledger.settlement.provider_reputation import Standings
+from gridpact.simulation.outsourcing.providers import Provider, outsource
+from gridpact.simulation.outsourcing.providers.protocol import framed, result_of, task_of
 
 if TYPE_CHECKING:
-    from gridpact.model.carbon import FloatArray, SolvedFlow
+    from gridpact.core.model.carbon import FloatArray, SolvedFlow
 
 SIZES = (100, 1_000)
 FAMILIES: dict[str, Callable[[Problem, Bits], Mask]] = {

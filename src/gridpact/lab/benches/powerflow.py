@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from gridpact.errors import invariant
-from gridpact.grid import (
+from gridpact.core.errors import invariant
+from gridpact.core.model.grid import GridLimits, SwitchKind
+from gridpact.energy.grid import (
     TOLERANCE_PU,
     GridModel,
     lagging_q_var,
@@ -24,13 +25,12 @@ from gridpact.grid import (
     load_network,
     violations,
 )
-from gridpact.inputs import builtin_scenario, load_profiles
-from gridpact.lab.benches.timing import best_of
-from gridpact.model.grid import GridLimits, SwitchKind
+from gridpact.lab.benches.timer import best_of
+from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:
-    from gridpact.model import Scenario
-    from gridpact.model.grid import FloatArray, IntArray, Network, PowerFlow
+    from gridpact.core.model import Scenario
+    from gridpact.core.model.grid import FloatArray, IntArray, Network, PowerFlow
 
 POWER_FACTOR = 0.93
 """Of consumers: SimBench's households have 0.395 var for each W."""

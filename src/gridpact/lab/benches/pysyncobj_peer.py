@@ -13,7 +13,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
-from gridpact.node.ports import free_ports
+from gridpact.node.runtime.ports import free_ports
 
 TURN_S = 0.001
 """PySyncObj looks at its sockets and queues this often at least; its default is 50 ms."""

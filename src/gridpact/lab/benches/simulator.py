@@ -5,7 +5,7 @@ from __future__ import annotations
 from time import process_time
 
 from gridpact.consensus.raft import Profile
-from gridpact.errors import invariant
+from gridpact.core.errors import invariant
 from gridpact.lab.simulator import PROTOCOLS, Plan, Trial, plan_of
 
 SEEDS = 40

@@ -19,15 +19,15 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.carbon import Tracer
-from gridpact.compiling import compiled
-from gridpact.errors import invariant
+from gridpact.core.errors import invariant
+from gridpact.core.jit import compiled
+from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
+from gridpact.energy.carbon import Tracer
 from gridpact.lab.benches.day import peak_memory_mb
-from gridpact.lab.benches.timing import processor_ms
-from gridpact.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
+from gridpact.lab.benches.timer import processor_ms
 
 if TYPE_CHECKING:
-    from gridpact.model.carbon import FloatArray, IntArray
+    from gridpact.core.model.carbon import FloatArray, IntArray
 
 SIZES = (100, 1_000, 10_000)
 YEAR_H = 8_760
@@ -171,7 +171,7 @@ def _by_solvers(
     """Time a sparse LU and, of small networks, a dense solve of the same equations."""
     from scipy.sparse.linalg import splu
 
-    from gridpact.carbon.outsourcing.problem import problem_of
+    from gridpact.energy.carbon.masking.problem import problem_of
 
     problem = problem_of(flow, NOON)
     carbon = problem.right @ t_per_mwh

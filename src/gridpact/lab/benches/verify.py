@@ -8,16 +8,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from time import perf_counter
 
-from gridpact.codec import encode
-from gridpact.errors import invariant
+from gridpact.core.codec import encode
+from gridpact.core.errors import invariant
 from gridpact.lab.studies.microgrids.windows import Solved, piqp_seconds, random_bids, solved
-from gridpact.mechanisms.microgrid.exact import (
+from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
     verify,
 )
-from gridpact.mechanisms.microgrid.solving import programme_of
-from gridpact.mechanisms.microgrid.solving.programme import alone
+from gridpact.markets.microgrid.solver import programme_of
+from gridpact.markets.microgrid.solver.model import alone
 
 SIZES = (4, 20, 100)
 """Microgrids."""

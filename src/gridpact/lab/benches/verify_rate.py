@@ -6,7 +6,7 @@ from time import perf_counter
 
 from nacl.bindings import crypto_sign, crypto_sign_BYTES
 
-from gridpact.codec import sha256
+from gridpact.core.codec import sha256
 from gridpact.node import SimulatedKeys, verify_signature
 
 

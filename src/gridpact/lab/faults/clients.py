@@ -13,16 +13,16 @@ from dataclasses import dataclass
 from random import Random
 from time import monotonic_ns
 
-from gridpact.codec import sha256
-from gridpact.contracts.bodies import CancelOrder, Kind, OrderPayload, PlaceOrder
-from gridpact.contracts.keys import party_key
-from gridpact.errors import GridpactError, InputError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.model import Party, Side, Verdict
 from gridpact.lab.faults.history import History, Read, Write
 from gridpact.lab.workload import MARKET, TARIFF, Signed, Workload, start_of
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Party, Side, Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.node.devnet import Devnet
-from gridpact.node.door import RemoteEngine
+from gridpact.node.rpc import RemoteEngine
 
 SLOTS = 8
 """Open ones, in which members place orders and take them back."""

@@ -7,15 +7,15 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from random import Random
 
-from gridpact.codec import sha256
-from gridpact.contracts.keys import VOTING, VotingWeights
-from gridpact.contracts.voting import ELECTED, ELECTED_MIN
-from gridpact.errors import GridpactError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import GridpactError
+from gridpact.core.model import OPEN_PHASES, Phase, Verdict
 from gridpact.lab.faults.clients import AGAIN_S, FaultClient
 from gridpact.lab.faults.history import History
 from gridpact.lab.workload import Signed, Workload
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import OPEN_PHASES, Phase, Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.keys import VOTING, VotingWeights
+from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN
 from gridpact.node.devnet import Devnet
 
 SLOTS_A_DAY = 96

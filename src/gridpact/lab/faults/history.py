@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 from math import inf
 from pathlib import Path
 
-from gridpact.codec import sha256
+from gridpact.core.codec import sha256
+from gridpact.core.model import Verdict
 from gridpact.lab.simulator import Violation
-from gridpact.lab.simulator.histories import Operation, check_linearizable
-from gridpact.ledger.blocks import Receipt, record_hash
-from gridpact.model import Verdict
+from gridpact.lab.simulator.linearizability import Operation, check_linearizable
+from gridpact.ledger.kernel.blocks import Receipt, record_hash
 from gridpact.node import LedgerStore
 
 SHOWN_MAX = 5

@@ -20,9 +20,9 @@ from threading import Timer
 from time import perf_counter, sleep
 from typing import IO, cast
 
-from gridpact.errors import GridpactError, InputError
+from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.model import Verdict
 from gridpact.lab.faults.kill_writer import READY, STARTING, workload_of
-from gridpact.model import Verdict
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 
 Progress = Callable[[int, int], None]

@@ -12,10 +12,10 @@ import os
 import sys
 from pathlib import Path
 
-from gridpact.codec import sha256
-from gridpact.errors import InputError, invariant
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, invariant
+from gridpact.core.model import Verdict
 from gridpact.lab.workload import Workload
-from gridpact.model import Verdict
 from gridpact.node import EmbeddedEngine, LedgerStore
 
 STARTING, READY = "starting", "ready"

@@ -17,12 +17,12 @@ from time import monotonic
 import msgspec
 
 from gridpact.consensus.engines import REPLICA_ENGINES
-from gridpact.contracts.genesis import Genesis
 from gridpact.lab.faults.clock import set_clock
 from gridpact.lab.faults.proxy import HEALTHY, LinkState, Relay
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import replica
 from gridpact.node.devnet import Devnet
-from gridpact.node.door import NodeStatus
+from gridpact.node.rpc import NodeStatus
 
 LOG_BAD = re.compile(rb"Traceback|InvariantError|never retrieved|never awaited")
 """What no validator may write into its log, whatever happens to it."""

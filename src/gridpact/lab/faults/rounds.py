@@ -19,14 +19,14 @@ from time import monotonic
 import msgspec
 
 from gridpact.consensus.engines import ENGINES
-from gridpact.contracts.voting import ELECTED
-from gridpact.errors import GridpactError
+from gridpact.core.errors import GridpactError
 from gridpact.lab.faults.clients import SLOTS, FaultClient
 from gridpact.lab.faults.days import DayClient
+from gridpact.lab.faults.fault_types import FAULTS, Fault, left_out
 from gridpact.lab.faults.history import History, read_chain, whole_chain
-from gridpact.lab.faults.kinds import FAULTS, Fault, left_out
 from gridpact.lab.faults.network import FaultNetwork
 from gridpact.lab.workload import Workload, voting_on
+from gridpact.ledger.rules.voting import ELECTED
 from gridpact.node import audit_ledger
 from gridpact.node.devnet import PROGRAM
 

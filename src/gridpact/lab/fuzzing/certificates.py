@@ -15,9 +15,10 @@ from typing import TYPE_CHECKING
 import msgspec
 import numpy as np
 
-from gridpact.lab.fuzzing.damage import careless
+from gridpact.core.model.microgrids import Certificate, Column
+from gridpact.lab.fuzzing.corruption import careless
 from gridpact.lab.studies.microgrids.windows import Solved, opened, random_bids, solved
-from gridpact.mechanisms.microgrid.exact import (
+from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
     Solution,
@@ -26,10 +27,9 @@ from gridpact.mechanisms.microgrid.exact import (
     verify,
     without_trade,
 )
-from gridpact.mechanisms.microgrid.exact.certificate import COLUMNS_ALONE
-from gridpact.mechanisms.microgrid.exact.packing import pack
-from gridpact.mechanisms.microgrid.exact.plain import accepted_plain
-from gridpact.model.microgrids import Certificate, Column
+from gridpact.markets.microgrid.exact.array_codec import pack
+from gridpact.markets.microgrid.exact.certificate import COLUMNS_ALONE
+from gridpact.markets.microgrid.exact.reference import accepted_plain
 
 if TYPE_CHECKING:
     pass

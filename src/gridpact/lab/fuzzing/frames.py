@@ -38,7 +38,7 @@ from gridpact.consensus.raft.messages import (
     VoteReply,
     VoteRequest,
 )
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,
@@ -52,10 +52,10 @@ from gridpact.consensus.shape import (
     Suspect,
     TimerFired,
 )
-from gridpact.lab.fuzzing.damage import broken, careless, pack
-from gridpact.lab.fuzzing.shapes import Shapes, examples
+from gridpact.lab.fuzzing.corruption import broken, careless, pack
+from gridpact.lab.fuzzing.strategies import Shapes, examples
 from gridpact.lab.simulator.keys import Keyring
-from gridpact.lab.simulator.orders.memories import memory_hash
+from gridpact.lab.simulator.orders.fingerprints import memory_hash
 
 Progress = Callable[[int, int], None]
 """Told (mutants sent, mutants in all)."""

@@ -19,15 +19,19 @@ from time import perf_counter
 
 import msgspec
 
-from gridpact.application.application import Application, Candidate, Unreadable
-from gridpact.application.genesis_files import genesis_hash
-from gridpact.application.transactions import judge_payload
-from gridpact.codec import encode, sha256
-from gridpact.contracts.bodies import Kind, SetTariff
-from gridpact.contracts.genesis import GenesisParty
-from gridpact.contracts.keys import party_key
-from gridpact.errors import GridpactError, invariant
-from gridpact.lab.fuzzing.forge import (
+from gridpact.core.codec import encode, sha256
+from gridpact.core.errors import GridpactError, invariant
+from gridpact.core.model import (
+    OPEN_PHASES,
+    PRICE_AUTHORITY,
+    Party,
+    Phase,
+    Role,
+    Verdict,
+    uses_nonce,
+)
+from gridpact.core.units import INT64_MAX
+from gridpact.lab.fuzzing.transaction_mutants import (
     ENVELOPE_VERDICTS,
     SILENT,
     SMALL_ORDER_KEYS,
@@ -37,12 +41,16 @@ from gridpact.lab.fuzzing.forge import (
     Mutant,
 )
 from gridpact.lab.workload import SEALED_MARKET, TARIFF, Signed, Workload, send, start_of
-from gridpact.ledger import Entry
-from gridpact.ledger.blocks import FORMAT_VERSION, Proposal, Receipt
-from gridpact.model import OPEN_PHASES, PRICE_AUTHORITY, Party, Phase, Role, Verdict, uses_nonce
+from gridpact.ledger.app.application import Application, Candidate, Unreadable
+from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.kernel import Entry
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
+from gridpact.ledger.rules.genesis import GenesisParty
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind, SetTariff
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
-from gridpact.node.candidates import Checked
-from gridpact.units import INT64_MAX
+from gridpact.node.engine.candidates import Checked
 
 Progress = Callable[[int, int], None]
 """Told (mutants sent, mutants in all)."""

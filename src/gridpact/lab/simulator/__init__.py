@@ -3,9 +3,9 @@
 from gridpact.lab.simulator.campaign import Finding, Report, Request, shrink, simulate
 from gridpact.lab.simulator.faults import KINDS
 from gridpact.lab.simulator.host import Violation
+from gridpact.lab.simulator.mutants import BROKEN
 from gridpact.lab.simulator.schedule import ONE_PROFILE, PROTOCOLS, Plan, plan_of
 from gridpact.lab.simulator.trial import Outcome, Trial, run_plan
-from gridpact.lab.simulator.twins import BROKEN
 
 __all__ = [
     "BROKEN",

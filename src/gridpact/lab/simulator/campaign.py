@@ -8,12 +8,12 @@ from dataclasses import dataclass, field, replace
 from time import perf_counter
 
 from gridpact.consensus.raft import Profile
+from gridpact.lab.simulator.byzantine import with_twins
 from gridpact.lab.simulator.levels import LevelsTrial
-from gridpact.lab.simulator.liars import with_twins
 from gridpact.lab.simulator.schedule import CHAINS_NAME, Plan, plan_of, traits_of
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import LIVENESS, Outcome, Trial, run_plan
-from gridpact.node.workers import worker_pool
+from gridpact.node.runtime.workers import worker_pool
 
 CHUNK = 10
 """Seeds that a process takes at a time."""

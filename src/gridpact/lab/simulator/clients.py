@@ -7,10 +7,10 @@ without an answer stays open.
 
 from __future__ import annotations
 
-from gridpact.consensus.shape import Decide, Propose, ReadReady, ReadRequest, Refused
-from gridpact.lab.simulator.decision_watch import DecisionWatch
-from gridpact.lab.simulator.histories import Operation, check_linearizable
+from gridpact.consensus.state_machine import Decide, Propose, ReadReady, ReadRequest, Refused
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.world import World
 
 FAITHFUL = 0.8

@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from gridpact.consensus.shape import Reconfigure, TransferLeadership
+from gridpact.consensus.state_machine import Reconfigure, TransferLeadership
 from gridpact.lab.simulator.network import Link
 from gridpact.lab.simulator.world import World
 

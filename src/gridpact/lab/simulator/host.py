@@ -6,7 +6,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Any
 
-from gridpact.consensus.shape import Effect
+from gridpact.consensus.state_machine import Effect
 from gridpact.lab.simulator.disk import Disk
 from gridpact.lab.simulator.network import Link
 

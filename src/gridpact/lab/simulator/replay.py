@@ -19,7 +19,7 @@ from pathlib import Path
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.raft import RaftReplica, first_start
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Effect,
     Event,
@@ -41,9 +41,9 @@ from gridpact.consensus.trace import (
     read_trace,
     replica_of,
 )
-from gridpact.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.raft_watch import RaftWatch
+from gridpact.lab.simulator.raft_invariants import RaftWatch
 
 Make = Callable[[Origin, Signer, Verifier], Replica]
 _NAME = re.compile(rf"{TRACE}(?:-([0-9]+))?")

@@ -20,12 +20,12 @@ from gridpact.consensus.pbft.messages import Answer, Proof
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica, Rules, recover
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import Replica
-from gridpact.lab.simulator.decision_watch import DecisionWatch, ProofWatch
+from gridpact.consensus.state_machine import Replica
+from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.keys import Keyring
-from gridpact.lab.simulator.paper import PAPERS
-from gridpact.lab.simulator.raft_watch import RaftWatch
+from gridpact.lab.simulator.paper_protocols import PAPERS
+from gridpact.lab.simulator.raft_invariants import RaftWatch
 from gridpact.lab.simulator.schedule import DPOS_NAME, SCORE_NAME, SDBFT_NAME, Plan
 
 MakeReplica = Callable[..., Any]

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, replace
 from random import Random
 
-from gridpact.consensus.shape import Overdue, Propose, Reconfigure, Replica
+from gridpact.consensus.state_machine import Overdue, Propose, Reconfigure, Replica
 from gridpact.lab.simulator.clients import ClosedClients
 from gridpact.lab.simulator.faults import CHANGE_TOKENS, Action, arrange, heal
 from gridpact.lab.simulator.host import Host, Violation

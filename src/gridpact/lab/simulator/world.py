@@ -14,7 +14,7 @@ from itertools import islice
 from random import Random
 from typing import Any, Protocol
 
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Compact,
     Decide,
@@ -33,7 +33,7 @@ from gridpact.consensus.shape import (
     SetTimer,
     TimerFired,
 )
-from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.network import Link, NetworkPlan
 

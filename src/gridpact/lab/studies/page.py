@@ -10,12 +10,12 @@ from pathlib import Path
 
 from msgspec.json import decode, encode
 
-from gridpact.errors import StoreError
-from gridpact.files import write_atomically
+from gridpact.core.errors import StoreError
+from gridpact.core.files import write_atomically
+from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.lab.studies.plots import Plot
-from gridpact.reports.document import document
-from gridpact.reports.elements import Heading, Section, pairs, plotted, wide_table
-from gridpact.reports.markup import Html, joined, tag, text_of
+from gridpact.simulation.reports.page.document import document
+from gridpact.simulation.reports.page.elements import Heading, Section, pairs, plotted, wide_table
 
 PAGE = "index.html"
 MINUS, SPACE = "\N{MINUS SIGN}", "\N{NO-BREAK SPACE}"

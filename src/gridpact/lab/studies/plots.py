@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from gridpact.reports.plots import Figure, Spec, frame, title
-from gridpact.reports.tables import csv_text
+from gridpact.simulation.reports.export.tables import csv_text
+from gridpact.simulation.reports.page.plots import Figure, Spec, frame, title
 
 COLOURS = {"a": "bid", "b": "offer", "c": "trade", "d": "pv", "e": "load", "grid": "grid"}
 """Of the report's palette."""

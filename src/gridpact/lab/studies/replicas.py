@@ -14,7 +14,7 @@ from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.pbft.protocol import PbftProtocol
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.raft.protocol import RaftProtocol
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Finality,
     Overdue,
@@ -24,10 +24,10 @@ from gridpact.consensus.shape import (
     Replica,
     Signer,
 )
-from gridpact.lab.simulator.decision_watch import DecisionWatch, ProofWatch
+from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.network import NetworkPlan
-from gridpact.lab.simulator.paper import PaperSdbft
+from gridpact.lab.simulator.paper_protocols import PaperSdbft
 from gridpact.lab.simulator.world import World
 
 CHAIN = hashlib.sha256(b"study byzantine").digest()

@@ -21,30 +21,36 @@ from typing import Any, cast
 import msgspec
 import structlog
 
-from gridpact.application.application import (
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.files import sync_folder
+from gridpact.core.model import Verdict
+from gridpact.core.version import __version__
+from gridpact.ledger.app.application import (
     BlockResult,
     Candidate,
     Unreadable,
     is_early,
 )
-from gridpact.application.transactions import judge_payload
-from gridpact.codec import sha256
-from gridpact.errors import InputError, Problem, invariant
-from gridpact.files import sync_folder
-from gridpact.ledger.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash, validators_id
-from gridpact.ledger.envelope import Transaction
-from gridpact.model import Verdict
-from gridpact.node.candidates import Checked
+from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.kernel.blocks import (
+    FORMAT_VERSION,
+    Proposal,
+    Receipt,
+    record_hash,
+    validators_id,
+)
+from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.payloads import Payloads
 from gridpact.node.cometbft.protobuf import Message
 from gridpact.node.cometbft.queries import answer_query
 from gridpact.node.cometbft.snapshots import Snapshots
 from gridpact.node.cometbft.weights import weight_changes
-from gridpact.node.engines import COMETBFT, require_engine
-from gridpact.node.local_engine import LiveLedger
-from gridpact.node.store import LedgerStore
-from gridpact.version import __version__
+from gridpact.node.engine.candidates import Checked
+from gridpact.node.engine.identity import COMETBFT, require_engine
+from gridpact.node.engine.local import LiveLedger
+from gridpact.node.storage.store import LedgerStore
 
 PAYLOADS = "payloads.sqlite"
 SNAPSHOTS = "snapshots"

@@ -16,16 +16,16 @@ from collections.abc import Callable, Sequence
 
 import structlog
 
-from gridpact.errors import StoreError
-from gridpact.ledger.blocks import Receipt
-from gridpact.ledger.envelope import Transaction
-from gridpact.model import Verdict
+from gridpact.core.errors import StoreError
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.cometbft.adapter import Adapter
-from gridpact.node.cometbft.link import PayloadLink
+from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.rpc import BATCH_MAX, RpcClient, RpcError
-from gridpact.node.embedded import wall_time
-from gridpact.node.intake import Waiting
-from gridpact.node.local_engine import LocalEngine
+from gridpact.node.engine.embedded import wall_time
+from gridpact.node.engine.intake import Waiting
+from gridpact.node.engine.local import LocalEngine
 
 RETRY_S = 0.2
 """Wait before offering again what CometBFT did not take."""

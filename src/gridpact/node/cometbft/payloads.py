@@ -15,8 +15,8 @@ import sqlite3
 from collections.abc import Iterable
 from pathlib import Path
 
-from gridpact.errors import invariant
-from gridpact.node.tables import translated
+from gridpact.core.errors import invariant
+from gridpact.node.storage.tables import translated
 
 WAITING_MAX = 100_000
 WAITING_BYTES_MAX = 256 * 2**20

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import structlog
 
-from gridpact.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem
 
 PROGRAM = "cometbft"
 VERSION = "v0.38.25"

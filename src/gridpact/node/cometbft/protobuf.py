@@ -22,7 +22,7 @@ from typing import (
 
 import msgspec
 
-from gridpact.errors import GridpactError
+from gridpact.core.errors import GridpactError
 
 VARINT_BYTES_MAX = 10
 _UINT64 = 2**64

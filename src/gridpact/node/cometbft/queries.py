@@ -5,13 +5,13 @@ Personal values are not told: their owners have proof files, and the operator ha
 
 from __future__ import annotations
 
-from gridpact.application.application import Application
-from gridpact.application.kinds import LEAVES
-from gridpact.codec import encode
-from gridpact.ledger import Privacy
-from gridpact.ledger.proofs import StateClaim, proof_bytes, state_proof
+from gridpact.core.codec import encode
+from gridpact.ledger.app.application import Application
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.kernel.proofs import StateClaim, proof_bytes, state_proof
 from gridpact.node.cometbft.messages import RequestQuery, ResponseQuery
-from gridpact.node.store import LedgerStore
+from gridpact.node.storage.store import LedgerStore
 
 STATE = "/state"
 """`data` is a key; the answer its value or, with `prove`, a proof file."""

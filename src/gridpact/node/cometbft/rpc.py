@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from gridpact.errors import GridpactError
+from gridpact.core.errors import GridpactError
 
 BATCH_MAX = 500
 """Transactions per request; the node's configuration allows as many."""

@@ -15,11 +15,11 @@ from collections.abc import Awaitable, Callable
 
 import structlog
 
-from gridpact.errors import GridpactError, InvariantError
+from gridpact.core.errors import GridpactError, InvariantError
 from gridpact.node.cometbft.messages import read_request, write_exception, write_response
 from gridpact.node.cometbft.protobuf import Message, WireError, delimited, read_varint
-from gridpact.node.frames import READ_BYTES, FrameError, FrameReader
-from gridpact.node.ports import OwnerServer
+from gridpact.node.runtime.frames import READ_BYTES, FrameError, FrameReader
+from gridpact.node.runtime.ports import OwnerServer
 
 FRAME_BYTES_MAX = 32 * 2**20
 """Largest request: a block of 4 MiB, or a chunk of a snapshot, with room to spare."""

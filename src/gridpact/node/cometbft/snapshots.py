@@ -15,13 +15,13 @@ from pathlib import Path
 
 import structlog
 
-from gridpact.application.application import Application
-from gridpact.codec import sha256
-from gridpact.errors import InputError
-from gridpact.files import write_durably
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.core.files import write_durably
+from gridpact.ledger.app.application import Application
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.snapshot import restore_ledger, snapshot_at
-from gridpact.node.store import LedgerStore
+from gridpact.node.storage.snapshot import restore_ledger, snapshot_at
+from gridpact.node.storage.store import LedgerStore
 
 FORMAT = 1
 CHUNK_BYTES = 4 * 2**20

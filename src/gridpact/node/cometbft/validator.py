@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from gridpact.application.genesis_files import genesis_from_json
+from gridpact.ledger.app.genesis_files import genesis_from_json
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.engine import CometbftEngine
-from gridpact.node.cometbft.homes import (
+from gridpact.node.cometbft.folders import (
     COMETBFT,
     GENESIS,
     LINK_KEY,
@@ -18,16 +18,16 @@ from gridpact.node.cometbft.homes import (
     read_settings,
     validator_keys,
 )
-from gridpact.node.cometbft.link import PayloadLink
+from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.cometbft.server import AbciServer
-from gridpact.node.metrics import Counts, Health, link_counts, verdict_counts
-from gridpact.node.ports import listening_on
-from gridpact.node.signing.folder import SOCKET
-from gridpact.node.signing.process import SignerProcess
-from gridpact.node.signing.refusals import SignerGoneError
-from gridpact.node.store import LedgerStore
+from gridpact.node.runtime.metrics import Counts, Health, link_counts, verdict_counts
+from gridpact.node.runtime.ports import listening_on
+from gridpact.node.signer.errors import SignerGoneError
+from gridpact.node.signer.folder import SOCKET
+from gridpact.node.signer.process import SignerProcess
+from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
 LEDGER = "ledger"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from gridpact.errors import InvariantError
+from gridpact.core.errors import InvariantError
 from gridpact.node.cometbft.messages import PublicKey, ValidatorUpdate
 
 TOTAL_WEIGHT_MAX = (2**63 - 1) // 8

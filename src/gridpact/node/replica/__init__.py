@@ -1,6 +1,6 @@
 """One host for the replicas of every protocol: log, links, blocks, and the engine port."""
 
-from gridpact.node.replica.homes import (
+from gridpact.node.replica.folders import (
     accept_rotation,
     trusted_by,
     wal_path,

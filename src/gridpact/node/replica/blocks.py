@@ -6,9 +6,9 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from gridpact.codec import CodecError, Hash, Natural, Wire, decode, encode
 from gridpact.consensus.frames import PAYLOAD_MAX
-from gridpact.ledger.blocks import FORMAT_VERSION, Proposal
+from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 
 BLOCK_BYTES_MAX = PAYLOAD_MAX - 1024
 """Envelopes and payloads of one block, so that it fits one entry of the log."""

@@ -15,10 +15,8 @@ from typing import cast
 
 import structlog
 
-from gridpact.application.application import BlockResult, Candidate, is_early
-from gridpact.codec import CodecError, decode
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Judge,
     Met,
@@ -26,12 +24,14 @@ from gridpact.consensus.shape import (
     ReadReady,
     Restore,
 )
-from gridpact.contracts.keys import party_key
-from gridpact.errors import StoreError, invariant
-from gridpact.model import Verdict
-from gridpact.node.embedded import wall_time
-from gridpact.node.intake import Waiting
-from gridpact.node.local_engine import LocalEngine
+from gridpact.core.codec import CodecError, decode
+from gridpact.core.errors import StoreError, invariant
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.application import BlockResult, Candidate, is_early
+from gridpact.ledger.rules.keys import party_key
+from gridpact.node.engine.embedded import wall_time
+from gridpact.node.engine.intake import Waiting
+from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.blocks import (
     Block,
     Offered,
@@ -41,11 +41,11 @@ from gridpact.node.replica.blocks import (
     read_said,
 )
 from gridpact.node.replica.host import Told
-from gridpact.node.replica.kept import KeptBlocks
+from gridpact.node.replica.proposal_checks import Questions
 from gridpact.node.replica.proposals import Proposals, Weights
-from gridpact.node.replica.questions import Questions
 from gridpact.node.replica.reads import AGAIN, Read, Reads
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.retained_blocks import KeptBlocks
 from gridpact.node.replica.rounds import LedRounds
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread

@@ -16,7 +16,7 @@ from collections.abc import Callable
 import structlog
 
 from gridpact.consensus.protocol import Leadership, View
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Decide,
     Effect,

@@ -10,15 +10,14 @@ from random import Random, SystemRandom
 
 import structlog
 
-from gridpact.application.genesis_files import genesis_hash
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import Origin, Position, Promises
-from gridpact.consensus.shape import Met
-from gridpact.contracts.genesis import Genesis
-from gridpact.node.links import Mesh
-from gridpact.node.ports import listening_on
-from gridpact.node.replica.homes import LINK_KEY, SIGNER, wal_path
+from gridpact.consensus.state_machine import Met
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.p2p import Mesh
+from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.records import Records
@@ -26,14 +25,15 @@ from gridpact.node.replica.settings import NODE, ReplicaMember, ReplicaSettings
 from gridpact.node.replica.thread import Made, NetworkThread
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
-from gridpact.node.signing import (
+from gridpact.node.runtime.ports import listening_on
+from gridpact.node.signer import (
     Ed25519Verifier,
     SignerClient,
     SignerProcess,
     SignerRefusedError,
     is_withheld,
 )
-from gridpact.node.signing.replica_signer import Begun, Status
+from gridpact.node.signer.replica_signer import Begun, Status
 
 LINK_VERSION = 1
 REPLICA = 1

@@ -13,12 +13,12 @@ from pathlib import Path
 import msgspec
 import structlog
 
-from gridpact.application.genesis_files import genesis_hash
 from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES
-from gridpact.contracts.genesis import Genesis
-from gridpact.errors import InputError, Problem
-from gridpact.files import write_atomically, write_durably
-from gridpact.node.replica.homes import GENESIS, check_genesis, make_keys, read_genesis
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import write_atomically, write_durably
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.replica.folders import GENESIS, check_genesis, make_keys, read_genesis
 from gridpact.node.replica.settings import (
     NODE,
     ReplicaMember,

@@ -10,17 +10,17 @@ from collections.abc import Callable, Iterable, Iterator
 
 import structlog
 
-from gridpact.application.application import Candidate
-from gridpact.codec import encode
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.shape import Propose, Reconfigure
-from gridpact.node.embedded import wall_time
-from gridpact.node.frames import in_parts, item_bytes
+from gridpact.consensus.state_machine import Propose, Reconfigure
+from gridpact.core.codec import encode
+from gridpact.ledger.app.application import Candidate
+from gridpact.node.engine.embedded import wall_time
 from gridpact.node.replica.blocks import Item, Offered, said_bytes
-from gridpact.node.replica.pool import Pool
+from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.replicated_ledger import Replicated
 from gridpact.node.replica.thread import NetworkThread
+from gridpact.node.runtime.frames import in_parts, item_bytes
 
 OFFER_BYTES = 256 * 2**10
 """Envelopes and payloads in one message about transactions."""

@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
-from gridpact.consensus.shape import Overdue, ReadRequest
+from gridpact.consensus.state_machine import Overdue, ReadRequest
 from gridpact.node.replica.blocks import ReadAnswered, ReadAsked, said_bytes
 from gridpact.node.replica.thread import NetworkThread
 

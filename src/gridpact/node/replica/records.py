@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 from gridpact.consensus.protocol import Position, Promises
 from gridpact.node.replica.wal import WriteAheadLog
-from gridpact.node.signing import SignerClient
+from gridpact.node.signer import SignerClient
 
 
 class Records:

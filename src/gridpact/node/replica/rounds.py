@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.contracts.keys import Participation, participation_key
+from gridpact.ledger.rules.keys import Participation, participation_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from gridpact.ledger import Entry
+    from gridpact.ledger.kernel import Entry
 
 
 class LedRounds:

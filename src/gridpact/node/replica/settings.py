@@ -9,9 +9,9 @@ import msgspec
 
 from gridpact.consensus.configuration import Faults, next_weights
 from gridpact.consensus.engines import REPLICA_ENGINES
-from gridpact.errors import InputError, Problem
-from gridpact.files import write_atomically
-from gridpact.node.links import Member
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import write_atomically
+from gridpact.node.p2p import Member
 
 NODE = "node.json"
 PUBLIC_KEY_BYTES = 32

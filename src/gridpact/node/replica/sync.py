@@ -14,9 +14,9 @@ from collections.abc import Callable
 
 import structlog
 
-from gridpact.application.application import BlockResult
-from gridpact.codec import Wire
-from gridpact.errors import StoreError
+from gridpact.core.codec import Wire
+from gridpact.core.errors import StoreError
+from gridpact.ledger.app.application import BlockResult
 from gridpact.node.replica.blocks import (
     BlocksAsked,
     BlocksSent,
@@ -25,8 +25,8 @@ from gridpact.node.replica.blocks import (
     SnapshotBegun,
     SnapshotSent,
 )
-from gridpact.node.replica.replicated import Replicated
-from gridpact.node.snapshot import restore_ledger, snapshot_ledger
+from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
 
 BLOCKS_MOST = 64
 BLOCKS_BYTES = 512 * 2**10

@@ -17,8 +17,8 @@ from concurrent.futures import Future
 from functools import partial
 from typing import Any
 
-from gridpact.consensus.shape import Event
-from gridpact.node.links import Counts
+from gridpact.consensus.state_machine import Event
+from gridpact.node.p2p import Counts
 from gridpact.node.replica.host import Host, Told
 
 AT_ONCE = 16

@@ -15,7 +15,7 @@ import structlog
 
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import Origin
-from gridpact.consensus.shape import Effect, Event, Replica, Signer, Verifier
+from gridpact.consensus.state_machine import Effect, Event, Replica, Signer, Verifier
 from gridpact.consensus.trace import (
     TRACE,
     End,

@@ -7,25 +7,25 @@ from pathlib import Path
 
 import structlog
 
-from gridpact.codec import Wire
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.quorum import majority
-from gridpact.consensus.shape import Finality
-from gridpact.contracts.voting import FIXED
-from gridpact.errors import InputError, Problem
-from gridpact.node.metrics import Counts, Health, link_counts, verdict_counts
+from gridpact.consensus.state_machine import Finality
+from gridpact.core.codec import Wire
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.replica.blocks import said_bytes
 from gridpact.node.replica.engine import ReplicaEngine
-from gridpact.node.replica.homes import GENESIS, LEDGER, check_voting, read_genesis
+from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis
 from gridpact.node.replica.host import Told
 from gridpact.node.replica.network import make_network
 from gridpact.node.replica.proposals import Weights
 from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.replicated_ledger import Replicated
 from gridpact.node.replica.settings import NODE, read_settings
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
-from gridpact.node.store import LedgerStore
+from gridpact.node.runtime.metrics import Counts, Health, link_counts, verdict_counts
+from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
 _log = structlog.get_logger(__name__)

@@ -15,9 +15,9 @@ from pathlib import Path
 
 import msgspec
 
-from gridpact.codec import tagged_hash
-from gridpact.errors import StoreError
-from gridpact.files import OWNER_ONLY, sync_folder, write_durably
+from gridpact.core.codec import tagged_hash
+from gridpact.core.errors import StoreError
+from gridpact.core.files import OWNER_ONLY, sync_folder, write_durably
 
 REWRITE_BYTES = 32 * 2**20
 """A longer file is written anew without what snapshots have made superfluous."""

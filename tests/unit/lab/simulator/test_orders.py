@@ -7,18 +7,18 @@ import pytest
 from gridpact.consensus.pbft.messages import Commit
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import Overdue, Propose, Received
+from gridpact.consensus.state_machine import Overdue, Propose, Received
 from gridpact.lab.simulator.orders import BROKEN_ORDERS, search
-from gridpact.lab.simulator.orders.beginnings import (
+from gridpact.lab.simulator.orders.group import Group, Moment
+from gridpact.lab.simulator.orders.host import Hosted, Members
+from gridpact.lab.simulator.orders.search import Layer, Search
+from gridpact.lab.simulator.orders.start_states import (
     DECIDED,
     FIRST,
     PREPARED,
     TWO_FACES,
     beginnings_of,
 )
-from gridpact.lab.simulator.orders.group import Group, Moment
-from gridpact.lab.simulator.orders.hosting import Hosted, Members
-from gridpact.lab.simulator.orders.search import Layer, Search
 
 
 @pytest.mark.parametrize("name", BROKEN_ORDERS)

@@ -22,7 +22,7 @@ from gridpact.consensus.raft.messages import (
     InstallSnapshot,
     VoteReply,
 )
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,

@@ -12,11 +12,10 @@ import pytest
 from tests.unit.lab.simulator.traces import Alone
 from tests.unit.node.replica.hosts import Company
 
-from gridpact.codec import sha256
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.raft import RaftReplica
 from gridpact.consensus.raft.protocol import RAFT
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Effect,
@@ -34,9 +33,10 @@ from gridpact.consensus.trace import (
     read_trace,
     replica_of,
 )
-from gridpact.errors import InputError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.lab.simulator.mutants import ForgetfulVoter
 from gridpact.lab.simulator.replay import replay, trace_files
-from gridpact.lab.simulator.twins import ForgetfulVoter
 
 
 @pytest.fixture(scope="module")

@@ -13,13 +13,9 @@ import pytest
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica
 from gridpact.consensus.raft.messages import VoteReply
-from gridpact.consensus.shape import Reason, Send, Suspect
+from gridpact.consensus.state_machine import Reason, Send, Suspect
 from gridpact.lab.simulator import Trial, Violation, plan_of, run_plan
-from gridpact.lab.simulator.disk import Disk
-from gridpact.lab.simulator.faults import Action
-from gridpact.lab.simulator.histories import Operation, check_linearizable
-from gridpact.lab.simulator.keys import Keyring
-from gridpact.lab.simulator.liars import (
+from gridpact.lab.simulator.byzantine import (
     Liar,
     Lie,
     equivocate,
@@ -28,6 +24,10 @@ from gridpact.lab.simulator.liars import (
     two_faced,
     with_twins,
 )
+from gridpact.lab.simulator.disk import Disk
+from gridpact.lab.simulator.faults import Action
+from gridpact.lab.simulator.keys import Keyring
+from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.network import LATENCIES, Link, NetworkPlan, delays, slowest_us
 from gridpact.lab.simulator.quorums import QuorumWatch
 

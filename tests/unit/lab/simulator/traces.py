@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.raft_bench import CHAIN, KeyedHash
+from tests.support.raft_harness import CHAIN, KeyedHash
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.raft import RaftReplica, first_start
-from gridpact.consensus.shape import Effect, Event, Persist, Persisted, Propose, TimerFired
+from gridpact.consensus.state_machine import Effect, Event, Persist, Persisted, Propose, TimerFired
 from gridpact.consensus.trace import replica_of
 from gridpact.node.replica.trace import Recorder
 

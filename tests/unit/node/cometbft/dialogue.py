@@ -7,10 +7,10 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TypeVar
 
-from tests.ledger_bench import VALIDATORS, Bench, Signed
+from tests.support.ledger_harness import VALIDATORS, Bench, Signed
 
-from gridpact.codec import sha256
-from gridpact.model import Phase
+from gridpact.core.codec import sha256
+from gridpact.core.model import Phase
 from gridpact.node import LedgerStore
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.adapter import Adapter, app_state, chain_id

@@ -11,16 +11,16 @@ from collections.abc import Collection
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench
+from tests.support.ledger_harness import Bench
 from tests.unit.node.cometbft.dialogue import Dialogue, blocks_of_a_slot
 from tests.unit.node.cometbft.wire import RECHECK
 
-from gridpact.codec import decode, sha256
-from gridpact.contracts.keys import party_key
-from gridpact.errors import InputError, InvariantError
-from gridpact.ledger.blocks import Receipt, record_hash
-from gridpact.ledger.proofs import check_proof, read_proof
-from gridpact.model import Party, Verdict
+from gridpact.core.codec import decode, sha256
+from gridpact.core.errors import InputError, InvariantError
+from gridpact.core.model import Party, Verdict
+from gridpact.ledger.kernel.blocks import Receipt, record_hash
+from gridpact.ledger.kernel.proofs import check_proof, read_proof
+from gridpact.ledger.rules.keys import party_key
 from gridpact.node import EmbeddedEngine, audit_ledger, forget_participant
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft import payloads

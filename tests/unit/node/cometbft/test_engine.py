@@ -7,15 +7,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import MARKET, OPERATOR, PRICES, SLOT, Bench, Signed
+from tests.support.ledger_harness import MARKET, OPERATOR, PRICES, SLOT, Bench, Signed
 from tests.unit.node.cometbft.dialogue import Dialogue
 
-from gridpact.codec import sha256
-from gridpact.contracts.bodies import Kind, MovePhase
-from gridpact.contracts.keys import CLOCK
-from gridpact.errors import InputError, StoreError
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Clock, Phase, Verdict
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Clock, Phase, Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node import Refusal
 from gridpact.node.cometbft import engine as engine_module
 from gridpact.node.cometbft import messages as abci

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from gridpact.errors import InputError
+from gridpact.core.errors import InputError
 from gridpact.node.cometbft import process as process_module
 from gridpact.node.cometbft.process import (
     PAUSE_MAX_S,

@@ -16,8 +16,8 @@ from typing import Self
 import pytest
 from tests.unit.node.cometbft.wire import read_response, write_request
 
-from gridpact.codec import sha256
-from gridpact.errors import StoreError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import StoreError
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.protobuf import Message, encode, read_varint, varint
 from gridpact.node.cometbft.server import CONNECTIONS_MAX, REQUESTS_WAITING_MAX, AbciServer

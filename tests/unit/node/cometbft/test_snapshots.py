@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench
+from tests.support.ledger_harness import Bench
 from tests.unit.node.cometbft.dialogue import Dialogue, blocks_of_a_slot
 
-from gridpact.codec import sha256
+from gridpact.core.codec import sha256
 from gridpact.node import audit_ledger
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft import snapshots

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.ledger_bench import (
+from tests.support.ledger_harness import (
     LENGTH_S,
     SLOT,
     VALIDATORS,
@@ -18,9 +18,9 @@ from tests.ledger_bench import (
 )
 from tests.unit.node.cometbft.dialogue import KEYS, Dialogue
 
-from gridpact.contracts.bodies import Ballot, CastBallot, Kind
-from gridpact.ledger.blocks import validators_id
-from gridpact.model import Phase
+from gridpact.core.model import Phase
+from gridpact.ledger.kernel.blocks import validators_id
+from gridpact.ledger.rules.transactions import Ballot, CastBallot, Kind
 from gridpact.node import SimulatedKeys, audit_ledger
 from gridpact.node.cometbft import messages as abci
 

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gridpact.errors import InvariantError
+from gridpact.core.errors import InvariantError
 from gridpact.node.cometbft.messages import ValidatorUpdate
 from gridpact.node.cometbft.weights import TOTAL_WEIGHT_MAX, weight_changes
 

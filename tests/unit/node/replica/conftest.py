@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench
+from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.engine_rig import WAITS_S, Rig, Run
 from tests.unit.node.replica.ledgers import new_ledger
 

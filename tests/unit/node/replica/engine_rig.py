@@ -5,18 +5,18 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from tests.ledger_bench import Bench, Signed
+from tests.support.ledger_harness import Bench, Signed
 
-from gridpact.codec import Wire, decode, encode, sha256
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Decide,
     Event,
     Finality,
     Propose,
 )
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
+from gridpact.core.codec import Wire, decode, encode, sha256
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import Refusal
 from gridpact.node.replica.blocks import (
     Block,
@@ -28,7 +28,7 @@ from gridpact.node.replica.blocks import (
 from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.proposals import Weights
 from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.replicated_ledger import Replicated
 
 ME, OTHER, THIRD = "val-1", "val-2", "val-3"
 WAITS_S = 5.0

@@ -7,14 +7,14 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from tests.raft_bench import CHAIN, KeyedHash, framing, message_in
+from tests.support.raft_harness import CHAIN, KeyedHash, framing, message_in
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.protocol import Leadership, Origin
 from gridpact.consensus.raft import RaftMessage
 from gridpact.consensus.raft.messages import Append, AppendReply, Entry, VoteReply, VoteRequest
-from gridpact.consensus.raft.promises import RaftPosition
 from gridpact.consensus.raft.protocol import RAFT
+from gridpact.consensus.raft.sign_state import RaftPosition
 from gridpact.consensus.trace import Step, read_trace
 from gridpact.node.replica.host import Host, Told
 from gridpact.node.replica.records import Records

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.ledger_bench import Bench, Signed
+from tests.support.ledger_harness import Bench, Signed
 from tests.unit.node.cometbft.dialogue import blocks_of_a_slot
 
-from gridpact.application.application import Candidate
-from gridpact.ledger.blocks import Receipt
+from gridpact.ledger.app.application import Candidate
+from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import LedgerStore
 from gridpact.node.replica.blocks import Block
-from gridpact.node.replica.pool import Pool
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.mempool import Pool
+from gridpact.node.replica.replicated_ledger import Replicated
 
 
 def new_ledger(folder: Path, bench: Bench, engine: str = "raft") -> Replicated:

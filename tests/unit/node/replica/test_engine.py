@@ -7,13 +7,12 @@ import asyncio
 import msgspec
 import pytest
 from structlog.testing import capture_logs
-from tests.ledger_bench import SLOT, Bench, Signed
+from tests.support.ledger_harness import SLOT, Bench, Signed
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
 from tests.unit.node.replica.ledgers import block_of, executed, new_ledger
 
-from gridpact.codec import Wire, encode, sha256
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Judge,
     Judged,
     Overdue,
@@ -23,10 +22,11 @@ from gridpact.consensus.shape import (
     Refused,
     Restore,
 )
-from gridpact.contracts.bodies import Deposit, Kind, MoneyPayload
-from gridpact.errors import InputError
-from gridpact.ledger.blocks import Receipt, header_hash, header_of
-from gridpact.model import OPERATOR, Phase, Verdict
+from gridpact.core.codec import Wire, encode, sha256
+from gridpact.core.errors import InputError
+from gridpact.core.model import OPERATOR, Phase, Verdict
+from gridpact.ledger.kernel.blocks import Receipt, header_hash, header_of
+from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.node import Refusal
 from gridpact.node.replica import engine as engine_module
 from gridpact.node.replica import proposals

@@ -7,12 +7,11 @@ import shutil
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench
+from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, WAITS_S, Rig, Run, turn
 from tests.unit.node.replica.ledgers import block_of, executed, new_ledger
 
-from gridpact.codec import encode
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Overdue,
     ReadReady,
@@ -20,12 +19,13 @@ from gridpact.consensus.shape import (
     Refused,
     Restore,
 )
-from gridpact.contracts.keys import CLOCK, party_key
-from gridpact.errors import InputError, StoreError
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Clock, Party
-from gridpact.node.replica import kept
+from gridpact.core.codec import encode
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Clock, Party
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.node.replica import reads as reads_module
+from gridpact.node.replica import retained_blocks
 from gridpact.node.replica.blocks import (
     BlocksAsked,
     BlocksSent,
@@ -340,7 +340,7 @@ def test_who_cannot_catch_up_stops(run: Run) -> None:
 def test_old_blocks_go_from_the_log_once_there_are_enough(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(kept, "PART_BLOCKS", 3)
+    monkeypatch.setattr(retained_blocks, "PART_BLOCKS", 3)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -358,7 +358,7 @@ def test_large_blocks_go_from_the_log_sooner(run: Run, monkeypatch: pytest.Monke
     async def work(rig: Rig) -> None:
         rig.follow()
         size = len(encode(block_of(rig.ledger)))
-        monkeypatch.setattr(kept, "PART_BYTES", 3 * size)
+        monkeypatch.setattr(retained_blocks, "PART_BYTES", 3 * size)
         for _ in range(7):
             rig.decide(block_of(rig.ledger))
         compacted = [event.height for event in rig.fed if isinstance(event, Compact)]

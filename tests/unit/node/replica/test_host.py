@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from tests.raft_bench import framing
+from tests.support.raft_harness import framing
 from tests.unit.node.replica.hosts import FIRST, Company, Station, entry, hasty_words, leadership
 
 from gridpact.consensus.raft import Role
@@ -18,7 +18,7 @@ from gridpact.consensus.raft.messages import (
     VoteReply,
     VoteRequest,
 )
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     Compact,
     Decide,
     Finality,
@@ -31,10 +31,10 @@ from gridpact.consensus.shape import (
     Restore,
     TimerFired,
 )
-from gridpact.errors import GridpactError, StoreError
+from gridpact.core.errors import GridpactError, StoreError
 from gridpact.node.replica import host as host_module
 from gridpact.node.replica.host import ANNOUNCE, Host
-from gridpact.node.signing import SignerRefusedError
+from gridpact.node.signer import SignerRefusedError
 
 Run = Callable[[Callable[[Station], None]], None]
 

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from tests.ledger_bench import genesis_with
+from tests.support.ledger_harness import genesis_with
 
-from gridpact.contracts.genesis import Genesis
-from gridpact.errors import InputError
-from gridpact.files import write_atomically
+from gridpact.core.errors import InputError
+from gridpact.core.files import write_atomically
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import SimulatedKeys
 from gridpact.node.replica import newcomers
-from gridpact.node.replica.homes import GENESIS, trusted_by, write_homes
+from gridpact.node.replica.folders import GENESIS, trusted_by, write_homes
 from gridpact.node.replica.newcomers import (
     admit,
     make_founder,

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from gridpact.codec import encode
-from gridpact.contracts.keys import Participation, Rounds, participation_key, rounds_key
-from gridpact.ledger import Entry
+from gridpact.core.codec import encode
+from gridpact.ledger.kernel import Entry
+from gridpact.ledger.rules.keys import Participation, Rounds, participation_key, rounds_key
 from gridpact.node.replica.rounds import LedRounds
 
 WEIGHTS = [("ann", 1), ("bob", 1), ("cid", 1)]

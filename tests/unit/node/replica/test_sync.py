@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import Bench
+from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.ledgers import (
     a_slot_of_blocks,
     block_of,
@@ -18,9 +18,9 @@ from tests.unit.node.replica.ledgers import (
     reopened,
 )
 
-from gridpact.application.application import BlockResult
-from gridpact.codec import Wire
-from gridpact.errors import StoreError
+from gridpact.core.codec import Wire
+from gridpact.core.errors import StoreError
+from gridpact.ledger.app.application import BlockResult
 from gridpact.node import LedgerStore
 from gridpact.node.replica import sync as sync_module
 from gridpact.node.replica.blocks import (
@@ -34,7 +34,7 @@ from gridpact.node.replica.blocks import (
     read_said,
     said_bytes,
 )
-from gridpact.node.replica.replicated import Replicated
+from gridpact.node.replica.replicated_ledger import Replicated
 from gridpact.node.replica.sync import LedgerSync
 
 WAITS_S = 10.0

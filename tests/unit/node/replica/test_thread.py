@@ -11,8 +11,8 @@ import pytest
 from tests.unit.node.replica.hosts import Station, leadership
 
 from gridpact.consensus.raft.messages import Append, VoteRequest
-from gridpact.consensus.shape import Propose, Refused
-from gridpact.errors import StoreError
+from gridpact.consensus.state_machine import Propose, Refused
+from gridpact.core.errors import StoreError
 from gridpact.node.replica.host import Told
 from gridpact.node.replica.thread import Made, NetworkThread
 

@@ -12,11 +12,11 @@ from tests.unit.node.replica.hosts import Station
 
 from gridpact.consensus.raft.messages import VoteRequest
 from gridpact.consensus.raft.protocol import RAFT
-from gridpact.consensus.shape import Propose, ReadRequest, Received
+from gridpact.consensus.state_machine import Propose, ReadRequest, Received
 from gridpact.consensus.trace import End, Step, read_trace
 from gridpact.lab.simulator.replay import replay, trace_files
 from gridpact.node.replica import trace
-from gridpact.node.signing import SignerGoneError
+from gridpact.node.signer import SignerGoneError
 
 
 def frames(path: Path) -> list[Step | End]:

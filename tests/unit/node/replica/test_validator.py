@@ -9,21 +9,21 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from tests.ledger_bench import VALIDATORS, Bench, Signed
+from tests.support.ledger_harness import VALIDATORS, Bench, Signed
 from tests.unit.node.cometbft.dialogue import blocks_of_a_slot
 
-from gridpact.codec import sha256
-from gridpact.contracts.keys import CLOCK
-from gridpact.errors import InputError, StoreError
-from gridpact.ledger.blocks import Receipt
-from gridpact.model import Verdict
-from gridpact.node.audit import audit_ledger
-from gridpact.node.door import RemoteEngine, door_path
-from gridpact.node.ports import AddressError
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import Verdict
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node.replica import ReplicaValidator, write_homes
 from gridpact.node.replica.blocks import Point
-from gridpact.node.replica.homes import LEDGER, SIGNER
-from gridpact.node.signing import SignerRefusedError, allow, show
+from gridpact.node.replica.folders import LEDGER, SIGNER
+from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.runtime.ports import AddressError
+from gridpact.node.signer import SignerRefusedError, allow, show
+from gridpact.node.verification.audit import audit_ledger
 
 WAITS_S = 30.0
 

@@ -18,7 +18,7 @@ from gridpact.consensus.raft import Stored, recover
 from gridpact.consensus.raft.messages import Entry
 from gridpact.consensus.raft.protocol import RAFT
 from gridpact.consensus.raft.records import Entries, Snapshot, Vote, record_bytes
-from gridpact.errors import StoreError
+from gridpact.core.errors import StoreError
 from gridpact.node.replica import wal as wal_module
 from gridpact.node.replica.wal import WriteAheadLog
 
@@ -37,7 +37,7 @@ BEFORE = [record for append in APPENDS[:-1] for record in append]
 FULL_DISK = """
 import resource, signal, sys
 from pathlib import Path
-from gridpact.errors import StoreError
+from gridpact.core.errors import StoreError
 from gridpact.node.replica.wal import WriteAheadLog
 
 wal, records = WriteAheadLog.open(Path(sys.argv[1]), bytes(range(32)), "val-1")

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from gridpact.consensus.dpos.agents.merits import Merit, ranked, wins
+from gridpact.consensus.dpos.agents.credit import Merit, ranked, wins
 from gridpact.consensus.dpos.agents.messages import Round, Word
 from gridpact.consensus.dpos.hardened.queue import Proposers, Queue
 from gridpact.consensus.pbft.improved.points import group_size

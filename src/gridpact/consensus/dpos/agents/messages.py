@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.consensus.configuration import VOTERS_MAX
-from gridpact.consensus.dpos.agents.merits import Merit
+from gridpact.consensus.dpos.agents.credit import Merit
 from gridpact.consensus.dpos.hardened.queue import Queue
 from gridpact.consensus.pbft.messages import HeightMessage, PbftMessage
 from gridpact.consensus.votes import Digest, Number

@@ -7,19 +7,19 @@ from typing import Any, cast
 
 import msgspec
 
+from gridpact.consensus.dpos.agents.credit import draw, ranked, settled, wins
 from gridpact.consensus.dpos.agents.members import Elected, Words, read_round, round_bytes
-from gridpact.consensus.dpos.agents.merits import draw, ranked, settled, wins
 from gridpact.consensus.dpos.agents.messages import Round, Word
 from gridpact.consensus.dpos.hardened.queue import Doubled, is_proved
 from gridpact.consensus.dpos.hardened.replica import QueueVoting, ScoreReplica
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.improved.points import group_size
 from gridpact.consensus.pbft.messages import PrePrepare
+from gridpact.consensus.pbft.reconfiguration import Change, read_change
 from gridpact.consensus.pbft.replica import Receivers
 from gridpact.consensus.pbft.state import State
-from gridpact.consensus.pbft.succession import Change, read_change
 from gridpact.consensus.pbft.voting import OWN_SUBJECT
-from gridpact.consensus.shape import Refused
+from gridpact.consensus.state_machine import Refused
 
 
 class AgentVoting(QueueVoting):

@@ -18,11 +18,11 @@ from gridpact.consensus.dpos.hardened.queue import (
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Answer, Certificate, Commit, Prepare, PrePrepare
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
 from gridpact.consensus.pbft.replica import PbftReplica
 from gridpact.consensus.pbft.state import Slot, State
-from gridpact.consensus.pbft.succession import Change, change_bytes, read_change
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.shape import Judge
+from gridpact.consensus.state_machine import Judge
 
 TURN_BLOCKS = 8
 """Heights of a turn, the one that ends it included. With two, half of all blocks would do nothing

@@ -20,7 +20,7 @@ from gridpact.consensus.dpos.plain.messages import (
     digest_of,
 )
 from gridpact.consensus.frames import EVIDENCE_MAX, PAYLOAD_MAX, Framing
-from gridpact.consensus.shape import (
+from gridpact.consensus.state_machine import (
     CancelTimer,
     Decide,
     Effect,

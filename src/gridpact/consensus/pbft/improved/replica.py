@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from gridpact.consensus.pbft.improved.members import Group
+from gridpact.consensus.pbft.improved.committee import Group
 from gridpact.consensus.pbft.improved.messages import Present
-from gridpact.consensus.pbft.improved.turns import Turns
+from gridpact.consensus.pbft.improved.rotation import Turns
 from gridpact.consensus.pbft.messages import PrePrepare
+from gridpact.consensus.pbft.reconfiguration import read_change
 from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import State
-from gridpact.consensus.pbft.succession import read_change
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.shape import Compact, Effect, Event, Refused
+from gridpact.consensus.state_machine import Compact, Effect, Event, Refused
 
 
 class TurnVoting(Voting):

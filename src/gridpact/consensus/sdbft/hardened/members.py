@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.views import place_of
 from gridpact.consensus.quorum import majority
-from gridpact.consensus.shape import Finality
+from gridpact.consensus.state_machine import Finality
 
 
 class Delegates(Members):

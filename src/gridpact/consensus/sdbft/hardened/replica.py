@@ -8,9 +8,9 @@ from __future__ import annotations
 from gridpact.consensus.pbft.messages import Prepare
 from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import WINDOW
-from gridpact.consensus.sdbft.hardened.changing import QUIT, PausingChanging
 from gridpact.consensus.sdbft.hardened.members import Delegates
 from gridpact.consensus.sdbft.hardened.messages import Blame, Blames, Claim, Shown
+from gridpact.consensus.sdbft.hardened.view_change import QUIT, PausingChanging
 from gridpact.consensus.sdbft.hardened.voting import SETTLE, WaitingVoting
 
 

@@ -14,7 +14,7 @@ from gridpact.consensus.pbft.records import Locked
 from gridpact.consensus.pbft.state import Slot, State
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.sdbft.hardened.messages import Claim, Shown
-from gridpact.consensus.shape import Late, SetTimer
+from gridpact.consensus.state_machine import Late, SetTimer
 
 SETTLE = "settle"
 """Runs from a vote until the block may be committed."""

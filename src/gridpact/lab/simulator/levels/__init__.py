@@ -1,6 +1,6 @@
 """Two levels: slave chains, and the master chain that anchors their blocks."""
 
-from gridpact.lab.simulator.levels.master import LevelsTrial
-from gridpact.lab.simulator.levels.twins import BROKEN_LEVELS
+from gridpact.lab.simulator.levels.mutants import BROKEN_LEVELS
+from gridpact.lab.simulator.levels.parent_chain import LevelsTrial
 
 __all__ = ["BROKEN_LEVELS", "LevelsTrial"]

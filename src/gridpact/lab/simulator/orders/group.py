@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
 from gridpact.consensus.protocol import ConsensusProtocol
-from gridpact.consensus.shape import Event, Propose, Received, TimerFired
+from gridpact.consensus.state_machine import Event, Propose, Received, TimerFired
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.steps import STOPPED, Step, Steps
 

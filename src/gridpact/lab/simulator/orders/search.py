@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from gridpact.lab.simulator.host import Violation
-from gridpact.lab.simulator.orders.calm import Calm
 from gridpact.lab.simulator.orders.group import TIME, Group, Moment
+from gridpact.lab.simulator.orders.liveness import Calm
 
 Layer = dict[Moment, tuple[int, frozenset[int]]]
 """Groups after so many events, each with its number and the events that need not follow."""

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from gridpact.consensus.protocol import ConsensusProtocol
-from gridpact.consensus.shape import CancelTimer, Event, Received, SetTimer, TimerFired
-from gridpact.lab.simulator.orders.hosting import Hosted, Members
+from gridpact.consensus.state_machine import CancelTimer, Event, Received, SetTimer, TimerFired
+from gridpact.lab.simulator.orders.host import Hosted, Members
 
 STOPPED = -1
 """In place of a timer's time."""

@@ -21,7 +21,7 @@ from gridpact.lab.studies.page import Claim, Progress, Study, percent, points
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 
 if TYPE_CHECKING:
-    from gridpact.quantize import FloatArray
+    from gridpact.core.quantize import FloatArray
 
 SELLER_GAIN, BUYER_GAIN = 0.167, 0.076
 """Source: [WANG24], 4.1."""

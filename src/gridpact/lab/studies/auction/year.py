@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.inputs.simbench import INTERVAL_S, read_profiles
-from gridpact.mechanisms.auction.matching import match
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
-from gridpact.units import money_nano
+from gridpact.core.model import TieRule
+from gridpact.core.units import money_nano
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.auction.matching import match
+from gridpact.simulation.scenario.simbench import INTERVAL_S, read_profiles
 
 if TYPE_CHECKING:
-    from gridpact.quantize import FloatArray, IntArray
+    from gridpact.core.quantize import FloatArray, IntArray
 
 FEED_IN, RETAIL = 450_000, 670_000
 """0.45 and 0.67 yuan per kWh. Source: [WANG24], 4.1."""

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from gridpact.codec import encode
-from gridpact.lab.studies.byzantine.altering import (
+from gridpact.core.codec import encode
+from gridpact.lab.studies.byzantine.alterations import (
     first_costs,
     gains,
     sale_prices,

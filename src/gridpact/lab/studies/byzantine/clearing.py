@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from gridpact.codec import CodecError, Name, Wire, decode
-from gridpact.mechanisms.microgrid.exact import GAP_PPB_DEFAULT, ClearingVerdict, verify
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
-from gridpact.mechanisms.microgrid.solving.proposal import propose
-from gridpact.model import Certificate, MicrogridBid, MicrogridTerms
+from gridpact.core.codec import CodecError, Name, Wire, decode
+from gridpact.core.model import Certificate, MicrogridBid, MicrogridTerms
+from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, ClearingVerdict, verify
+from gridpact.markets.microgrid.io.window import MicrogridWindow
+from gridpact.markets.microgrid.solver.proposal import propose
 
 ACCEPTED = "accepted"
 MISSING = "a bid is missing"

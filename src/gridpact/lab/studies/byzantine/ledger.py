@@ -1,4 +1,4 @@
-"""Clearings of one hour on a real ledger, by the rules in `mechanisms/microgrid/bargaining.py`."""
+"""Clearings of one hour on a real ledger, by the rules in `markets/microgrid/bargaining.py`."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from gridpact.codec import encode, sha256
-from gridpact.contracts.bodies import BidPayload, Kind, PlaceBid, ProposeClearing
-from gridpact.contracts.keys import position_key
-from gridpact.day.opening import genesis_of, registrations, tariffs
-from gridpact.day.trader import DayTrader
-from gridpact.inputs import load_profiles
-from gridpact.lab.studies.byzantine.altering import with_other_proof
+from gridpact.core.codec import encode, sha256
+from gridpact.core.model import Agreement, Phase, Verdict
+from gridpact.core.units import NANO_PER_CURRENCY
+from gridpact.lab.studies.byzantine.alterations import with_other_proof
 from gridpact.lab.studies.byzantine.clearing import Market, Result
-from gridpact.mechanisms.microgrid.files.days import microgrid_scenario
-from gridpact.model import Agreement, Phase, Verdict
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.transactions import BidPayload, Kind, PlaceBid, ProposeClearing
+from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import SimulatedKeys, Wallet
-from gridpact.node.engines import EMBEDDED
-from gridpact.node.hosting import hosted
-from gridpact.node.loops import starts_a_loop
-from gridpact.units import NANO_PER_CURRENCY
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.launcher import hosted
+from gridpact.node.runtime.loops import starts_a_loop
+from gridpact.simulation.runner.genesis import genesis_of, registrations, tariffs
+from gridpact.simulation.runner.trader import DayTrader
+from gridpact.simulation.scenario import load_profiles
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.shape import Effect, Event, Propose, Replica, TimerFired
-from gridpact.errors import invariant
+from gridpact.consensus.state_machine import Effect, Event, Propose, Replica, TimerFired
+from gridpact.core.errors import invariant
+from gridpact.lab.simulator.byzantine import Liar
 from gridpact.lab.simulator.host import Host
-from gridpact.lab.simulator.liars import Liar
 from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import (
     JUDGE_US,

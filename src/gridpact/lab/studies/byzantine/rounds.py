@@ -9,11 +9,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf
 
-from gridpact.codec import encode, sha256
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED as HARDENED_SDBFT
-from gridpact.consensus.shape import Propose, Replica
+from gridpact.consensus.state_machine import Propose, Replica
+from gridpact.core.codec import encode, sha256
+from gridpact.lab.simulator.byzantine import Liar, only_to
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.liars import Liar, only_to
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED, Market, Result
 from gridpact.lab.studies.replicas import (
     JUDGE_US,

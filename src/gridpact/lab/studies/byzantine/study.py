@@ -5,8 +5,9 @@ All seeds are fixed, so every run gives the same numbers.
 
 from __future__ import annotations
 
-from gridpact.codec import encode
-from gridpact.lab.studies.byzantine.altering import with_chosen_plans
+from gridpact.core.codec import encode
+from gridpact.lab.studies.byzantine.alterations import with_chosen_plans
+from gridpact.lab.studies.byzantine.attacks import lies_to_pbft
 from gridpact.lab.studies.byzantine.cases import (
     MOVED_MONEY,
     choose_plans,
@@ -17,7 +18,6 @@ from gridpact.lab.studies.byzantine.cases import (
 from gridpact.lab.studies.byzantine.claims import case_claims, cost_claims
 from gridpact.lab.studies.byzantine.clearing import market_of
 from gridpact.lab.studies.byzantine.figures import block_plots, round_plot
-from gridpact.lab.studies.byzantine.lies import lies_to_pbft
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS, SIZES, decide_block
 from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, results_decided
 from gridpact.lab.studies.byzantine.tables import (
@@ -28,11 +28,11 @@ from gridpact.lab.studies.byzantine.tables import (
     lie_table,
     round_table,
 )
-from gridpact.lab.studies.consensus.lies import lies_to_raft
+from gridpact.lab.studies.consensus.attacks import lies_to_raft
 from gridpact.lab.studies.consensus.rounds import NEAR_US, draw_rtts_us
 from gridpact.lab.studies.consensus.savings import LEADER as RAFT_LEADER
 from gridpact.lab.studies.page import Progress, Study
-from gridpact.mechanisms.microgrid.files.days import standin_window
+from gridpact.markets.microgrid.io.days import standin_window
 
 SEED = 0
 """Of the links between participants of the weighted-Raft study."""

@@ -8,7 +8,7 @@ from gridpact.lab.studies.byzantine.cases import Alteration, Choice, LedgerRun
 from gridpact.lab.studies.byzantine.claims import how_long
 from gridpact.lab.studies.byzantine.messages import CHECK_US, PROTOCOLS, SIGN_US, Block
 from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, Round
-from gridpact.lab.studies.consensus.lies import Answer
+from gridpact.lab.studies.consensus.attacks import Answer
 from gridpact.lab.studies.page import MINUS, SPACE, Table
 from gridpact.lab.studies.replicas import ONE_WAY_MS
 

@@ -16,22 +16,22 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from time import process_time
 
-from gridpact.anchoring.shapes import AnchorBlocks, AnchorPayload, RegisterChain
-from gridpact.codec import sha256
-from gridpact.contracts.bodies import Kind
-from gridpact.day.outbox import NEVER_S
-from gridpact.errors import invariant
+from gridpact.core.codec import sha256
+from gridpact.core.errors import invariant
+from gridpact.core.model import Role, Verdict
 from gridpact.lab.studies.byzantine.messages import CHECK_US, decide_block
-from gridpact.lab.studies.chains.collecting import READING_BYTES, READINGS, Collected, collect_all
+from gridpact.lab.studies.chains.collection import READING_BYTES, READINGS, Collected, collect_all
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, short
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
-from gridpact.lab.studies.protocols.steady import Cost, measure
+from gridpact.lab.studies.protocols.steady_state import Cost, measure
 from gridpact.lab.studies.replicas import SIGNATURE_BYTES
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.model import Role, Verdict
+from gridpact.ledger.anchoring.types import AnchorBlocks, AnchorPayload, RegisterChain
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import EmbeddedEngine, SimulatedKeys
-from gridpact.node.engines import EMBEDDED
-from gridpact.outsourcing.driver import ChainDriver, genesis_of_trace
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
+from gridpact.simulation.runner.outbox import NEVER_S
 
 COMMUNITIES = (1, 2, 4, 8, 16, 32, 64)
 ORDERS = 100

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import numpy as np
 
-from gridpact.day import run_scenario
-from gridpact.inputs import load_profiles
+from gridpact.core.model import Scenario
+from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.lab.studies.community.homes import HOURS, RETAIL
-from gridpact.model import Scenario
-from gridpact.node.engines import MEMORY
-from gridpact.reports.totals import accounts_of
-from gridpact.units import NANO_PER_CURRENCY
+from gridpact.node.engine.identity import MEMORY
+from gridpact.simulation.reports.totals import accounts_of
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import load_profiles
 
 CONSUMERS, GENERATORS, ALL = "consumers", "generators", "all homes"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.lab.studies.community.days import (
     CONSUMERS,
     GENERATORS,
@@ -14,7 +15,6 @@ from gridpact.lab.studies.community.days import (
 from gridpact.lab.studies.community.homes import HOURS
 from gridpact.lab.studies.community.price import GATES, SUPPLY_WH, price_path, requests_by_minute
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
-from gridpact.units import MICRO_PER_CURRENCY
 
 PAPER_CONSUMERS = {30: 0.683, 50: 0.602, 70: 0.447}
 """Part of their costs that consumers still pay, by percent of homes that generate. Source: 4.2."""

@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import polars as pl
 
-from gridpact.inputs import builtin_scenario, load_profiles
-from gridpact.mechanisms.requests.settings import Requesting
-from gridpact.model import (
+from gridpact.core.model import (
     AccountMode,
     AccountPolicy,
     AgentPolicy,
@@ -26,11 +24,13 @@ from gridpact.model import (
     Tariff,
     TieRule,
 )
-from gridpact.model.assets import Battery, Planning
-from gridpact.model.scenario import HomePattern
+from gridpact.core.model.assets import Battery, Planning
+from gridpact.core.model.scenario import HomePattern
+from gridpact.markets.requests.settings import Requesting
+from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:
-    from gridpact.quantize import IntArray
+    from gridpact.core.quantize import IntArray
 
 HOURS = 24
 HOUR_S = 3600

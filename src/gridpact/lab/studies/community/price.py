@@ -6,12 +6,12 @@ from random import Random
 
 import msgspec
 
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.mechanisms.requests.matching import accept_offers
-from gridpact.mechanisms.requests.playing.timing import Turns
-from gridpact.mechanisms.requests.rules import DEFAULT_RULES
-from gridpact.mechanisms.requests.suggesting import suggested_price
-from gridpact.mechanisms.requests.terms import NOTHING_RECENT, RecentTrades
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.matching import accept_offers
+from gridpact.markets.requests.rules import DEFAULT_RULES
+from gridpact.markets.requests.suggested_price import suggested_price
+from gridpact.markets.requests.terms import NOTHING_RECENT, RecentTrades
 
 BAND = range(80_000, 270_001)
 SUPPLIERS, OFFER_WH, GATES = 20, 100, 100

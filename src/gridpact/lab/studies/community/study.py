@@ -37,7 +37,7 @@ from gridpact.lab.studies.community.homes import (
 from gridpact.lab.studies.community.price import requests_by_minute
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points
 from gridpact.lab.studies.plots import Plot
-from gridpact.mechanisms.requests.settings import Requesting
+from gridpact.markets.requests.settings import Requesting
 
 HOMES = 30
 GATES = 12

@@ -18,8 +18,8 @@ from gridpact.lab.studies.consensus.savings import (
     epoch_kind,
 )
 from gridpact.lab.studies.page import Claim, percent
-from gridpact.settlement.score_parts import POINT_MICRO, ScoreParts
-from gridpact.settlement.scores import Delivery, after_round, after_trades
+from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts
+from gridpact.ledger.settlement.scores import Delivery, after_round, after_trades
 
 PAIRS = 15
 PAPER_WON = {"p01": 146, "p02": 24, "p05": 30}

@@ -25,7 +25,7 @@ from gridpact.lab.studies.consensus.savings import (
     epoch_kind,
 )
 from gridpact.lab.studies.plots import Bars, Line, Plot, draw_bars, draw_lines
-from gridpact.settlement.score_parts import POINT_MICRO
+from gridpact.ledger.settlement.score_parts import POINT_MICRO
 
 SHOWN = (("p01", "a"), ("p11", "b"), ("p17", "c"), ("p27", "d"))
 """Participants of the paper's figures 7 and 10."""

@@ -12,7 +12,8 @@ from dataclasses import dataclass
 import msgspec
 import numpy as np
 
-from gridpact.settlement.score_parts import (
+from gridpact.core.units import WH_PER_KWH
+from gridpact.ledger.settlement.score_parts import (
     CONSUMER_FACTORS,
     GENERATOR_FACTORS,
     Factors,
@@ -20,7 +21,7 @@ from gridpact.settlement.score_parts import (
     first_parts,
     score_micro,
 )
-from gridpact.settlement.scores import (
+from gridpact.ledger.settlement.scores import (
     CarbonPosition,
     Delivery,
     after_certificates,
@@ -28,7 +29,6 @@ from gridpact.settlement.scores import (
     after_round,
     after_trades,
 )
-from gridpact.units import WH_PER_KWH
 
 SIDE = 15
 NAMES = tuple(f"p{number:02}" for number in range(1, 2 * SIDE + 1))

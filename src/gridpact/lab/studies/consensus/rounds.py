@@ -15,8 +15,8 @@ import numpy as np
 from gridpact.consensus.configuration import Faults, next_weights, voting_weights
 from gridpact.consensus.quorum import QuorumRule, WeightMajority
 from gridpact.lab.studies.consensus.market import NAMES, Season, factors_of, scores_of
-from gridpact.settlement.score_parts import POINT_MICRO, ScoreParts
-from gridpact.settlement.scores import after_round
+from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts
+from gridpact.ledger.settlement.scores import after_round
 
 ROUNDS = 200
 EPOCH_ROUNDS = 30

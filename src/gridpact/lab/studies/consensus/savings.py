@@ -32,7 +32,7 @@ from gridpact.lab.studies.consensus.rounds import (
     total_us,
     weighted_rounds,
 )
-from gridpact.settlement.score_parts import ScoreParts
+from gridpact.ledger.settlement.score_parts import ScoreParts
 
 LEADER = "p01"
 SCENARIOS = ("p01", "p02", "p05")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 
+from gridpact.lab.studies.consensus.attacks import Answer, lies_to_raft
 from gridpact.lab.studies.consensus.claims import (
     credit_curves,
     election_claims,
@@ -36,7 +37,6 @@ from gridpact.lab.studies.consensus.figures import (
     total_scores,
     winners_plot,
 )
-from gridpact.lab.studies.consensus.lies import Answer, lies_to_raft
 from gridpact.lab.studies.consensus.rounds import NEAR_US, ROUNDS, draw_rtts_us
 from gridpact.lab.studies.consensus.savings import (
     BOUNDS_US,

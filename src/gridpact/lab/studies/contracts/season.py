@@ -8,19 +8,19 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from gridpact.contracts.scoring import NEW_MEMBER
+from gridpact.core.model import BillLine, SlotTariff
 from gridpact.lab.studies.consensus.market import (
     DEFAULT_PERMILLE,
     DEFAULTERS,
     deals_of_day,
     mean_volumes_kwh,
 )
-from gridpact.mechanisms.bilateral.files.contracts import FileContract
-from gridpact.mechanisms.bilateral.files.settling import Round, Settled
-from gridpact.mechanisms.bilateral.rules import BilateralRules
-from gridpact.model import BillLine, SlotTariff
-from gridpact.settlement import Registers
-from gridpact.settlement.score_parts import POINT_MICRO
+from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.settlement import Registers
+from gridpact.ledger.settlement.score_parts import POINT_MICRO
+from gridpact.markets.bilateral.io.contracts import FileContract
+from gridpact.markets.bilateral.io.settlement import Round, Settled
+from gridpact.markets.bilateral.rules import BilateralRules
 
 ROUNDS = 200
 DAY_S = 86_400

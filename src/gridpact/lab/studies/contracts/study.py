@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from itertools import pairwise
 
+from gridpact.core.model import LineKind
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.consensus.claims import score_claims
 from gridpact.lab.studies.consensus.market import CONSUMERS, DEFAULTERS, GENERATORS
-from gridpact.lab.studies.contracts.cheating import CAPPED_KWH, OUR_RULES, cheats
+from gridpact.lab.studies.contracts.incentives import CAPPED_KWH, OUR_RULES, cheats
 from gridpact.lab.studies.contracts.season import ROUNDS, TARIFF, Season, play_season
 from gridpact.lab.studies.page import Claim, Progress, Study, Table
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
-from gridpact.mechanisms.bilateral.rules import PAPER_RULES
-from gridpact.model import LineKind
-from gridpact.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.markets.bilateral.rules import PAPER_RULES
 
 SHOWN = (("p01", "a"), ("p11", "b"), ("p17", "c"), ("p27", "d"))
 """Participants of the paper's figure 7."""

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.consensus.dpos.hardened.protocol import SCORE
-from gridpact.lab.simulator.paper import PAPERS
-from gridpact.lab.studies.delegates.halves import DELEGATES as APART
-from gridpact.lab.studies.delegates.halves import halves_fork
-from gridpact.lab.studies.delegates.turning import (
+from gridpact.lab.simulator.paper_protocols import PAPERS
+from gridpact.lab.studies.delegates.partition import DELEGATES as APART
+from gridpact.lab.studies.delegates.partition import halves_fork
+from gridpact.lab.studies.delegates.reputation import (
     DELEGATES,
     NODES,
     ROUNDS,
@@ -24,7 +24,7 @@ from gridpact.lab.studies.page import Claim, Progress, Study, percent
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 
 if TYPE_CHECKING:
-    from gridpact.quantize import FloatArray
+    from gridpact.core.quantize import FloatArray
 
 SEEDS = 400
 """Draws that medians and bands are over."""

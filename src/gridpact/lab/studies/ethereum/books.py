@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from random import Random
 
-from gridpact.lab.studies.ethereum.playing import Call, Game, Order, Play, Rules
-from gridpact.mechanisms.auction.matching import match
-from gridpact.mechanisms.order_book.orders import Orders
-from gridpact.model import TieRule
-from gridpact.units import QUANTITY_MAX
+from gridpact.core.model import TieRule
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.lab.studies.ethereum.evm_client import Call, Game, Order, Play, Rules
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.auction.matching import match
 
 ORDERS_MAX = 24
 KINDS = (

@@ -9,6 +9,8 @@ from random import Random
 
 import numpy as np
 
+from gridpact.core.model import Contract, FeePayer, Quality, Reading, Side, SlotTariff
+from gridpact.core.units import split_half_unit
 from gridpact.lab.studies.auction.year import (
     BUYERS,
     FEED_IN,
@@ -19,7 +21,7 @@ from gridpact.lab.studies.auction.year import (
     clear_days,
 )
 from gridpact.lab.studies.ethereum.books import cleared
-from gridpact.lab.studies.ethereum.playing import (
+from gridpact.lab.studies.ethereum.evm_client import (
     DEPOSIT_NANO,
     Call,
     Game,
@@ -29,9 +31,7 @@ from gridpact.lab.studies.ethereum.playing import (
     opening,
     placing,
 )
-from gridpact.model import Contract, FeePayer, Quality, Reading, Side, SlotTariff
-from gridpact.settlement import NO_BILL, add_lines, imbalance_line, trade_lines
-from gridpact.units import split_half_unit
+from gridpact.ledger.settlement import NO_BILL, add_lines, imbalance_line, trade_lines
 
 HOUR_S = 3600
 FROM_S = 1_451_606_400

@@ -9,7 +9,7 @@ from statistics import mean
 from gridpact.lab.studies.auction.year import FEED_IN, HOURS, RETAIL
 from gridpact.lab.studies.ethereum.books import cleared
 from gridpact.lab.studies.ethereum.day import FROM_S, HOUR_S, RULES
-from gridpact.lab.studies.ethereum.playing import Call, Game, Order, Play, opening, placing
+from gridpact.lab.studies.ethereum.evm_client import Call, Game, Order, Play, opening, placing
 
 ENERGIES_WH = range(100, 3_000)
 

@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 
-from gridpact.day import run_scenario
-from gridpact.inputs import builtin_scenario
 from gridpact.lab.benches.day import processor_s
 from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
 from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, year
@@ -21,9 +19,11 @@ from gridpact.lab.studies.ethereum.day import (
     honest_day,
     nearest_day,
 )
+from gridpact.lab.studies.ethereum.evm_client import Play, machine
 from gridpact.lab.studies.ethereum.gas import Gas, measure
-from gridpact.lab.studies.ethereum.playing import Play, machine
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points, short
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario
 
 BOOKS, BOOKS_IN_PROCESS = 1000, 100
 SEED = 1

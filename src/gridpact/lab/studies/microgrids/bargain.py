@@ -14,12 +14,12 @@ from typing import TypeVar
 import msgspec
 import numpy as np
 
-from gridpact.lab.studies.microgrids.rolling import Cleared, cleared
-from gridpact.mechanisms.microgrid.exact import Solution, account_of, window_of
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
-from gridpact.model import MicrogridBid
-from gridpact.model.microgrids import Column, Row
-from gridpact.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.model import MicrogridBid
+from gridpact.core.model.microgrids import Column, Row
+from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.lab.studies.microgrids.rolling_day import Cleared, cleared
+from gridpact.markets.microgrid.exact import Solution, account_of, window_of
+from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 PICO = 1e12
 Bid = TypeVar("Bid", bound=msgspec.Struct)

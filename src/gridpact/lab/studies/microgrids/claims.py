@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from gridpact.lab.studies.microgrids.bargain import Bargain
 from gridpact.lab.studies.microgrids.penalties import CONSTANT, Compared, Played
 from gridpact.lab.studies.page import MINUS, Claim, percent, points
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
+from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 CALIBRATED_MICRO = 53_830
 """Feed-in price at which each gains what the paper prints: a choice of ours."""

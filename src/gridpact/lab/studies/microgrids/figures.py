@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from gridpact.core.model import Agreement
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.microgrids.bargain import Bargain
 from gridpact.lab.studies.microgrids.payments import DeliveryCost, day_surpluses_nano, pairs_of
 from gridpact.lab.studies.microgrids.penalties import Compared
-from gridpact.lab.studies.microgrids.rolling import UWH_PER_KWH, Day
+from gridpact.lab.studies.microgrids.rolling_day import UWH_PER_KWH, Day
 from gridpact.lab.studies.plots import Bars, Line, Plot, draw_bars, draw_lines
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
-from gridpact.model import Agreement
-from gridpact.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 COLOURS = ("a", "b", "c", "d", "e", "grid")
 HOURS = "hour of the day"

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING
 import msgspec
 import numpy as np
 
-from gridpact.errors import invariant
-from gridpact.lab.studies.microgrids.rolling import Day, Slot, settle
-from gridpact.mechanisms.microgrid.exact.bargain import savings_pico, transfers_nano
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
-from gridpact.mechanisms.microgrid.playing.sites import PERFECT, MicrogridSites
-from gridpact.mechanisms.microgrid.solving import pair_prices, programme_of, solve_alone
-from gridpact.model import MicrogridBid
-from gridpact.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.errors import invariant
+from gridpact.core.model import MicrogridBid
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.lab.studies.microgrids.rolling_day import Day, Slot, settle
+from gridpact.markets.microgrid.agents.sites import PERFECT, MicrogridSites
+from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
+from gridpact.markets.microgrid.io.window import MicrogridWindow
+from gridpact.markets.microgrid.solver import pair_prices, programme_of, solve_alone
 
 if TYPE_CHECKING:
-    from gridpact.quantize import FloatArray
+    from gridpact.core.quantize import FloatArray
 
 PICO_PER_NANO = 1000
 TILT = 1e-5

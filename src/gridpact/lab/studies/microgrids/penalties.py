@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from gridpact.lab.studies.microgrids.rolling import Day, rolling_day, unified_day
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow
-from gridpact.mechanisms.microgrid.playing.sites import STAND_IN, ForecastError
-from gridpact.units import NANO_PER_CURRENCY
+from gridpact.core.units import NANO_PER_CURRENCY
+from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
+from gridpact.markets.microgrid.agents.sites import STAND_IN, ForecastError
+from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 ERRORS = {
     "5 % + 0.9 % per hour": STAND_IN,

@@ -49,11 +49,11 @@ from gridpact.lab.studies.microgrids.payments import (
     widest_choice,
 )
 from gridpact.lab.studies.microgrids.penalties import ERRORS, Compared, Played, compare, played_of
-from gridpact.lab.studies.microgrids.rolling import Day, rolling_day, unified_day
+from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
 from gridpact.lab.studies.page import MINUS, Progress, Study, Table
-from gridpact.mechanisms.microgrid.files.days import standin_window
-from gridpact.mechanisms.microgrid.files.window import MicrogridWindow, load_microgrids
-from gridpact.mechanisms.microgrid.playing.sites import PERFECT, STAND_IN
+from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN
+from gridpact.markets.microgrid.io.days import standin_window
+from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
 
 SEEDS = 10
 LEAD = (

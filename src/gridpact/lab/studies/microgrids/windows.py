@@ -7,19 +7,19 @@ from time import perf_counter
 
 import numpy as np
 
-from gridpact.errors import InvariantError, invariant
-from gridpact.mechanisms.microgrid.exact import Solution, Window, window_of
-from gridpact.mechanisms.microgrid.exact.certificate import solutions_of
-from gridpact.mechanisms.microgrid.solving import Programme
-from gridpact.mechanisms.microgrid.solving.proposal import propose
-from gridpact.mechanisms.microgrid.solving.sparse import form_of, piqp_point
-from gridpact.model import (
+from gridpact.core.errors import InvariantError, invariant
+from gridpact.core.model import (
     Certificate,
     MicrogridBid,
     MicrogridTerms,
     Storage,
     Turbine,
 )
+from gridpact.markets.microgrid.exact import Solution, Window, window_of
+from gridpact.markets.microgrid.exact.certificate import solutions_of
+from gridpact.markets.microgrid.solver import Programme
+from gridpact.markets.microgrid.solver.proposal import propose
+from gridpact.markets.microgrid.solver.sparse import form_of, piqp_point
 
 ENERGY_WH = 1_000_000
 """What the sizes of microgrids are multiples of, by default."""

@@ -7,7 +7,8 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import as_completed
 from dataclasses import replace
 
-from gridpact.errors import InvariantError
+from gridpact.core.errors import InvariantError
+from gridpact.core.text.markup import tag
 from gridpact.lab.studies.auction.study import run_study as auction
 from gridpact.lab.studies.byzantine.study import run_study as byzantine
 from gridpact.lab.studies.chains.study import run_study as chains
@@ -32,8 +33,7 @@ from gridpact.lab.studies.papers.wang24 import WANG24
 from gridpact.lab.studies.papers.xiong23 import XIONG23
 from gridpact.lab.studies.plots import Plot
 from gridpact.lab.studies.tracing.study import run_study as tracing
-from gridpact.node.workers import worker_pool
-from gridpact.reports.markup import tag
+from gridpact.node.runtime.workers import worker_pool
 
 PAPERS = (XIONG23, WANG24, SUN23, CESDT23, AEPS22)
 STUDIES: dict[str, Callable[[], Study]] = {

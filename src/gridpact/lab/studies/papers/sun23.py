@@ -14,7 +14,7 @@ from gridpact.lab.studies.papers.claims import (
     shown,
     unknown,
 )
-from gridpact.lab.studies.protocols.steady import Cost
+from gridpact.lab.studies.protocols.steady_state import Cost
 
 APART_MAX = 1e-9
 """Largest difference of a result from masked data and the real one, relative."""

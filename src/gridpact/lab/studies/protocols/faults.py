@@ -8,15 +8,15 @@ from typing import Any, cast
 
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.raft import RaftMessage, RaftReplica
-from gridpact.consensus.shape import Decide, Overdue, Replica
-from gridpact.lab.simulator.decision_watch import DecisionWatch
+from gridpact.consensus.state_machine import Decide, Overdue, Replica
+from gridpact.lab.simulator.byzantine import Liar, equivocate, other_payloads, two_faced
+from gridpact.lab.simulator.commit_invariants import DecisionWatch
 from gridpact.lab.simulator.faults import Action, arrange, heal, links_between
 from gridpact.lab.simulator.host import Host, Violation
-from gridpact.lab.simulator.liars import Liar, equivocate, other_payloads, two_faced
 from gridpact.lab.simulator.schedule import Plan
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import Trial
-from gridpact.lab.studies.protocols.steady import plan_for
+from gridpact.lab.studies.protocols.steady_state import plan_for
 
 MEMBERS = 7
 SEEDS = 2

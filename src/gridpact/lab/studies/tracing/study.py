@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.carbon import CoalCurve, trace
-from gridpact.carbon.outsourcing import (
+from gridpact.energy.carbon import CoalCurve, trace
+from gridpact.energy.carbon.io.solved_flow import read_solved_flow
+from gridpact.energy.carbon.masking import (
     carbon_rates,
     dense_mask,
     diagonal_mask,
@@ -23,14 +24,13 @@ from gridpact.carbon.outsourcing import (
     unmask_curves,
     unmask_solution,
 )
-from gridpact.carbon.outsourcing.checks import difference
-from gridpact.inputs.solved_flow import read_solved_flow
+from gridpact.energy.carbon.masking.checks import difference
 from gridpact.lab.studies.page import Claim, Progress, Study, Table
-from gridpact.lab.studies.tracing.lies import Passed, bits, told
+from gridpact.lab.studies.tracing.attacks import Passed, bits, told
 
 if TYPE_CHECKING:
-    from gridpact.carbon.outsourcing.problem import Problem
-    from gridpact.model.carbon import FloatArray, SolvedFlow, Trace
+    from gridpact.core.model.carbon import FloatArray, SolvedFlow, Trace
+    from gridpact.energy.carbon.masking.problem import Problem
 
 CASE = files("gridpact.lab.studies.tracing") / "four_nodes.json"
 """Source: data of [WANG22], solved with PYPOWER. [SUN23] names a system of four nodes with thermal

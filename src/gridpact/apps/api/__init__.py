@@ -1,0 +1,30 @@
+"""gridpact from Python: whole runs as data frames, one clearing on arrays, proofs and audits.
+
+`import gridpact` offers the same names and loads this room when the first of them is used.
+"""
+
+from gridpact.apps.api.clearing import Clearing, clear_auction
+from gridpact.apps.api.microgrids import clear_microgrids, load_microgrids
+from gridpact.apps.api.results import Manifest, Result
+from gridpact.apps.api.runs import choose_scenario, run
+from gridpact.apps.api.sweeps import sweep
+from gridpact.apps.api.tracing import CarbonTrace, trace
+from gridpact.apps.api.verification import ProvedBill, ProvedCarbon, verify_bill, verify_carbon
+
+__all__ = [
+    "CarbonTrace",
+    "Clearing",
+    "Manifest",
+    "ProvedBill",
+    "ProvedCarbon",
+    "Result",
+    "choose_scenario",
+    "clear_auction",
+    "clear_microgrids",
+    "load_microgrids",
+    "run",
+    "sweep",
+    "trace",
+    "verify_bill",
+    "verify_carbon",
+]

@@ -1,0 +1,210 @@
+"""`gridpact compare markets`: one day through every market that fits it, side by side."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from dataclasses import replace
+from datetime import timedelta
+from multiprocessing import get_context
+from pathlib import Path
+
+import numpy as np
+
+from gridpact.apps.api.runs import choose_scenario, run
+from gridpact.core.errors import InputError, Problem, needed
+from gridpact.core.model import Quoting, Scenario, Settlement, Tariff, TariffWindow
+from gridpact.core.registry import MARKETS, order_books
+from gridpact.core.text.times import date_text
+from gridpact.energy.tables.toml_table import Findings, TableReader
+from gridpact.node.engine.identity import MEMORY
+from gridpact.node.runtime.workers import worker_pool
+from gridpact.simulation.reports.comparison.metrics import (
+    TARIFFS,
+    Comparison,
+    MarketDay,
+    market_day,
+)
+from gridpact.simulation.reports.comparison.rows import SHADING_PERCENT
+from gridpact.simulation.scenario import load_profiles
+from gridpact.simulation.scenario.market_settings import settings_reader
+
+Progress = Callable[[int, int], None]
+"""Told (runs done, runs in all)."""
+
+
+def compare_markets(
+    scenario: str | Path | Scenario | None = None, progress: Progress | None = None
+) -> Comparison:
+    """Trade one day of a scenario in every market that fits it, and in none.
+
+    It is the first day, or the first with the history that most markets forecast from. Runs share
+    the cores of this machine; `progress` gets (runs done, runs in all).
+
+    Raises:
+        InputError: what is wrong with the scenario or its data, whatever the market.
+    """
+    asked = choose_scenario(scenario, days=1, seed=None)
+    base = _with_history(asked)
+    shading = _largest_seller(base)
+    fitting, refused = _in_markets(base)
+    jobs = {(TARIFFS, ""): _without_market(base)}
+    jobs |= {(name, ""): chosen for name, chosen in fitting.items()}
+    for name, chosen in fitting.items():
+        if shading and _has_quotes(name):
+            jobs[name, "honest"] = _quoting(chosen, shading, Quoting.TRUTHFUL, 0)
+            # Drawn evenly from 0 up to twice as much.
+            jobs[name, "shaded"] = _quoting(chosen, shading, Quoting.SHADED, 2 * SHADING_PERCENT)
+    done = _run_all(jobs, progress)
+    days = []
+    for name in (TARIFFS, *fitting):
+        day = done[name, ""]
+        if not isinstance(day, MarketDay):
+            refused[name] = day
+            continue
+        honest, shaded = done.get((name, "honest")), done.get((name, "shaded"))
+        if isinstance(honest, MarketDay) and isinstance(shaded, MarketDay):
+            gain_nano = shaded.gains_nano[shading] - honest.gains_nano[shading]
+            day = replace(day, shading_gain_nano=gain_nano)
+        days.append(day)
+    if not days:
+        raise InputError([Problem(name, "; ".join(refused[name])) for name in refused])
+    return Comparison(
+        scenario=base.name,
+        day=date_text(base.first_day),
+        begins="" if base.first_day == asked.first_day else date_text(asked.first_day),
+        seed=base.seed,
+        currency=base.currency,
+        members=len(base.members),
+        slots=len(days[0].net_wh),
+        days=tuple(days),
+        refused={name: refused[name] for name in (TARIFFS, *MARKETS) if name in refused},
+        shading=shading if any(day.shading_gain_nano is not None for day in days) else "",
+        settled_for=base.mechanism if _has_own_settings(base) else "",
+    )
+
+
+def _with_history(base: Scenario) -> Scenario:
+    """Return the scenario on the first day with the history that most markets forecast from.
+
+    Its own market may read none and begin with the data. Where no day has enough, nothing changes.
+    """
+    if MARKETS[base.mechanism].history:
+        return base
+    forecasting = replace(base, mechanism=next(iter(order_books())))
+    for later in range(max(member.agent.season_days for member in base.members) + 1):
+        first_day = base.first_day + timedelta(days=later)
+        try:
+            load_profiles(replace(forecasting, first_day=first_day))
+        except InputError:
+            continue
+        return replace(base, first_day=first_day)
+    return base
+
+
+def _in_markets(base: Scenario) -> tuple[dict[str, Scenario], dict[str, tuple[str, ...]]]:
+    """Return the scenario in each market that takes it, and why the others do not."""
+    fitting, refused = {}, {}
+    for name in MARKETS:
+        try:
+            fitting[name] = choose_scenario(base, days=None, seed=None, market=name)
+        except InputError as error:
+            refused[name] = tuple(map(str, error.problems))
+    return fitting, refused
+
+
+def _without_market(base: Scenario) -> Scenario:
+    """Return the same day with a network fee at which no trade is worth it.
+
+    So meters, grid, carbon and ledger are computed as in markets, and bills are the tariffs alone.
+    """
+    tariff = base.tariff
+    prices: list[Tariff | TariffWindow] = [tariff, *tariff.windows]
+    highest = max(each.retail_micro_per_kwh - each.feed_in_micro_per_kwh for each in prices)
+    return replace(
+        base,
+        mechanism=next(iter(order_books())),
+        settlement=Settlement.METERED,  # the one that takes such prices
+        sealed_deposit_micro=0,
+        tariff=replace(tariff, network_fee_micro_per_kwh=max(0, highest)),
+    )
+
+
+def _largest_seller(base: Scenario) -> str:
+    """Name the member with most energy to spare on this day; nothing when none has any."""
+    profiles = load_profiles(base)
+    traded = slice(profiles.history, None)
+    spare_wh = np.maximum(profiles.pv_wh[:, traded] - profiles.load_wh[:, traded], 0).sum(axis=1)
+    row = int(spare_wh.argmax())
+    return base.members[row].participant_id if spare_wh[row] else ""
+
+
+def _quoting(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int) -> Scenario:
+    """Return the scenario with another way to quote for one member."""
+    members = tuple(
+        replace(
+            member,
+            agent=replace(member.agent, quoting=quoting, shade_max_percent=shade_percent),
+        )
+        if member.participant_id == name
+        else member
+        for member in scenario.members
+    )
+    return replace(scenario, members=members)
+
+
+def _has_quotes(market: str) -> bool:
+    """Tell whether members choose prices, so that scenarios may say how they do."""
+    found = Findings("")
+    agents = TableReader({"quoting": "truthful"}, found)
+    settings_reader(market).market(TableReader({}, Findings("")), agents)
+    return not found.problems
+
+
+def _has_own_settings(scenario: Scenario) -> bool:
+    """Tell whether the scenario has other settings than the usual ones of its market."""
+    reader = settings_reader(scenario.mechanism)
+    market, agents, row = (TableReader({}, Findings("")) for _ in range(3))
+    usual = (None, reader.member(row, scenario.slot_length_s))
+    return scenario.settings not in (None, reader.market(market, agents)) or any(
+        member.settings not in usual for member in scenario.members
+    )
+
+
+Key = tuple[str, str]
+"""Market, and which of its runs: nothing, `honest` or `shaded`."""
+Outcome = MarketDay | tuple[str, ...]
+"""The day, or why the market is left out."""
+
+
+def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Key, Outcome]:
+    """Run scenarios in processes side by side."""
+    found = {}
+    workers = os.cpu_count() or 1
+    left = list(jobs.items())[::-1]
+    begun: dict[Future[Outcome], Key] = {}
+    # Forked processes would inherit the locks of threads that polars has started.
+    with worker_pool(workers, get_context("spawn")) as pool:
+        while left or begun:
+            # What waits in the pool would still be run after an interrupt, so nothing does.
+            while left and len(begun) < workers:
+                key, scenario = left.pop()
+                begun[pool.submit(_run_one, key[0], scenario)] = key
+            for future in wait(begun, return_when=FIRST_COMPLETED).done:
+                found[begun.pop(future)] = future.result()
+                if progress is not None:
+                    progress(len(found), len(jobs))
+    return found
+
+
+def _run_one(name: str, scenario: Scenario) -> Outcome:
+    """Run one scenario; problems are returned, since such errors do not pass between processes."""
+    try:
+        return market_day(run(scenario, engine=MEMORY).result, name)
+    except InputError as error:
+        return tuple(map(str, error.problems))
+    except ModuleNotFoundError as error:
+        if not needed(error):
+            raise
+        return (f"it needs {needed(error)}",)

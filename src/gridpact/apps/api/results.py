@@ -1,0 +1,208 @@
+"""A finished run as data frames, with its ledger and where its numbers come from."""
+
+from __future__ import annotations
+
+import shutil
+import weakref
+from contextlib import closing
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import RunResult
+from gridpact.core.version import __version__
+from gridpact.node import LedgerStore, audit_ledger, prove_bill
+from gridpact.node.verification.audit import AuditReport
+from gridpact.node.verification.prover import prove_carbon
+from gridpact.simulation.reports.commands import NO_LEDGER
+from gridpact.simulation.reports.export.columns import ORDERS
+from gridpact.simulation.reports.export.table_files import table
+from gridpact.simulation.reports.export.tables import frame_of
+from gridpact.simulation.reports.page.report import write_report
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    import polars as pl
+
+    from gridpact.ledger.kernel.proofs import ProofFile
+
+
+@dataclass(frozen=True, slots=True)
+class Manifest:
+    """What has to be the same for a run to come out the same, and what it came to."""
+
+    version: str
+    """Of gridpact."""
+    scenario: str
+    seed: int
+    sources: tuple[tuple[str, str], ...]
+    """Name and SHA-256 of each file read."""
+    record_hash: str
+    """Of the last block; what `verify` and `audit` take as root."""
+    market_state_root: str
+
+
+def _frames(name: str, meaning: str) -> cached_property[pl.DataFrame]:
+    """Make an attribute that holds a table of the run, once it was read."""
+
+    def frame(self: Result) -> pl.DataFrame:
+        return frame_of(self.result, table(name))
+
+    frame.__doc__ = meaning
+    return cached_property(frame)
+
+
+class Result:
+    """A finished run.
+
+    Its tables are polars data frames; columns end in their unit and `docs/results.md` explains
+    each. A ledger in a temporary folder lives as long as the object: keep it, close it, or use it
+    in a `with` statement.
+    """
+
+    def __init__(self, result: RunResult, temporary: Path | None = None) -> None:
+        """Wrap a run.
+
+        A `temporary` folder is removed together with this object.
+        """
+        self.result = result
+        self._close = (
+            None if temporary is None else weakref.finalize(self, shutil.rmtree, temporary, True)
+        )
+
+    def __repr__(self) -> str:
+        scenario = self.result.scenario
+        kept = self.result.ledger.path or "no ledger"
+        return f"<Result {scenario.name!r}, {len(self.result.slots)} slots, {kept}>"
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Remove the ledger of a run without `out`; the tables stay."""
+        if self._close is not None:
+            self._close()
+
+    @property
+    def ledger(self) -> Path:
+        """Folder of the ledger.
+
+        Raises:
+            InputError: the run left none.
+        """
+        path = self.result.ledger.path
+        if path is None:
+            raise InputError([Problem("engine", NO_LEDGER)])
+        return path
+
+    @property
+    def manifest(self) -> Manifest:
+        """Version, seed, hashes of the sources, and what the ledger ended with."""
+        pairs = (source.rpartition(" ") for source in self.result.sources)
+        return Manifest(
+            version=__version__,
+            scenario=self.result.scenario.name,
+            seed=self.result.scenario.seed,
+            sources=tuple((name, digest) for name, _, digest in pairs),
+            record_hash=self.result.ledger.record_hash,
+            market_state_root=self.result.ledger.market_state_root,
+        )
+
+    slots = _frames("slots", "One row per delivery slot: tariffs, trades, energies.")
+    bills = _frames("bills", "One row per billing day and participant.")
+    members = _frames("members", "One row per participant, with all its bills.")
+    bill_lines = _frames("bill_lines", "One row per line of a bill or of a credit note.")
+    credit_notes = _frames(
+        "credit_notes", "One row per bill that was corrected after it was issued."
+    )
+    grid = _frames(
+        "grid_slots", "One row per slot: voltages, loading, losses; empty without a network."
+    )
+    branches = _frames("branches", "One row per line and transformer, with its highest loading.")
+    buses = _frames("buses", "One row per bus, with its lowest and highest voltage.")
+    cuts = _frames("cuts", "One row per trade that the grid could not carry in full.")
+    paths = _frames("paths", "One row per way that energy of a trade went; empty without routing.")
+    violations = _frames(
+        "violations", "One row per limit that was broken in a slot after all curtailment."
+    )
+    homes = _frames("homes", "One row per member that owns more than a meter.")
+    shortfalls = _frames(
+        "shortfalls", "One row each time that energy was due in a home and was not there."
+    )
+    carbon = _frames(
+        "carbon_slots", "One row per slot with carbon: energy and carbon in and out; empty without."
+    )
+    carbon_statements = _frames(
+        "carbon_statements",
+        "One row per billing day and participant: physical and contractual carbon.",
+    )
+    carbon_lines = _frames("carbon_lines", "One row per slot of a carbon statement.")
+    carbon_mix = _frames("carbon_mix", "One row per slot and member: where what it used was from.")
+    uses = _frames(
+        "uses", "One row per billing day and participant: use, and what certificates cover of it."
+    )
+    uses_by_hour = _frames(
+        "uses_by_hour", "One row per billing day, participant and hour: as `uses`."
+    )
+    allowance_statements = _frames(
+        "allowance_statements",
+        "One row per carbon cycle and participant; empty without allowances.",
+    )
+
+    @cached_property
+    def orders(self) -> pl.DataFrame:
+        """The orders of the slot with the most trades."""
+        return frame_of(self.result, ORDERS)
+
+    def report(self, path: str | Path) -> Path:
+        """Write the page of the run, one file that needs no network, and return its path.
+
+        Raises:
+            StoreError: the disk refused.
+        """
+        write_report(self.result, Path(path))
+        return Path(path)
+
+    def audit(self) -> AuditReport:
+        """Execute every block of the ledger again and compare everything that is stored.
+
+        Raises:
+            InputError: the run left no ledger.
+            StoreError: the ledger is gone or damaged.
+        """
+        return audit_ledger(self.ledger, expected_root=self.result.ledger.record_hash)
+
+    def prove_bill(self, participant: str, day: str = "") -> bytes:
+        """Prove a bill with all its lines; `verify_bill` checks it without the ledger.
+
+        Without a `day` (YYYY-MM-DD) it is the last one.
+
+        Raises:
+            InputError: there is no such bill, or no ledger.
+        """
+        return self._proof(prove_bill, participant, day)
+
+    def prove_carbon(self, participant: str, day: str = "") -> bytes:
+        """Prove a carbon statement with all its lines, for `verify_carbon`.
+
+        Without a `day` (YYYY-MM-DD) it is the last one.
+
+        Raises:
+            InputError: there is no such statement, or no ledger.
+        """
+        return self._proof(prove_carbon, participant, day)
+
+    def _proof(
+        self, prove: Callable[[LedgerStore, str, str], ProofFile], participant: str, day: str
+    ) -> bytes:
+        from gridpact.ledger.app.proof_values import with_genesis
+        from gridpact.ledger.kernel.proofs import proof_bytes
+
+        with closing(LedgerStore.open(self.ledger, writable=False)) as store:
+            return proof_bytes(with_genesis(prove(store, participant, day), store.genesis))

@@ -1,0 +1,90 @@
+"""The folder of a run: ledger, pages, tables. It is there whole or not at all."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from gridpact.core.files import write_atomically, written_aside
+from gridpact.core.model import RunResult, Scenario, SlotResult
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.simulation.reports.export.bill_columns import BILLS
+from gridpact.simulation.reports.export.columns import SLOTS
+from gridpact.simulation.reports.export.table_files import write_csv, write_parquet, write_workbook
+from gridpact.simulation.reports.markdown import write_markdown
+from gridpact.simulation.reports.member.page import FOLDER as MEMBERS
+from gridpact.simulation.reports.member.page import write_members
+from gridpact.simulation.reports.page.report import write_report
+from gridpact.simulation.reports.summary import run_json
+from gridpact.simulation.runner import moved_to, run_scenario
+
+MANIFEST = "run.json"
+"""Marks a folder as the output of a run; only such a folder is ever replaced."""
+LEDGER = "ledger"
+REPORT = "report.html"
+
+Progress = Callable[[int, int, SlotResult], None]
+"""Told (slots done, slots in all, the slot that was just settled)."""
+
+
+def run_into_folder(
+    scenario: Scenario,
+    target: Path,
+    progress: Progress | None = None,
+    *,
+    started: float | None = None,
+    engine: str = EMBEDDED,
+    validators: int | None = None,
+) -> tuple[RunResult, dict[str, object]]:
+    """Run a scenario and write everything it came to into a folder.
+
+    Args:
+        scenario: what to run.
+        target: absent, empty, or the folder of an earlier run, which is replaced at the end.
+        progress: what to tell while trading.
+        engine: what orders the transactions.
+        validators: how many decide; as many as of `gridpact run` when None.
+        started: `time.perf_counter()` of the beginning, when that was before this call.
+    Returns:
+        The run, its ledger at its final place, and the object of `run.json`.
+    Raises:
+        InputError: the scenario's data are wrong.
+        StoreError: the disk refused; what was at `target` before is still there.
+    """
+    began = time.perf_counter() if started is None else started
+    with written_aside(target) as aside:
+        result = run_scenario(
+            scenario, aside / LEDGER, progress, engine=engine, validators=validators
+        )
+        if result.ledger.path is None:
+            return result, _write(result, aside, target, began)
+        at_target = dataclasses.replace(result.ledger, path=target / LEDGER)
+        described = dataclasses.replace(result, ledger=at_target)
+        summary = _write(described, aside, target, began)
+    return moved_to(described, target / LEDGER), summary
+
+
+def _write(result: RunResult, folder: Path, target: Path, began: float) -> dict[str, object]:
+    """Write all files but the ledger, described as they will lie in `target`."""
+    writing = time.perf_counter()
+    write_csv(result, BILLS, folder / "bills.csv")
+    write_csv(result, SLOTS, folder / "slots.csv")
+    write_parquet(result, folder / "tables")
+    write_workbook(result, folder / "bills.xlsx")
+    _take_times(result, writing, began)
+    write_markdown(result, folder / "report.md")
+    write_report(result, folder / REPORT, write_members(result, folder / MEMBERS))
+    _take_times(result, writing, began)
+    summary = run_json(result, target / REPORT)
+    write_atomically(folder / MANIFEST, json.dumps(summary, indent=2).encode() + b"\n")
+    return summary
+
+
+def _take_times(result: RunResult, writing: float, began: float) -> None:
+    """Note how long writing and the whole run took so far."""
+    ended = time.perf_counter()
+    result.timings_s["report"] = ended - writing
+    result.timings_s["total"] = ended - began

@@ -1,0 +1,149 @@
+"""`gridpact.run`: a scenario in, a finished run out."""
+
+from __future__ import annotations
+
+import dataclasses
+import logging
+import shutil
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TypeVar
+
+import structlog
+
+from gridpact.apps.api.results import Result
+from gridpact.apps.api.run_folder import LEDGER, run_into_folder
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import CertificatePolicy, Scenario
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.registry import MARKETS, load
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario, load_scenario, scenario_file
+from gridpact.simulation.scenario.market_settings import in_market
+
+DAYS_MAX = 366
+SEED_MAX = 2**63 - 1
+
+Answer = TypeVar("Answer")
+
+
+def run(
+    scenario: str | Path | Scenario | None = None,
+    *,
+    out: str | Path | None = None,
+    days: int | None = None,
+    seed: int | None = None,
+    engine: str = EMBEDDED,
+    validators: int = 1,
+    market: str | None = None,
+    certificates: str | None = None,
+) -> Result:
+    """Trade the days of a scenario: orders, clearing, ledger, grid, settlement, bills.
+
+    Args:
+        scenario: a TOML file, a scenario object, what else the market knows (microgrids: a JSON
+            file, `aeps22`, `rural-quarters`), or nothing for a built-in day.
+        out: folder for ledger, report and tables, which must be new or empty; without one the
+            ledger lies in a temporary folder that goes with the result.
+        days: trade this many days instead of the scenario's.
+        seed: another seed than the scenario's.
+        engine: what orders the transactions: one of `gridpact.consensus.engines.ENGINES`. With
+            `memory` there is no ledger; all but this and `embedded` start a process for each
+            validator.
+        validators: how many decide on a network.
+        market: another market mechanism than the scenario's.
+        certificates: the scheme by which generation gets certificates, instead of the scenario's:
+            `granular`, `eu-go` or `cn-gec`.
+    Raises:
+        InputError: everything that is wrong with scenario, data and arguments.
+        StoreError: the disk refused.
+    """
+    _log_warnings_only()
+    chosen = choose_scenario(
+        scenario, days=days, seed=seed, market=market, certificates=certificates
+    )
+    if out is not None:
+        target = Path(out)
+        if target.exists() and not (target.is_dir() and not any(target.iterdir())):
+            raise InputError([Problem("out", f"{target} is not an empty folder; name another")])
+        result, _ = run_into_folder(chosen, target, engine=engine, validators=validators)
+        return Result(result)
+    temporary = Path(tempfile.mkdtemp(prefix="gridpact-"))
+    try:
+        finished = run_scenario(chosen, temporary / LEDGER, engine=engine, validators=validators)
+    except BaseException:
+        shutil.rmtree(temporary, ignore_errors=True)
+        raise
+    return Result(finished, temporary)
+
+
+def choose_scenario(
+    scenario: str | Path | Scenario | None,
+    *,
+    days: int | None,
+    seed: int | None,
+    market: str | None = None,
+    certificates: str | None = None,
+    prefix: str = "",
+    problems: Sequence[Problem] = (),
+) -> Scenario:
+    """Read a scenario and apply what the caller changes in it.
+
+    Args:
+        scenario: as `run` takes it.
+        days: trade this many days instead of the scenario's.
+        seed: another seed than the scenario's.
+        market: another market mechanism than the scenario's.
+        certificates: another scheme of certificates than the scenario's.
+        prefix: what the caller writes before the names of its arguments.
+        problems: what the caller found already, to be said together with the rest.
+    Raises:
+        InputError: all problems at once.
+    """
+    found = list(problems)
+    if days is not None and not 1 <= days <= DAYS_MAX:
+        found.append(Problem(f"{prefix}days", f"{days} is not in 1..{DAYS_MAX}"))
+    if seed is not None and not 0 <= seed <= SEED_MAX:
+        found.append(Problem(f"{prefix}seed", f"{seed} is not in 0..{SEED_MAX}"))
+    if market is not None and market not in MARKETS:
+        names = ", ".join(MARKETS)
+        found.append(Problem(f"{prefix}market", f"{market!r} is not one of: {names}"))
+        market = None
+    if certificates is not None and certificates not in SCHEMES:
+        names = ", ".join(SCHEMES)
+        found.append(Problem(f"{prefix}certificates", f"{certificates!r} is not one of: {names}"))
+        certificates = None
+    try:
+        chosen = _read(scenario, market, days or 1)
+    except InputError as error:
+        raise InputError([*found, *error.problems]) from error
+    if found:
+        raise InputError(found)
+    return dataclasses.replace(
+        chosen,
+        days=chosen.days if days is None else days,
+        seed=chosen.seed if seed is None else seed,
+        certificates=chosen.certificates
+        if certificates is None
+        else CertificatePolicy(SCHEMES[certificates]),
+    )
+
+
+def _read(scenario: str | Path | Scenario | None, market: str | None, days: int) -> Scenario:
+    if isinstance(scenario, Scenario):
+        return scenario if market is None else in_market(scenario, market)
+    source = None if scenario is None else scenario_file(scenario)
+    own = "" if market is None else MARKETS[market].scenarios
+    if own and (source is None or source.suffix != ".toml"):
+        made: Scenario = load(own)(source, days)
+        return made
+    found = builtin_scenario() if source is None else load_scenario(source)
+    return found if market is None else in_market(found, market)
+
+
+def _log_warnings_only() -> None:
+    """Keep the log out of notebooks, unless the caller set one up."""
+    if not structlog.is_configured():
+        structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))

@@ -1,0 +1,157 @@
+"""The table of a sweep: a row for each finished run, in a Parquet file that is always whole."""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from itertools import takewhile
+from pathlib import Path
+
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, take_lock, write_atomically
+from gridpact.core.model import RunResult
+from gridpact.simulation.reports.export.bill_columns import MEMBERS
+from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
+from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
+from gridpact.simulation.reports.export.tables import frame_of
+from gridpact.simulation.scenario.variants import Variant
+
+FILE = "runs.parquet"
+INPUTS, FIRST_TOTAL = "inputs_sha256", "orders"
+"""Columns after the varied fields: the last and the first."""
+TOTALS = (
+    (
+        SLOTS,
+        pl.sum(
+            *("orders", "trades", "traded_wh", "turnover_nano", "load_wh", "pv_wh", "stored_wh"),
+            *("spilled_wh", "curtailed_wh", "grid_import_wh", "grid_export_wh"),
+        ),
+    ),
+    (
+        MEMBERS,
+        pl.sum(
+            *("purchases_nano", "sales_nano", "network_fees_nano", "grid_import_nano"),
+            *("grid_export_nano", "total_nano", "without_market_nano", "difference_nano"),
+        ),
+    ),
+    (HOMES, pl.sum("charged_wh", "discharged_wh", "missing_wh")),
+    (GRID_SLOTS, pl.min("vm_min_pu")),
+    (GRID_SLOTS, pl.max("vm_max_pu", "loading_max_percent")),
+    (GRID_SLOTS, pl.sum("losses_wh", "violations")),
+    (CARBON_SLOTS, pl.sum("imported_ug", "load_ug")),
+)
+"""Tables of a run, and what a row has of them under the same names."""
+
+
+def row_of(variant: Variant, result: RunResult) -> pl.DataFrame:
+    """Return the row of a run: its values, its totals, what a ledger would hold, its inputs' hash.
+
+    Totals of a table without rows, such as that of the network where there is none, are null.
+    """
+    cells = dict(zip(variant.changes, cells_of(variant), strict=True))
+    parts = [pl.DataFrame([cells])]
+    for table, totals in TOTALS:
+        frame = frame_of(result, table)
+        found = frame.select(totals)
+        parts.append(found if len(frame) else found.clear(1))
+    rest = {
+        "transactions": result.ledger.transactions,
+        "transaction_bytes": result.sizes["envelopes"] + result.sizes["payloads"],
+        INPUTS: variant.inputs_sha256,
+    }
+    parts.append(pl.DataFrame([rest]))
+    return pl.concat(parts, how="horizontal")
+
+
+def cells_of(variant: Variant) -> tuple[object, ...]:
+    """Return its values as columns hold them: tables and lists as JSON."""
+    return tuple(
+        json.dumps(value, default=str) if isinstance(value, dict | list) else value
+        for value in variant.changes.values()
+    )
+
+
+class SweepTable:
+    """Rows of finished runs, by their values."""
+
+    def __init__(self, path: Path | None, fields: Sequence[str]) -> None:
+        """Begin with the rows that the file has; without a path there is no file.
+
+        Raises:
+            InputError: it has other fields, or cannot be read.
+        """
+        self._path, self._fields = path, list(fields)
+        self.frame = pl.DataFrame()
+        if path is None or not path.exists():
+            return
+        try:
+            kept = pl.read_parquet(path)
+        except (OSError, pl.exceptions.PolarsError) as error:
+            raise _refusal(path, f"cannot be read: {error}; name") from error
+        known = list(takewhile(lambda column: column != FIRST_TOTAL, kept.columns))
+        if set(known) != set(fields):
+            raise _refusal(path, f"its runs vary {', '.join(known)}; vary the same, or name")
+        self.frame = kept.select(*fields, pl.exclude(fields))
+
+    def missing(self, variants: Collection[Variant]) -> list[Variant]:
+        """Return the variants without a row.
+
+        Raises:
+            InputError: the rows are of another scenario, or none is of these variants, so that
+                nothing shows whether they belong together.
+        """
+        if self._path is None or self.frame.is_empty():
+            return list(variants)
+        rows = self.frame.select(*self._fields, INPUTS).rows()
+        hashes = {row[:-1]: row[-1] for row in rows}
+        found = [hashes.get(cells_of(variant)) for variant in variants]
+        pairs = list(zip(found, variants, strict=True))
+        if any(known not in {None, variant.inputs_sha256} for known, variant in pairs):
+            reason = (
+                "the scenario, its data, gridpact or a plug-in have changed since its runs; name"
+            )
+            raise _refusal(self._path, reason)
+        if not any(found):
+            raise _refusal(self._path, "has other runs; repeat some of their values, or name")
+        return [variant for known, variant in pairs if known is None]
+
+    def add(self, row: pl.DataFrame) -> None:
+        """Add a row, and wait until it is on the disk.
+
+        Raises:
+            StoreError: the disk refused; the rows before are still there.
+        """
+        # Rows are sorted, since runs end in any order.
+        joined = pl.concat([self.frame, row], how="vertical_relaxed") if len(self.frame) else row
+        self.frame = joined.sort(self._fields)
+        if self._path is not None:
+            content = io.BytesIO()
+            self.frame.write_parquet(content)
+            write_atomically(self._path, content.getvalue())
+
+
+@contextmanager
+def locked(folder: Path) -> Iterator[None]:
+    """Make a folder if there is none, and keep other sweeps out of it.
+
+    Raises:
+        InputError: another sweep is at work there.
+        StoreError: the disk refused.
+    """
+    make_folder(folder)
+    descriptor = os.open(folder / ".lock", os.O_RDWR | os.O_CREAT, OWNER_ONLY)
+    try:
+        if not take_lock(descriptor):
+            raise _refusal(folder, "another sweep writes here; wait for it, or name")
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def _refusal(path: Path, reason: str) -> InputError:
+    return InputError([Problem(str(path), f"{reason} another folder")])

@@ -1,0 +1,151 @@
+"""`gridpact.sweep`: one scenario with every combination of other values, on many cores."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import CancelledError
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import nullcontext
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+import polars as pl
+
+from gridpact.apps.api.runs import run
+from gridpact.apps.api.sweep_table import FILE, SweepTable, locked, row_of
+from gridpact.core.errors import GridpactError, InputError, Problem, needed
+from gridpact.energy.tables.toml_file import read_toml
+from gridpact.node.engine.identity import MEMORY
+from gridpact.simulation.scenario import scenario_file
+from gridpact.simulation.scenario.variants import VARIANTS_MAX, Variant, read_variant, read_variants
+
+CONNECT_S = 10
+"""Time for a cluster to answer."""
+Outcome = pl.DataFrame | list[Problem]
+"""The row of a run, or what kept it from running."""
+
+
+def sweep(
+    scenario: str | Path,
+    vary: Mapping[str, Iterable[object]],
+    *,
+    out: str | Path | None = None,
+    jobs: int = -1,
+    dask: str | None = None,
+    progress: Callable[[int, int], None] | None = None,
+) -> pl.DataFrame:
+    """Run a scenario with every combination of values, and return a row for each run.
+
+    All combinations are checked before the first is run. Runs leave no ledger.
+
+    Args:
+        scenario: a TOML file or its folder.
+        vary: values by field, such as `{"tariff.retail": [0.3, 0.35], "seed": range(1, 6)}`.
+        out: folder for `runs.parquet`, which has each run as soon as it ends. Runs that it has
+            already are not run again.
+        jobs: runs at a time; as many as there are cores when -1.
+        dask: address of a Dask scheduler whose workers run them, instead of this computer.
+        progress: what to tell (runs done, runs in all).
+    Raises:
+        InputError: everything that is wrong with scenario, data and values.
+        StoreError: the disk refused; finished runs are kept.
+    """
+    if jobs != -1 and jobs < 1:
+        raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
+    file = scenario_file(scenario).resolve()  # workers of a cluster begin in other folders
+    content = read_toml(file)
+    grid = {field: _distinct(values) for field, values in vary.items()}
+    variants = read_variants(file, content, grid)
+    folder = None if out is None else Path(out)
+    with nullcontext() if folder is None else locked(folder):
+        table = SweepTable(None if folder is None else folder / FILE, list(grid))
+        missing = table.missing(variants)
+        problems: list[Problem] = []
+        tell = progress or (lambda *_: None)
+        tell(done := len(variants) - len(missing), len(variants))
+        if dask and missing:
+            outcomes = _run_on_cluster(file, content, missing, dask)
+        else:
+            outcomes = _run_here(file, content, missing, jobs)
+        for outcome in outcomes:
+            if isinstance(outcome, list):
+                problems += outcome
+                continue
+            table.add(outcome)
+            tell(done := done + 1, len(variants))
+    if problems:
+        raise InputError(problems)
+    return table.frame
+
+
+def _distinct(values: Iterable[object]) -> list[object]:
+    """Return each value once, and no more of an endless range than shows that it is too long."""
+    # Whole numbers of numpy are none to those who read scenarios.
+    plain = (getattr(value, "item", lambda value=value: value)() for value in values)
+    return list({repr(value): value for value in islice(plain, VARIANTS_MAX + 1)}.values())
+
+
+def _run_here(
+    file: Path, content: Mapping[str, Any], variants: Sequence[Variant], jobs: int
+) -> Iterator[Outcome]:
+    """Yield what each run came to when it ends, from processes of this computer.
+
+    Raises:
+        GridpactError: a process was killed.
+    """
+    from joblib import Parallel, delayed
+
+    # Small runs in batches would be finished long before anybody hears of them.
+    parallel = Parallel(n_jobs=jobs, batch_size=1, return_as="generator_unordered")
+    try:
+        yield from parallel(delayed(_run_one)(file, content, variant) for variant in variants)
+    except BrokenProcessPool as error:
+        message = "a process was killed, most likely as memory ran out; finished runs are kept"
+        raise GridpactError(f"{message}: go on with fewer --jobs") from error
+
+
+def _run_on_cluster(
+    file: Path, content: Mapping[str, Any], variants: Sequence[Variant], address: str
+) -> Iterator[Outcome]:
+    """Yield what each run came to when it ends, from workers of a Dask scheduler.
+
+    joblib has a backend for these, which waits for ever for a run that killed its workers.
+
+    Raises:
+        InputError: nobody answers at the address.
+        GridpactError: the scheduler was lost.
+    """
+    from distributed import Client, KilledWorker, as_completed
+
+    try:
+        client = Client(address, timeout=CONNECT_S)  # type: ignore[no-untyped-call]
+    except (OSError, ValueError) as error:
+        message = f"no scheduler answers: {error}; start one with `dask scheduler`"
+        raise InputError([Problem(f"dask {address}", message)]) from error
+    with client:
+        begun = client.map(partial(_run_one, file, content), variants, pure=False)
+        runs = dict(zip(begun, variants, strict=True))
+        for future in as_completed(begun):  # type: ignore[no-untyped-call]
+            try:
+                yield future.result()
+            except KilledWorker:
+                message = "killed its workers, most likely as memory ran out; give them more"
+                yield [Problem(str(runs[future]), message)]
+            except CancelledError as error:
+                message = f"{address}: the scheduler was lost; finished runs are kept"
+                raise GridpactError(message) from error
+
+
+def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcome:
+    """Run one variant; problems are returned, since such errors do not pass between processes."""
+    try:
+        scenario = read_variant(file, content, variant.changes)
+        return row_of(variant, run(scenario, engine=MEMORY).result)
+    except InputError as error:
+        return [Problem(f"{variant}: {each.where}", each.message) for each in error.problems]
+    except ModuleNotFoundError as error:
+        if not needed(error):
+            raise
+        return [Problem(str(variant), f"needs {needed(error)}")]

@@ -1,0 +1,250 @@
+"""`gridpact.trace`: solved flows in, carbon of buses, loads, sources and branches out."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
+from gridpact.energy.carbon import Store
+from gridpact.energy.carbon.io.flow_series import (
+    FlowSeries,
+    Intensities,
+    checked_interval,
+    completed,
+    technology_factor,
+)
+from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+from gridpact.energy.carbon.io.solved_flow_reference import Asked, asked_for, load_flow_series
+from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power, trace_series
+from gridpact.simulation.reports.carbon.tables import frames_of, over_time
+
+if TYPE_CHECKING:
+    import polars as pl
+    from numpy.typing import NDArray
+
+    from gridpact.core.model.carbon import FloatArray, IntArray
+
+Factor: TypeAlias = "float | tuple[float, float] | str"
+"""t/MWh, the lowest and the highest, or a technology."""
+
+
+def _frame(name: str, meaning: str) -> cached_property[pl.DataFrame]:
+    """Make an attribute that holds a table of the trace."""
+
+    def frame(self: CarbonTrace) -> pl.DataFrame:
+        return self.frames[name]
+
+    frame.__doc__ = meaning
+    return cached_property(frame)
+
+
+class CarbonTrace:
+    """Traced snapshots.
+
+    Arrays are in `low` and `high`, which are the same unless a source is known by an interval
+    alone. Tables are polars data frames with a row for each snapshot and element.
+    """
+
+    def __init__(self, part: TracedPart, hours: float, left_out: tuple[str, ...] = ()) -> None:
+        """Take all snapshots as one part."""
+        self._part = part
+        self.low: Trace = part.low
+        """Everything with the lowest intensities: arrays of T snapshots."""
+        self.high: Trace = part.high
+        """Everything with the highest intensities."""
+        self.start_s: IntArray | None = part.start_s
+        """Shape (T,), in seconds since 1970 UTC; None when starts are not known."""
+        self.store_states: StoreStates | None = part.stores
+        """What stores hold after each snapshot, as arrays; None without stores."""
+        self.hours = hours
+        """Length of each snapshot."""
+        self.left_out = left_out
+        """What a network also holds and its flows go without, in words."""
+
+    def __repr__(self) -> str:
+        network = self.low.flow.network
+        return (
+            f"<CarbonTrace, {len(self.low.flow.p_source_mw)} snapshots, "
+            f"{len(network.bus_ids)} buses, {len(network.source_ids)} sources>"
+        )
+
+    @cached_property
+    def gains_power(self) -> NDArray[np.bool_]:
+        """Shape (T, L): branches that give more than they take, as those of equivalent circuits.
+
+        Their loss is negative and kept, so that everything adds up.
+        """
+        return gains_power(self.low)
+
+    snapshots = _frame("snapshots", "Power and carbon by where they come from and go, residual.")
+    buses = _frame("buses", "Intensity of each bus; null where nothing flows.")
+    sources = _frame("sources", "Power and carbon of each source.")
+    loads = _frame("loads", "Power and carbon of each load, also exports, charging and shunts.")
+    branches = _frame("branches", "Power, loss, carbon, and whether a branch gains power.")
+    stores = _frame("stores", "What each store holds, and at which intensity it gives it.")
+
+    @cached_property
+    def frames(self) -> dict[str, pl.DataFrame]:
+        """All tables by name."""
+        return frames_of(self._part)
+
+    def report(self, folder: str | Path) -> Path:
+        """Write the page of the trace, one file that needs no network, and return its path.
+
+        Raises:
+            StoreError: the disk refused.
+        """
+        from gridpact.simulation.reports.carbon.page import CarbonRecord, write_carbon_page
+
+        record = CarbonRecord(self.low.flow.network, self.hours)
+        record.add(self._part)
+        return write_carbon_page(Path(folder), record)
+
+
+def trace(
+    flow: str | Path | SolvedFlow,
+    t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None = None,
+    *,
+    imports: str | Path | None = None,
+    injections: str | Path | None = None,
+    at: str | datetime | None = None,
+    hours: float | None = None,
+    meters: Literal["gross", "net"] = "gross",
+    stores: Sequence[Store] = (),
+) -> CarbonTrace:
+    """Trace the carbon of every bus, load, source and branch through solved power flows.
+
+    Args:
+        flow: a file of solved flows, a network as `gridpact trace` names it, or T snapshots in
+            memory.
+        t_per_mwh: what sources emit. By source id, or for all by `import` and `generation`: t/MWh,
+            a pair of the lowest and the highest, or a technology such as `pv-rooftop`. For
+            snapshots in memory also an array of shape (G,) or (T, G).
+        imports: CSV with the intensity of imports over time: `start`, `mg_per_kwh`.
+        injections: CSV with load and generation over time, for a network: `start`, `bus`,
+            `load_mw`, and if wanted `load_mvar`, `generated_mw`.
+        at: start of the snapshot, or of the first one in memory; with its time zone.
+        hours: length of a snapshot, an hour when left out; files of many have their own.
+        meters: load and generation of a bus as two flows, or as their difference.
+        stores: of snapshots in memory, as they are at the start; files have theirs in them.
+    Returns:
+        arrays and tables of all snapshots; `gridpact trace --out` keeps only some in memory.
+    Raises:
+        InputError: everything that is wrong with files, flows and arguments.
+        TracingError: power goes in a ring that no source feeds.
+        SolveError: the power flow of a network has no solution.
+
+    >>> import gridpact
+    >>> found = gridpact.trace("flow.json", {"import": 0.4})  # doctest: +SKIP
+    >>> found.loads.select("load", "p_mw", "t_per_h")  # doctest: +SKIP
+
+    Source: [SUN23], section 3.1; `gridpact.energy.carbon` says what is ours.
+    """
+    try:
+        series = _series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
+        parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
+    except InputError as error:
+        # What the terminal calls an option is an argument here.
+        raise InputError(
+            [Problem(each.where.removeprefix("--"), each.message) for each in error.problems]
+        ) from error
+    return CarbonTrace(joined(parts), series.hours, series.left_out)
+
+
+def _series(
+    flow: str | Path | SolvedFlow,
+    t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None,
+    imports: str | Path | None,
+    injections: str | Path | None,
+    at: str | datetime | None,
+    hours: float | None,
+    meters: str,
+    stores: tuple[Store, ...],
+) -> FlowSeries:
+    asked = asked_for(
+        meters,
+        None if injections is None else Path(injections),
+        None if at is None else str(at),
+        hours,
+    )
+    over_time = None if imports is None else read_import_intensity(Path(imports))
+    named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}
+    intensities = Intensities({key: _factor(key, value) for key, value in named.items()}, over_time)
+    if not isinstance(flow, SolvedFlow):
+        _refuse_for_files(t_per_mwh, stores)
+        return load_flow_series(str(flow), asked, intensities)
+    if injections is not None:
+        raise InputError([Problem("injections", "is for networks; leave it out")])
+    array = None if isinstance(t_per_mwh, Mapping) else t_per_mwh
+    return _in_memory(flow, array, asked, intensities, stores)
+
+
+def _refuse_for_files(t_per_mwh: object, stores: tuple[Store, ...]) -> None:
+    """Refuse what is for flows in memory only."""
+    problems = []
+    if t_per_mwh is not None and not isinstance(t_per_mwh, Mapping):
+        message = "an array is for flows in memory; name sources, as in {'import': 0.4}"
+        problems.append(Problem("t_per_mwh", message))
+    if stores:
+        message = "are for flows in memory; a file of solved flows has them in its sources"
+        problems.append(Problem("stores", message))
+    if problems:
+        raise InputError(problems)
+
+
+def _factor(name: str, value: Any) -> tuple[float, float]:
+    where = f"t_per_mwh[{name!r}]"
+    if isinstance(value, str):
+        return technology_factor(value, where)
+    low, high = value if isinstance(value, tuple) else (value, value)
+    return checked_interval(float(low), float(high), where)
+
+
+def _in_memory(
+    flow: SolvedFlow,
+    t_per_mwh: FloatArray | Sequence[float] | None,
+    asked: Asked,
+    intensities: Intensities,
+    stores: tuple[Store, ...],
+) -> FlowSeries:
+    shape = flow.p_source_mw.shape
+    given = np.full(shape, np.nan)
+    if t_per_mwh is not None:
+        values = np.asarray(t_per_mwh, dtype=np.float64)
+        if values.shape not in {shape, shape[1:]}:
+            message = f"has shape {values.shape}; allowed: {shape[1:]} or {shape}; correct it"
+            raise InputError([Problem("t_per_mwh", message)])
+        given = np.array(np.broadcast_to(values, shape))
+    hours = 1.0 if asked.hours is None else asked.hours
+    start = None
+    if asked.at_s is not None:
+        start = asked.at_s + np.round(3600 * hours * np.arange(shape[0])).astype(np.int64)
+    part = FlowToTrace(flow, given, given, start)
+    parts = completed(iter([part]), stores, intensities)
+    return FlowSeries(flow.network, stores, hours, shape[0] != 1, parts)
+
+
+def joined(parts: Sequence[TracedPart]) -> TracedPart:
+    """Join the parts of one series."""
+    if len(parts) == 1:
+        return parts[0]
+    first = parts[0]
+    low = over_time(np.concatenate, [part.low for part in parts])
+    exact = all(part.low is part.high for part in parts)
+    high = low if exact else over_time(np.concatenate, [part.high for part in parts])
+    starts = [part.start_s for part in parts if part.start_s is not None]
+    states = [part.stores for part in parts if part.stores is not None]
+    return TracedPart(
+        first.first,
+        np.concatenate(starts) if starts else None,
+        low,
+        high,
+        over_time(np.concatenate, states) if states else None,
+    )

@@ -1,0 +1,1 @@
+"""Commands for energy routing, carbon tracing and outsourced tracing."""

@@ -1,0 +1,234 @@
+"""`outsource`: a trace handed out to providers who are not trusted, with all of it on a ledger."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import numbered, print_json, print_rows
+from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.energy.carbon.io.flow_series import FlowSeries
+    from gridpact.simulation.outsourcing.jobs import OutsourcedRun
+    from gridpact.simulation.outsourcing.packages import Part
+
+MODES = ("double", "residual")
+ENGINES = ("embedded", *REPLICA_ENGINES)
+FIRST_SEED = 1
+NANO = 10**9
+
+
+def outsource(
+    file: Annotated[
+        str,
+        typer.Argument(help="Solved-flow JSON, pandapower JSON, CSV folder, or csv:, pgm:, ..."),
+    ],
+    factor: Annotated[
+        list[str] | None,
+        typer.Option(help="ID=t/MWh or ID=technology; ID also import, generation."),
+    ] = None,
+    providers: Annotated[
+        str,
+        typer.Option(help="What each does, the first two first: honest, zeros, scaled, ..."),
+    ] = "honest,honest,honest",
+    mode: Annotated[str, typer.Option(help="The check: double or residual.")] = "double",
+    substations: Annotated[int, typer.Option(help="So many package the network.")] = 2,
+    chains: Annotated[
+        bool, typer.Option("--chains", help="Each substation packages on a chain of its own.")
+    ] = False,
+    engine: Annotated[
+        str, typer.Option(help=f"What decides on each chain: {', '.join(ENGINES)}.")
+    ] = ENGINES[0],
+    fee: Annotated[int, typer.Option(help="Of a right result, in whole units.")] = 1,
+    centre_cost: Annotated[int, typer.Option(help="Of the data centre, in whole units.")] = 5,
+    timeout_s: Annotated[
+        float, typer.Option("--timeout", help="Seconds that a process may work.")
+    ] = 30.0,
+    out: Annotated[
+        Path | None, typer.Option(help="Folder for the ledger; out/outsource-N when left out.")
+    ] = None,
+    seed: Annotated[int, typer.Option(help="Of the simulated keys.")] = FIRST_SEED,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Have a flow traced by processes that nobody trusts [SUN23], arbitrated on a ledger.
+
+    Example: `gridpact outsource flow.json --providers honest,zeros,honest --out out/traced`, then
+    `gridpact audit out/traced`
+    """
+    from gridpact.core.model.trace_jobs import TraceMode
+    from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
+    from gridpact.energy.carbon.io.solved_flow_reference import Asked, load_flow_series
+    from gridpact.lab.faulty_providers import command_of
+    from gridpact.simulation.outsourcing.jobs import Hosts, JobTerms, outsource_on_ledger
+
+    behaviours = [each.strip() for each in providers.split(",")]
+    _refuse(behaviours, mode, substations, fee, centre_cost, timeout_s, engine)
+    target = _target(out)
+    factors = dict(parse_factor(text) for text in factor or [])
+    series = load_flow_series(file, Asked(), Intensities(factors, None))
+    if series.many:
+        message = f"{file} has several snapshots, and one is handed out; give a file of one"
+        raise InputError([Problem("FILE", message)])
+    done = outsource_on_ledger(
+        _network(series),
+        [command_of(behaviour) for behaviour in behaviours],
+        substations,
+        target,
+        JobTerms(
+            TraceMode.DOUBLE if mode == "double" else TraceMode.RESIDUAL,
+            fee * NANO,
+            centre_cost * NANO,
+            timeout_s,
+        ),
+        seed,
+        Hosts(engine, slaves=chains),
+    )
+    shown = {**_result(file, behaviours, done), "left_out": list(series.left_out)}
+    if as_json:
+        print_json(shown)
+        return
+    _print(shown)
+    for what in series.left_out:
+        typer.echo(f"left out: {what}")
+
+
+def _refuse(
+    behaviours: list[str],
+    mode: str,
+    substations: int,
+    fee: int,
+    cost: int,
+    timeout_s: float,
+    engine: str,
+) -> None:
+    """Say everything that is wrong with the options."""
+    from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX
+    from gridpact.lab.faulty_providers import KINDS
+
+    words = [("--providers", each, ("honest", *KINDS)) for each in behaviours]
+    words += [("--engine", engine, ENGINES), ("--mode", mode, MODES)]
+    problems = [
+        Problem(option, f"{word!r} is not one of: {', '.join(known)}")
+        for option, word, known in words
+        if word not in known
+    ]
+    for option, number, low, high in (
+        ("--providers", len(behaviours), 1, PROVIDERS_MAX),
+        ("--substations", substations, 1, SUBSTATIONS_MAX),
+        ("--fee", fee, 0, 1_000_000),
+        ("--centre-cost", cost, 0, 1_000_000),
+        ("--timeout", timeout_s, 0.1, 3_600),
+    ):
+        if not low <= number <= high:
+            problems.append(Problem(option, f"{number} is not in {low}..{high}"))
+    if problems:
+        raise InputError(problems)
+
+
+def _target(out: Path | None) -> Path:
+    if out is None:
+        return numbered("outsource")
+    if out.exists() and (not out.is_dir() or any(out.iterdir())):
+        raise InputError([Problem("--out", f"{out} is not empty; name another")])
+    return out
+
+
+def _network(series: FlowSeries) -> Part:
+    """Return what substations are to package, with an intensity for each source that is on."""
+    from gridpact.simulation.outsourcing.packages import GridPart, part_of_flow
+
+    found = next(series.parts)
+    names = found.flow.network.source_ids
+    columns = found.flow.p_source_mw, found.low_t_per_mwh, found.high_t_per_mwh
+    rows = zip(names, *(column[0].tolist() for column in columns), strict=True)
+    problems, numbers = [], []
+    for name, p_mw, low, high in rows:
+        if p_mw > 0.0 and low != high:
+            problems.append(Problem(f"source {name}", f"{low}..{high} t/MWh; give one number"))
+        numbers.append(low if p_mw > 0.0 else 0.0)
+    if problems:
+        raise InputError(problems)
+    if series.grid is None:
+        return part_of_flow(found.flow, numbers)
+    return GridPart(series.grid, dict(zip(names, numbers, strict=True)))
+
+
+def _result(file: str, behaviours: list[str], done: OutsourcedRun) -> dict[str, object]:
+    """Return the job for JSON."""
+    job = done.job
+    names = job.terms.providers
+    return {
+        "file": file,
+        "job": done.key,
+        "providers": dict(zip(names, behaviours, strict=True)),
+        "steps": [
+            {
+                "phase": step.phase,
+                "state": step.state.name.lower(),
+                "waits_for": step.need.name.lower(),
+            }
+            for step in done.steps
+        ],
+        "runs": [
+            {
+                "run": place,
+                "provider": run.provider,
+                "result": run.result.hex() or None,
+                "right": done.right[place],
+                "stands": place == job.stands,
+            }
+            for place, run in enumerate(job.runs)
+        ],
+        "payments": [
+            {"payer": paid.payer, "payee": paid.payee, "amount_nano": paid.amount_nano}
+            for paid in job.payments
+        ],
+        "accounts": [
+            {
+                "account": name,
+                "gained_nano": gained,
+                "strikes": job.strikes.count(name),
+                "blacklisted": name in done.standings and done.standings[name].back_in_cycle > 0,
+            }
+            for name, gained in done.gained_nano.items()
+        ],
+        "sum_of_accounts_nano": done.residual_nano,
+        "load_t_per_h": done.load_t_per_h,
+        "loss_t_per_h": done.loss_t_per_h,
+        "rates_hash": job.rates.hex() or None,
+        "folder": str(done.folder),
+        "chains": sorted(map(str, done.folder.glob("chains/*"))),
+    }
+
+
+def _print(shown: dict[str, object]) -> None:
+    for name in ("steps", "runs", "payments", "accounts"):
+        rows = shown[name]
+        if not isinstance(rows, list) or not rows:
+            continue
+        typer.echo(name)
+        cells = ([_cell(key, value) for key, value in row.items()] for row in rows)
+        print_rows([list(rows[0]), *cells])
+    typer.echo(f"sum of all accounts {shown['sum_of_accounts_nano']} nano")
+    loads, losses = shown["load_t_per_h"], shown["loss_t_per_h"]
+    typer.echo(f"carbon of loads {loads:.6f} t/h, of losses {losses:.6f} t/h")
+    folder = shown["folder"]
+    typer.echo(f"check it with: gridpact audit {folder}")
+    typer.echo(f"prove it with: gridpact prove {folder} --state {shown['job']} -o job.proof")
+    chains = shown["chains"]
+    for chain in chains if isinstance(chains, list) else ():
+        typer.echo(f"and its chain with: gridpact audit {chain} --anchored {folder}")
+
+
+def _cell(name: str, value: object) -> str:
+    if value is None:
+        return "-"
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if name == "result":
+        return str(value)[:12]
+    return f"{value:,}" if name.endswith("_nano") else str(value)

@@ -1,0 +1,104 @@
+"""`route`: over which branches the energy of trades goes."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import print_json, print_rows
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from gridpact.simulation.runner.paths import RoutedSlot
+
+SHOWN_MAX = 40
+"""Paths that are printed; `--json` has all."""
+
+
+def route(
+    grid: Annotated[str, typer.Argument(help="Network: csv:FOLDER, pandapower:FILE, pgm:FILE.")],
+    trades: Annotated[
+        Path, typer.Argument(help="CSV of one slot: trade,seller_bus,buyer_bus,energy_wh.")
+    ],
+    method: Annotated[
+        str, typer.Option(help="greedy: trade by trade; optimal: least loss.")
+    ] = "greedy",
+    slot_length_s: Annotated[int, typer.Option(min=1, max=86_400, help="Length of the slot.")] = (
+        900
+    ),
+    outage: Annotated[
+        list[str] | None, typer.Option(help="A branch that has failed; may be repeated.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Route the trades of a slot over a network, and say what cannot be delivered and why.
+
+    Example: `gridpact route csv:grid trades.csv` or `gridpact route csv:grid trades.csv --outage
+    line-3 --json`
+    """
+    from gridpact.core.model.routes import RoutingMethod
+    from gridpact.energy.grid import load_network
+    from gridpact.energy.grid.outages import with_outages
+    from gridpact.energy.grid.route_network import route_network
+    from gridpact.energy.routing.bus_trades import read_bus_trades
+    from gridpact.simulation.runner.paths import route_slot
+
+    methods = {each.name.lower(): each for each in RoutingMethod}
+    if method not in methods:
+        message = f"{method!r} is not allowed; allowed: {' | '.join(methods)}"
+        raise InputError([Problem("--method", message)])
+    network = with_outages(load_network(grid, Path()), outage or [])
+    buses = {bus.bus_id for bus in network.buses}
+    asked = read_bus_trades(trades, buses)
+    result = _result(route_slot(network, asked, methods[method], slot_length_s))
+    if as_json:
+        print_json({"network": grid, "trades": str(trades), "method": method} | result)
+        return
+    _print(result, buses, route_network(network).busbars)
+
+
+def _result(slot: RoutedSlot) -> dict[str, Any]:
+    """Return everything that was found, as JSON has it."""
+    return {
+        "paths": [
+            {"trade": trade.trade, "energy_wh": part.energy_wh, "branches": part.branches}
+            for trade in slot.queue.trades
+            for part in trade.paths
+        ],
+        "undelivered": [
+            {"trade": each.trade, "energy_wh": each.energy_wh, "bound_by": each.bound_by}
+            for each in slot.undelivered
+        ],
+        "losses_wh": slot.losses_uwh / 1e6,
+        "loading_max_percent": slot.peak.loading_percent if slot.peak else None,
+        "loading_max_branch": slot.peak.branch if slot.peak else "",
+        "queue_hash": slot.queue_hash.hex(),
+    }
+
+
+def _print(result: dict[str, Any], buses: Collection[str], supplied: Collection[str]) -> None:
+    paths = result["paths"]
+    rows = [["trade", "Wh", "branches"]]
+    rows += [
+        [str(path["trade"]), str(path["energy_wh"]), " > ".join(path["branches"]) or "same place"]
+        for path in paths[:SHOWN_MAX]
+    ]
+    print_rows(rows)
+    if len(paths) > SHOWN_MAX:
+        typer.echo(f"and {len(paths) - SHOWN_MAX} more; --json has all")
+    for each in result["undelivered"]:
+        place = each["bound_by"]
+        cut_off = place in buses and place not in supplied
+        reason = f"{place} has no path to an external grid" if cut_off else place
+        typer.echo(f"trade {each['trade']}: {each['energy_wh']} Wh cannot be delivered: {reason}")
+    typer.echo(f"losses on these paths {result['losses_wh']:.3f} Wh")
+    if result["loading_max_branch"]:
+        typer.echo(
+            f"highest loading by power flow {result['loading_max_percent']:.1f} %, "
+            f"{result['loading_max_branch']}"
+        )
+    typer.echo(f"hash of the paths {result['queue_hash']}")

@@ -1,0 +1,174 @@
+"""`trace`: where the carbon of a flow comes from and who takes it."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json, print_rows
+
+if TYPE_CHECKING:
+    from gridpact.energy.carbon.io.flow_series import FlowSeries
+    from gridpact.energy.carbon.series import TracedPart
+
+SHOWN_MAX = 40
+"""Rows of each table; `--json` has all."""
+TABLES = {
+    "buses": ("bus", "t_per_mwh"),
+    "sources": ("source", "kind", "bus", "p_mw", "t_per_h"),
+    "loads": ("load", "kind", "bus", "p_mw", "t_per_h"),
+    "branches": ("branch", "p_from_mw", "loss_mw", "t_per_mwh", "loss_t_per_h"),
+}
+"""Of a single snapshot, with the columns that are printed."""
+
+
+def trace(
+    file: Annotated[
+        str,
+        typer.Argument(
+            help="Solved flows (.json, .jsonl), pandapower JSON, CSV folder, or csv:, pgm:, ..."
+        ),
+    ],
+    factor: Annotated[
+        list[str] | None,
+        typer.Option(help="ID=t/MWh, ID=LOW..HIGH or ID=technology; ID also import, generation."),
+    ] = None,
+    imports: Annotated[
+        Path | None, typer.Option(help="CSV of the grid's intensity: start,mg_per_kwh.")
+    ] = None,
+    injections: Annotated[
+        Path | None,
+        typer.Option(help="CSV of a network's loads: start,bus,load_mw,load_mvar,generated_mw."),
+    ] = None,
+    at: Annotated[
+        str | None, typer.Option(help="Start of a single snapshot: 2024-06-01T12:00Z.")
+    ] = None,
+    meters: Annotated[str, typer.Option(help="Load and plant of a bus: gross or net.")] = "gross",
+    hours: Annotated[
+        float | None, typer.Option(help="Length of a single snapshot; 1 when left out.")
+    ] = None,
+    out: Annotated[
+        Path | None, typer.Option(help="Folder for CSV files of buses, loads, sources, branches.")
+    ] = None,
+    plot: Annotated[
+        Path | None, typer.Option(help="Folder for a page with plots over time, a map, the flows.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Trace carbon through solved power flows: buses, loads, losses.
+
+    Example: `gridpact trace flow.json`, `gridpact trace year.jsonl --out out/carbon` or
+    `gridpact trace csv:grid --injections loads.csv --factor import=0.4`
+    """
+    from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
+    from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+    from gridpact.energy.carbon.io.solved_flow_reference import asked_for, load_flow_series
+
+    factors = dict(parse_factor(text) for text in factor or [])
+    asked = asked_for(meters, injections, at, hours)
+    over_time = None if imports is None else read_import_intensity(imports)
+    series = load_flow_series(file, asked, Intensities(factors, over_time))
+    with ExitStack() as open_files:
+        result = _gone_through(file, series, out, plot, open_files)
+    result["left_out"] = list(series.left_out)
+    if as_json:
+        print_json(result)
+        return
+    if not series.many:
+        _print(result)
+    else:
+        from gridpact.simulation.reports.carbon.summary import summary_lines
+
+        typer.echo("\n".join(summary_lines(result)))
+    for what in series.left_out:
+        typer.echo(f"left out: {what}")
+    for name in ("out", "page"):
+        if name in result:
+            typer.echo(f"{'tables' if name == 'out' else 'page'} written to {result[name]}")
+
+
+def _gone_through(
+    file: str, series: FlowSeries, out: Path | None, plot: Path | None, open_files: ExitStack
+) -> dict[str, object]:
+    """Trace part by part, and hand each to whatever was asked for."""
+    from gridpact.energy.carbon.series import trace_series
+    from gridpact.simulation.reports.carbon.page import CarbonRecord, write_carbon_page
+    from gridpact.simulation.reports.carbon.summary import CarbonSummary
+    from gridpact.simulation.reports.carbon.tables import carbon_files
+
+    tables = None
+    if out is not None:
+        tables = open_files.enter_context(carbon_files(out, stores=bool(series.stores)))
+    record = None if plot is None else CarbonRecord(series.network, series.hours)
+    summary = CarbonSummary(series.network, series.hours)
+    last = None
+    for part in trace_series(series.network, series.parts, series.stores, series.hours):
+        last = part
+        summary.add(part)
+        if tables is not None:
+            tables.add(part)
+        if record is not None:
+            record.add(part)
+    if series.many or last is None:
+        result = summary.json(file)
+    else:
+        result = _of_one(file, last, series.hours)
+        whole = summary.json(file)
+        result |= {name: whole[name] for name in ("stores", "gaining_branches")}
+    if out is not None:
+        result["out"] = str(out)
+    if plot is not None and record is not None:
+        result["page"] = str(write_carbon_page(plot, record))
+    return result
+
+
+def _of_one(file: str, part: TracedPart, hours: float) -> dict[str, object]:
+    """Return everything that was found in a single snapshot; None where nothing flows."""
+    from gridpact.energy.carbon import allocate
+    from gridpact.simulation.reports.carbon.summary import rows_of
+    from gridpact.simulation.reports.carbon.tables import frames_of
+
+    frames = frames_of(part)
+    frames["branches"] = frames["branches"].drop("p_to_mw")
+    result: dict[str, object] = {"file": file}
+    result |= {name: rows_of(frames[name]) for name in TABLES}
+    result["residual_t_per_h"] = float(part.low.residual_t_per_h[0])
+    if (part.low.source_t_per_h == part.high.source_t_per_h).all():
+        allocation = allocate(part.low, hours)
+        names = ("generated_ug", "imported_ug", "consumed_ug", "lost_ug")
+        result["allocation"] = {
+            name: getattr(allocation, name)
+            for name in (*names, "stored_ug", "exported_ug", "residual_ug")
+        }
+    return result
+
+
+def _print(result: dict[str, object]) -> None:
+    for name, columns in TABLES.items():
+        rows = result[name]
+        shown = [row for row in rows if row.get("p_mw", 1.0) != 0.0]  # type: ignore[attr-defined]
+        typer.echo(name)
+        cells = ([_cell(row, column) for column in columns] for row in shown[:SHOWN_MAX])
+        print_rows([columns, *cells])
+        if len(shown) > SHOWN_MAX:
+            typer.echo(f"  and {len(shown) - SHOWN_MAX} more; --json has all")
+    for name, value in result.get("allocation", {}).items():  # type: ignore[attr-defined]
+        typer.echo(f"{name:<18} {value:>26,}")
+    from gridpact.simulation.reports.carbon.summary import gaining_lines
+
+    for words in gaining_lines(result["gaining_branches"]):  # type: ignore[arg-type]
+        typer.echo(words)
+    typer.echo(f"{'residual_t_per_h':<18} {result['residual_t_per_h']:>26.3g}")
+
+
+def _cell(row: dict[str, object], column: str) -> str:
+    value = row[column]
+    if value is None:
+        return "-"
+    if not isinstance(value, float):
+        return str(value)
+    top = row.get(f"{column}_max")
+    return f"{value:.6f}" if top is None else f"{value:.6f}..{top:.6f}"

@@ -1,0 +1,1 @@
+"""Commands for benchmarks, studies, fuzzing, fault injection and the consensus simulator."""

@@ -1,0 +1,79 @@
+"""`bench`: figures with the naive baseline of the same run beside them."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json
+from gridpact.core.errors import InputError, Problem
+
+DAYS_MAX = 365
+BENCHES = {
+    "clearing": "gridpact.lab.benches.clearing:bench_clearing",
+    "nash": "gridpact.lab.benches.nash:bench_nash",
+    "ledger": "gridpact.lab.benches.ledger:bench_ledger",
+    "powerflow": "gridpact.lab.benches.powerflow:bench_powerflow",
+    "agents": "gridpact.lab.benches.agents:bench_agents",
+    "simulator": "gridpact.lab.benches.simulator:bench_simulator",
+    "day": "gridpact.lab.benches.day:bench_day",
+    "community": "gridpact.lab.benches.community:bench_community",
+    "certificates": "gridpact.lab.benches.certificates:bench_certificates",
+    "network": "gridpact.lab.benches.network:bench_network",
+    "latency": "gridpact.lab.benches.network:bench_latency",
+    "verify": "gridpact.lab.benches.verify:bench_verify",
+    "tracing": "gridpact.lab.benches.tracing:bench_tracing",
+    "outsourcing": "gridpact.lab.benches.outsourcing:bench_outsourcing",
+    "web": "gridpact.apps.web.bench:bench_web",
+}
+"""Module and function, loaded one by one, as some need extras."""
+WITH_DAYS = ("day", "community", "web")
+
+
+def bench(
+    name: Annotated[
+        str | None, typer.Argument(help=f"One of {', '.join(BENCHES)}; all when left out.")
+    ] = None,
+    days: Annotated[
+        int | None, typer.Option(help="Of `bench day`, `community` and `web`; 365 is a year.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Measure speed; absolute figures depend on the machine, ratios less.
+
+    Example: `gridpact bench clearing` or `gridpact bench day --days 30`
+    """
+    problems = []
+    if name is not None and name not in BENCHES:
+        problems.append(Problem("bench", f"{name!r} is not one of: {', '.join(BENCHES)}"))
+    if days is not None and name not in WITH_DAYS:
+        problems.append(
+            Problem(
+                "--days",
+                "has no meaning here; allowed: with `bench day`, `community` and `web`",
+            )
+        )
+    if days is not None and not 1 <= days <= DAYS_MAX:
+        problems.append(Problem("--days", f"{days} is not in 1..{DAYS_MAX}"))
+    if problems:
+        raise InputError(problems)
+    results: dict[str, dict[str, object]] = {}
+    for chosen in BENCHES if name is None else (name,):
+        module, _, function = BENCHES[chosen].partition(":")
+        measure = getattr(import_module(module), function)
+        options = {} if days is None else {"days": days}
+        for case, figures in measure(**options).items():
+            results[f"{chosen} {case}"] = dict(figures)
+    if as_json:
+        print_json(results)
+        return
+    for case, figures in results.items():
+        typer.echo(case)
+        for key, value in figures.items():
+            typer.echo(f"  {key:<24} {_shown(value):>14}")
+
+
+def _shown(value: object) -> str:
+    return f"{value:,.6g}" if isinstance(value, float) else str(value)

@@ -1,0 +1,99 @@
+"""`fuzz` and `kill`: break the ledger and the replicas on purpose."""
+
+from __future__ import annotations
+
+import os
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.lab.faults.kill import KillReport
+    from gridpact.lab.fuzzing.certificates import CertificateReport
+    from gridpact.lab.fuzzing.frames import FrameReport
+    from gridpact.lab.fuzzing.transactions import FuzzReport
+
+    Report = FuzzReport | FrameReport | CertificateReport | KillReport
+
+
+def fuzz(
+    count: Annotated[int, typer.Option(min=1, help="Broken ones to send.")] = 100_000,
+    seed: Annotated[int, typer.Option(min=0, help="Root of all chance.")] = 1,
+    frames: Annotated[
+        bool, typer.Option("--frames", help="Frames between replicas instead of transactions.")
+    ] = False,
+    certificates: Annotated[
+        bool, typer.Option("--certificates", help="Clearing certificates of microgrids instead.")
+    ] = False,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Send broken transactions: each must be refused by name and change nothing.
+
+    With --frames, broken frames to a replica in every role: suspected by name, nothing changed.
+    With --certificates, tampered clearings: refused by name, or proved harmless.
+
+    Example: `gridpact fuzz --count 5000`, `gridpact fuzz --frames --count 1000000`
+    """
+    # Hypothesis keeps notes beside the source that it tests, or in the folder that it is run in.
+    notes = Path(tempfile.gettempdir(), "gridpact-hypothesis")
+    os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(notes))
+    if frames and certificates:
+        fact = "and --frames break different things; allowed: one of them"
+        raise InputError([Problem("--certificates", fact)])
+    run: Callable[[int, int, Callable[[int, int], None]], Report]
+    if certificates:
+        from gridpact.lab.fuzzing.certificates import fuzz_certificates as run
+    elif frames:
+        from gridpact.lab.fuzzing.frames import fuzz_frames as run
+    else:
+        from gridpact.lab.fuzzing.transactions import fuzz_transactions as run
+    with progress_bar("fuzzing", quiet=as_json) as progress:
+        report = run(count, seed, progress)
+    _finish(report, as_json)
+
+
+def kill(
+    rounds: Annotated[int, typer.Option(min=1, help="How often to kill.")] = 200,
+    seed: Annotated[int, typer.Option(min=0, help="Root of all chance.")] = 1,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Kill a writing process at random moments: nothing acknowledged may be lost.
+
+    Example: `gridpact kill --rounds 20`
+    """
+    from gridpact.lab.faults.kill import kill_rounds
+
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        progress_bar("killing", quiet=as_json) as progress,
+    ):
+        report = kill_rounds(rounds, seed, Path(folder), progress)
+    _finish(report, as_json)
+
+
+def _finish(report: Report, as_json: bool) -> None:
+    """Print a report of any kind; exit code 1 when it has violations."""
+    import dataclasses
+
+    facts = dataclasses.asdict(report)
+    if as_json:
+        print_json(facts)
+    else:
+        for key, value in facts.items():
+            if isinstance(value, dict):
+                typer.echo(f"{key}:")
+                for name, number in sorted(value.items()):
+                    typer.echo(f"  {name:<36} {number:>9}")
+            elif isinstance(value, float):
+                typer.echo(f"{key}: {value:.2f}")
+            else:
+                typer.echo(f"{key}: {value}")
+    if report.violations:
+        sys.exit(EXIT_FAILED_CHECK)

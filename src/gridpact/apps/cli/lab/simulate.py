@@ -1,0 +1,270 @@
+"""`simulate`: the consensus fuzzer."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.lab.simulator import Report, Request
+    from gridpact.lab.simulator.orders import Orders
+
+ALL_SEEDS = "0:100"
+SEEDS_MAX = 10_000_000
+SHOWN_MAX = 20
+"""Findings of one sort that are printed; `--json` has all."""
+
+
+def simulate(
+    protocol: Annotated[
+        str,
+        typer.Argument(
+            help="raft, weighted-raft, flexible-raft, pbft, improved-pbft, sdbft, score-dpos, "
+            "ea-dpos or dpos; or chains, a master chain with 8 slave chains."
+        ),
+    ],
+    profile: Annotated[
+        str, typer.Option(help="hardened, or paper: faithful to the text, flaws included.")
+    ] = "hardened",
+    seeds: Annotated[str, typer.Option(help="A:B, from A up to but without B.")] = ALL_SEEDS,
+    faults: Annotated[
+        str | None, typer.Option(help="Kinds of faults that may happen, by comma; or none.")
+    ] = None,
+    keep: Annotated[
+        str | None, typer.Option(help="Of the schedule only these actions, by comma; or none.")
+    ] = None,
+    stop_ms: Annotated[
+        int | None, typer.Option(min=1, help="Heal everything after so much simulated time.")
+    ] = None,
+    twins: Annotated[
+        bool, typer.Option("--twins", help="One voter runs twice with one key: it lies.")
+    ] = False,
+    orders: Annotated[
+        int | None,
+        typer.Option(min=0, help="No seeds, but every order of up to so many events: pbft, sdbft."),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Try to break a protocol: seeds times faults, every property checked at every step.
+
+    Example: `gridpact simulate weighted-raft --seeds 0:500`
+    """
+    if orders is not None:
+        others = {"--seeds": seeds != ALL_SEEDS, "--faults": faults is not None}
+        others |= {"--keep": keep is not None, "--stop-ms": stop_ms is not None, "--twins": twins}
+        _try_orders(
+            protocol, profile, orders, [name for name, is_set in others.items() if is_set], as_json
+        )
+        return
+    from gridpact.lab.simulator import simulate as run_seeds
+
+    request, first, end = _request(protocol, profile, seeds, faults, keep, stop_ms, twins)
+    with progress_bar("simulating", quiet=as_json) as progress:
+        report = run_seeds(request, first, end, progress=progress)
+    if as_json:
+        print_json(_facts(report))
+    else:
+        _print(report)
+    if report.violations or report.liveness_failures:
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+def _try_orders(protocol: str, profile: str, depth: int, others: list[str], as_json: bool) -> None:
+    """Try every order of events.
+
+    Raises:
+        InputError: there are none for this protocol, or an option goes with seeds only.
+    """
+    from gridpact.consensus.raft import Profile
+    from gridpact.lab.simulator.orders import explore
+    from gridpact.lab.simulator.schedule import BEARS_LIARS
+
+    problems = [Problem(name, "cannot go with --orders, which draws nothing") for name in others]
+    problems += _unknown(protocol, BEARS_LIARS, profile)
+    if problems:
+        raise InputError(problems)
+    with progress_bar("trying orders", quiet=as_json) as progress:
+        report = explore(protocol, Profile(profile), depth, progress)
+    if as_json:
+        print_json(_order_facts(report))
+    else:
+        _print_orders(report)
+    if report.violations or report.liveness_failures:
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+def _unknown(protocol: str, protocols: Sequence[str], profile: str) -> list[Problem]:
+    """Return what is wrong with the names of a protocol and its profile."""
+    from gridpact.consensus.raft import Profile
+
+    problems = []
+    profiles = [known.value for known in Profile]
+    if protocol not in protocols:
+        problems.append(Problem("simulate", f"{protocol!r} is not one of: {', '.join(protocols)}"))
+    if profile not in profiles:
+        problems.append(Problem("--profile", f"{profile!r} is not one of: {', '.join(profiles)}"))
+    return problems
+
+
+def _request(
+    protocol: str,
+    profile: str,
+    seeds: str,
+    faults: str | None,
+    keep: str | None,
+    stop_ms: int | None,
+    twins: bool,
+) -> tuple[Request, int, int]:
+    """Return the request and the range of seeds.
+
+    Raises:
+        InputError: all that is wrong with it.
+    """
+    from gridpact.consensus.raft import Profile
+    from gridpact.lab.simulator import KINDS, ONE_PROFILE, PROTOCOLS, Request
+    from gridpact.lab.simulator.schedule import CHAINS_NAME
+
+    problems = _unknown(protocol, (*PROTOCOLS, CHAINS_NAME), profile)
+    if protocol in ONE_PROFILE and profile != Profile.HARDENED.value:
+        text = f"{protocol} has one profile, {Profile.HARDENED.value}; leave --profile out"
+        problems.append(Problem("--profile", text))
+    first, end = _range(seeds, problems)
+    kinds = None if faults is None else _names(faults)
+    problems += [
+        Problem("--faults", f"{kind!r} is not one of: {', '.join(KINDS)}")
+        for kind in kinds or ()
+        if kind not in KINDS
+    ]
+    kept = None if keep is None else _names(keep)
+    problems += [
+        Problem("--keep", f"{number!r} is no number of an action; give numbers from 0, or none")
+        for number in kept or ()
+        if not number.isdecimal()
+    ]
+    if problems:
+        raise InputError(problems)
+    numbers = None if kept is None else tuple(int(number) for number in kept)
+    return Request(protocol, Profile(profile), kinds, numbers, stop_ms, twins), first, end
+
+
+def _range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
+    first, colon, end = seeds.partition(":")
+    if not (colon and first.isdecimal() and end.isdecimal() and first.isascii() and end.isascii()):
+        problems.append(Problem("--seeds", f"{seeds!r} is not A:B with whole numbers, as in 0:100"))
+        return 0, 0
+    if not int(first) < int(end):
+        problems.append(Problem("--seeds", f"{seeds!r} is empty; the end must be above the start"))
+    elif int(end) - int(first) > SEEDS_MAX:
+        problems.append(Problem("--seeds", f"{seeds!r} is more than {SEEDS_MAX} seeds"))
+    return int(first), int(end)
+
+
+def _names(text: str) -> tuple[str, ...]:
+    """Names by comma; `none` is none."""
+    return () if text == "none" else tuple(name.strip() for name in text.split(","))
+
+
+def _facts(report: Report) -> dict[str, object]:
+    """Return the object of `--json`."""
+    return {
+        "protocol": report.request.protocol,
+        "profile": report.request.profile.value,
+        "seeds": [report.first, report.end],
+        "messages": report.messages,
+        "messages_per_s": report.messages / report.seconds,
+        "elections": report.elections,
+        "decided": report.decided,
+        "acknowledged": report.acknowledged,
+        "healed_timeouts_max": report.healed_units_max,
+        "violations": list(map(asdict, report.violations)),
+        "liveness_failures": list(map(asdict, report.liveness_failures)),
+        "outside_model": list(map(asdict, report.outside_model)),
+    }
+
+
+def _print(report: Report) -> None:
+    request = report.request
+    typer.echo(
+        f"{request.protocol} ({request.profile.value}), seeds {report.first}:{report.end}: "
+        f"{report.messages:,} messages, {report.messages / report.seconds:,.0f}/s, "
+        f"{report.elections:,} elections, {report.decided:,} decided, "
+        f"{report.acknowledged:,} acknowledged"
+    )
+    for words, found in (
+        ("violations", report.violations),
+        ("not live after healing", report.liveness_failures),
+        ("outside what the protocol tolerates", report.outside_model),
+    ):
+        if words == "violations" or found:
+            typer.echo(f"{words}: {len(found)}")
+        for finding in found[:SHOWN_MAX]:
+            typer.echo(f"  seed {finding.seed}: {finding.property}: {finding.words}")
+            typer.echo(f"    {finding.replay}")
+            if finding.shrunk:
+                typer.echo(f"    {finding.shrunk}")
+            for action in finding.schedule:
+                typer.echo(f"      {action}")
+        if len(found) > SHOWN_MAX:
+            typer.echo(f"  and {len(found) - SHOWN_MAX} more; --json has all")
+
+
+def _order_facts(report: Orders) -> dict[str, object]:
+    """Return what `--json` prints, with the keys that seeds have where they are the same things."""
+    facts: dict[str, object] = {
+        "protocol": report.protocol,
+        "profile": report.profile.value,
+        "orders": report.depth,
+        "states": report.states,
+        "beginnings": [
+            {
+                "name": name,
+                "states": found.states,
+                "events": found.events,
+                "decided_ms_max": found.slowest_ms,
+            }
+            for name, found in report.found.items()
+        ],
+    }
+    for key, broken in (
+        ("violations", report.violations),
+        ("liveness_failures", report.liveness_failures),
+    ):
+        facts[key] = [
+            {
+                "beginning": name,
+                "property": found.rule,
+                "words": found.words,
+                "replay": report.replay(found),
+                "order": list(found.order),
+            }
+            for name, found in broken.items()
+        ]
+    return facts
+
+
+def _print_orders(report: Orders) -> None:
+    typer.echo(
+        f"{report.protocol} ({report.profile.value}), every order of up to {report.depth} events: "
+        f"{report.states:,} states in {report.seconds:,.0f} s"
+    )
+    for name, found in report.found.items():
+        time = "" if found.rule else f", a new block after {found.slowest_ms:,} ms at most"
+        typer.echo(f"  {name}: {found.states:,} states{time}")
+    for words, broken in (
+        ("violations", report.violations),
+        ("no new block", report.liveness_failures),
+    ):
+        if words == "violations" or broken:
+            typer.echo(f"{words}: {len(broken)}")
+        for name, found in broken.items():
+            typer.echo(f"  {name}: {found.rule}: {found.words}")
+            typer.echo(f"    {report.replay(found)}")
+            for event in found.order:
+                typer.echo(f"      {event}")

@@ -1,0 +1,84 @@
+"""`study`: claims of the papers, played again."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import print_json, progress_bar
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.lab.studies.page import Study
+
+STUDIES = {
+    "papers": "gridpact.lab.studies.papers.study",
+    "consensus": "gridpact.lab.studies.consensus.study",
+    "microgrids": "gridpact.lab.studies.microgrids.study",
+    "byzantine": "gridpact.lab.studies.byzantine.study",
+    "contracts": "gridpact.lab.studies.contracts.study",
+    "community": "gridpact.lab.studies.community.study",
+    "auction": "gridpact.lab.studies.auction.study",
+    "chains": "gridpact.lab.studies.chains.study",
+    "delegates": "gridpact.lab.studies.delegates.study",
+    "tracing": "gridpact.lab.studies.tracing.study",
+    "ethereum": "gridpact.lab.studies.ethereum.study",
+}
+"""Modules by name; each has a function `run_study`."""
+DRAWN = ("consensus", "microgrids", "community", "delegates")
+"""Studies with means over seeds."""
+SEEDS_MAX = 1000
+
+
+def study(
+    name: Annotated[str, typer.Argument(help=f"One of {', '.join(STUDIES)}.")],
+    out: Annotated[
+        Path | None, typer.Option(help="Write a page with plots, and the numbers, here.")
+    ] = None,
+    seeds: Annotated[
+        int | None,
+        typer.Option(
+            min=2,
+            max=SEEDS_MAX,
+            help="Draws that averages are over: 40, microgrids 10, community 2, delegates 400.",
+        ),
+    ] = None,
+    day: Annotated[
+        Path | None,
+        typer.Option(help="Of microgrids (JSON): what really happens; the stand-in if left out."),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Play a paper's claims again: theirs, ours, the gap.
+
+    Example: `gridpact study consensus --out out/consensus`
+    """
+    if name not in STUDIES:
+        raise InputError([Problem("study", f"{name!r} is not one of: {', '.join(STUDIES)}")])
+    if seeds is not None and name not in DRAWN:
+        raise InputError([Problem(f"study {name}", "has one draw of one day; leave out --seeds")])
+    if day is not None and name != "microgrids":
+        raise InputError([Problem(f"study {name}", "has its own days; leave out --day")])
+    chosen: dict[str, Any] = {"seeds": seeds, "day": day}
+    options = {option: value for option, value in chosen.items() if value is not None}
+    with progress_bar("studying", quiet=as_json) as progress:
+        found: Study = import_module(STUDIES[name]).run_study(progress=progress, **options)
+    page = None if out is None else found.write(out)
+    if as_json:
+        print_json(found.json)
+        return
+    for claim in found.claims:
+        typer.echo(claim.name)
+        typer.echo(f"  theirs  {claim.theirs}\n  ours    {claim.ours}\n  gap     {claim.gap}")
+    print_tables(found)
+    if page is not None:
+        typer.echo(f"\nPage: {page}")
+
+
+def print_tables(found: Study) -> None:
+    """Print all tables with their titles."""
+    for table in found.tables:
+        typer.echo(f"\n{table.title}\n{table.text}")

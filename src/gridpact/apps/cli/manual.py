@@ -1,0 +1,72 @@
+"""`manual`: the pages of the documentation, which come with the package."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import written_aside
+
+
+def manual(
+    page: Annotated[
+        str | None, typer.Argument(help="Name of a page, such as scenario; all names without it.")
+    ] = None,
+    site: Annotated[
+        Path | None, typer.Option(help="Write all pages for a browser into this folder.")
+    ] = None,
+) -> None:
+    """Read the manual, offline: here, or in a browser with --site.
+
+    Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
+    """
+    from gridpact.apps.manual.sources import manual_pages
+
+    pages = manual_pages()
+    if site is not None:
+        _write_site(pages, site)
+        return
+    known = {path.stem.lower(): path for source, path in pages.items() if _is_listed(source)}
+    if page is None:
+        width = max(map(len, known))
+        for name, path in known.items():
+            title = path.read_text(encoding="utf-8").partition("\n")[0]
+            sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
+        return
+    name = page.removeprefix("docs/").removesuffix(".md").lower()
+    if name not in known:
+        raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
+    text = known[name].read_text(encoding="utf-8")
+    if not sys.stdout.isatty():
+        sys.stdout.write(text)
+        return
+    from rich.console import Console
+    from rich.markdown import Markdown
+
+    Console().print(Markdown(text))
+
+
+def _is_listed(source: str) -> bool:
+    """Leave decisions, protocols and pictures to the site."""
+    return source.endswith(".md") and source.count("/") <= 1
+
+
+def _write_site(pages: Mapping[str, Path], folder: Path) -> None:
+    """Write the site into a new folder, an empty one, or one that an earlier site has to itself."""
+    from gridpact.apps.manual.site import site_of
+
+    files = site_of(pages)
+    if folder.exists() and not (
+        folder.is_dir() and {path.name for path in folder.iterdir()} <= set(files)
+    ):
+        message = f"{folder} has other files than this manual; name another folder"
+        raise InputError([Problem("--site", message)])
+    with written_aside(folder) as aside:
+        for name, text in files.items():
+            (aside / name).write_text(text, encoding="utf-8")
+    typer.echo(f"open {folder / 'index.html'}")

@@ -1,0 +1,195 @@
+"""`clear bilateral` and `offers`: contracts on files, and what members publish on a ledger."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import print_json, print_rows, zone_from
+from gridpact.apps.cli.proofs.audit import opened
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import LineKind, SlotTariff
+
+if TYPE_CHECKING:
+    from datetime import tzinfo
+
+    from gridpact.markets.bilateral.io.settlement import Settled
+    from gridpact.markets.bilateral.offers import Listed
+    from gridpact.markets.bilateral.rules import BilateralRules
+
+MICRO_PER_CURRENCY = 10**6
+PRICE_MAX = 2000.0
+SUMS = {
+    "total_nano": (),
+    "damages_nano": (LineKind.DAMAGES,),
+    "fines_nano": (LineKind.FINE,),
+    "fine_shares_nano": (LineKind.FINE_SHARE,),
+}
+
+
+def clear_bilateral(
+    file: Annotated[Path, typer.Argument(help="Contracts, CSV; columns in docs/bilateral.md.")],
+    readings: Annotated[Path, typer.Option(help="What the members' meters took and fed in, CSV.")],
+    retail: Annotated[
+        float, typer.Option(min=0, max=PRICE_MAX, help="What the grid charges for a kWh.")
+    ],
+    feed_in: Annotated[float, typer.Option(min=0, max=PRICE_MAX, help="What it pays for one.")],
+    network_fee: Annotated[
+        float, typer.Option(min=0, max=PRICE_MAX, help="What buyers pay for using the lines.")
+    ] = 0.0,
+    split: Annotated[
+        str,
+        typer.Option(help="How one reading is split among contracts: first or pro-rata."),
+    ] = "first",
+    penalties: Annotated[
+        str, typer.Option(help="Rules of fines: ours, or paper for those of [XIONG23].")
+    ] = "ours",
+    contract_minutes: Annotated[
+        int | None,
+        typer.Option(min=1, max=60, help="How long each contract lasts, if starts do not say."),
+    ] = None,
+    time_zone: Annotated[
+        str, typer.Option(help="Of days, and of times without an offset, as Europe/Vienna.")
+    ] = "UTC",
+    output: Annotated[
+        Path | None, typer.Option("-o", "--output", help="CSV with a row for each contract.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Settle contracts by the meters of both sides, day after day, with damages and fines.
+
+    Example: `gridpact clear bilateral contracts.csv --readings meters.csv --retail 0.75 --feed-in
+    0.40 --network-fee 0.04`
+    """
+    from gridpact.markets.bilateral.io.contracts import read_contracts
+    from gridpact.markets.bilateral.io.lengths import MINUTE_S, added_up
+    from gridpact.markets.bilateral.io.settlement import settle, write_settled
+    from gridpact.markets.sharing.io.allocations import read_metered
+
+    zone = zone_from(time_zone)
+    tariff = SlotTariff(_micro(retail), _micro(feed_in), _micro(network_fee), "file", "")
+    if feed_in >= retail:
+        message = f"{feed_in:g} is not below --retail {retail:g}, so no price serves both sides"
+        raise InputError([Problem("--feed-in", f"{message}; are the two swapped?")])
+    if feed_in + network_fee >= retail:
+        message = f"{network_fee:g} and the feed-in tariff are together not below --retail "
+        message += f"{retail:g}, so no price serves both sides; lower one of them"
+        raise InputError([Problem("--network-fee", message)])
+    rules = _rules(split, penalties)
+    contracts = read_contracts(file, tariff, zone)
+    length_s = None if contract_minutes is None else contract_minutes * MINUTE_S
+    metered, added = added_up(contracts, read_metered(readings, zone), length_s)
+    found = settle(contracts, metered, tariff, rules, zone)
+    if output is not None:
+        write_settled(output, found)
+    if as_json:
+        print_json(
+            {
+                "file": str(file),
+                "contracts": len(contracts),
+                "readings_per_contract": added,
+                "members": _members(found),
+            }
+        )
+        return
+    _print_members(found)
+    if added > 1:
+        message = f"each contract lasts as long as {added} readings, which were added up"
+        typer.echo(f"{message}; --contract-minutes says otherwise")
+    if output is not None:
+        typer.echo(f"contracts written to {output}")
+
+
+def _micro(price: float) -> int:
+    """Return a price in micro-currency per kWh."""
+    return round(price * MICRO_PER_CURRENCY)
+
+
+def _rules(split: str, penalties: str) -> BilateralRules:
+    """Return the rules that options ask for."""
+    import msgspec
+
+    from gridpact.markets.bilateral.io.settings import SPLITS
+    from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES
+
+    known = {"ours": DEFAULT_RULES, "paper": PAPER_RULES}
+    problems = [
+        Problem(option, f"{value!r} is not one of: {', '.join(names)}")
+        for option, value, names in (("--split", split, SPLITS), ("--penalties", penalties, known))
+        if value not in names
+    ]
+    if problems:
+        raise InputError(problems)
+    return msgspec.structs.replace(known[penalties], split=SPLITS[split])
+
+
+def _members(found: Settled) -> dict[str, dict[str, Any]]:
+    """Return sums by member."""
+    return {
+        name: {key: found.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
+        | {"credit_micro": parts.credit_micro}
+        for name, parts in sorted(found.scores.items())
+    }
+
+
+def _print_members(found: Settled) -> None:
+    """Print a line for each member, + is what it gets."""
+    from gridpact.core.text.amounts import counted, kwh_text, money_digits, money_text
+
+    members = _members(found)
+    digits = money_digits(sums[key] for sums in members.values() for key in SUMS)
+    rows = [["member", "all together", "damages", "fines", "shares of fines", "credit"]]
+    for name, sums in members.items():
+        amounts = [money_text(sums[key], digits, signed=True) for key in SUMS]
+        rows.append([name, *amounts, f"{sums['credit_micro'] / MICRO_PER_CURRENCY:.1f}"])
+    print_rows(rows)
+    signed_wh = sum(one.energy_wh - one.curtailed_wh for one, _ in found.contracts)
+    delivered_wh = sum(delivery.counted_wh for _, delivery in found.contracts)
+    typer.echo(
+        f"{kwh_text(delivered_wh)} of {kwh_text(signed_wh)} kWh came by "
+        f"{counted(len(found.contracts), 'contract')}"
+    )
+
+
+def offers(
+    ledger: Annotated[Path, typer.Argument(help="A ledger folder, or the folder of a run.")],
+    time_zone: Annotated[str, typer.Option(help="Of the starts shown, as Europe/Vienna.")] = "UTC",
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Show who wants to sell or buy energy by a contract: offers whose gates are open.
+
+    Example: `gridpact offers community/ledger --time-zone Europe/Vienna`
+    """
+    from gridpact.markets.bilateral.offers import open_offers
+
+    zone = zone_from(time_zone)
+    with opened(ledger) as store:
+        currency = store.genesis.currency
+        found = open_offers((key, entry.value) for key, entry in store.entries())
+    if as_json:
+        print_json({"currency": currency, "offers": [one._asdict() for one in found]})
+    elif found:
+        _print_offers(found, currency, zone)
+    else:
+        typer.echo("no offer is open")
+
+
+def _print_offers(found: list[Listed], currency: str, zone: tzinfo) -> None:
+    from gridpact.core.text.amounts import kwh_text, price_text
+    from gridpact.core.text.times import start_text
+
+    rows = [["first slot", "slots", "member", "wants to", "kWh", f"{currency}/kWh"]]
+    rows += [
+        [
+            start_text(one.first_start_s, zone),
+            str(one.slots),
+            one.member,
+            one.wants_to,
+            kwh_text(one.energy_wh),
+            price_text(one.price_micro_per_kwh),
+        ]
+        for one in found
+    ]
+    print_rows(rows)

@@ -1,0 +1,116 @@
+"""`clear blocks`: the slots of a day cleared together, with orders that want several or none."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
+
+if TYPE_CHECKING:
+    from gridpact.markets.blocks.clearing import Choice
+    from gridpact.markets.blocks.io.orders import FileDay
+
+
+def clear_blocks(
+    file: Annotated[Path, typer.Argument(help="Orders CSV; columns in docs/blocks.md.")],
+    output: Annotated[
+        Path | None, typer.Option("-o", "--output", help="CSV of what every order trades.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Clear all slots of the file together; some orders trade whole or not at all.
+
+    Example: `gridpact clear blocks orders.csv -o traded.csv`
+    """
+    from gridpact.markets.blocks.io.orders import read_day, write_traded
+    from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
+
+    found = read_day(file)
+    orders = [*found.blocks, *(order for slot in found.quotes for order in slot)]
+    warn_of_cents(file, [order.price_micro_per_kwh for order in orders])
+    choice = choose_blocks(found.day)
+    if output is not None:
+        write_traded(output, found, choice)
+    slots, blocks = _slots(found, choice), _blocks(found, choice)
+    if as_json:
+        sums = {"gain_nano": choice.cleared.gain_nano, "gap_nano": choice.gap_nano}
+        print_json({"file": str(file), **sums, "slots": slots, "blocks": blocks})
+        return
+    _print(slots, blocks, choice)
+    if output is not None:
+        typer.echo(f"trades written to {output}")
+
+
+def _slots(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
+    """Return price and volume of each slot."""
+    from gridpact.core.model import Side
+    from gridpact.markets.blocks.io.orders import traded
+
+    bought_wh = [0] * len(found.slots)
+    for slot, order, energy_wh in traded(found, choice):
+        bought_wh[slot] += energy_wh if order.side == Side.BID else 0
+    prices = choice.cleared.prices_micro_per_kwh
+    return [
+        {"slot": name, "traded_wh": wh, "price_micro_per_kwh": price if wh else None}
+        for name, wh, price in zip(found.slots, bought_wh, prices, strict=True)
+    ]
+
+
+def _blocks(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
+    """Return what became of each block."""
+    from gridpact.markets.blocks.clearing import regretted
+
+    prices = choice.cleared.prices_micro_per_kwh
+    begins = {one.block: one.later_slots for one in choice.accepted}
+    missed = regretted(found.day, choice)
+    rows = []
+    for place, (order, block) in enumerate(zip(found.blocks, found.day.blocks, strict=True)):
+        later = begins.get(place)
+        rows.append(
+            {
+                "order_id": order.order_id,
+                "side": order.side.name.lower(),
+                "energy_wh": sum(order.energy_wh),
+                "limit_micro_per_kwh": order.price_micro_per_kwh,
+                "begins": None if later is None else found.slots[block.first + later],
+                "payment_nano": 0 if later is None else block.price_nano(prices, later),
+                "price_was_good_enough": later is not None or place in missed,
+            }
+        )
+    return rows
+
+
+def _print(slots: list[dict[str, Any]], blocks: list[dict[str, Any]], choice: Choice) -> None:
+    """Print a table of slots and one of blocks, in kWh and currency."""
+    from gridpact.core.text.amounts import NOT_AVAILABLE, kwh_text, money_text, price_text
+
+    rows = [["slot", "kWh traded", "price"]]
+    for slot in slots:
+        price = slot["price_micro_per_kwh"]
+        shown = NOT_AVAILABLE if price is None else price_text(price)
+        rows.append([slot["slot"], kwh_text(slot["traded_wh"], 3), shown])
+    print_rows(rows)
+    if blocks:
+        typer.echo()
+        rows = [["block", "side", "kWh", "limit", "begins", "paid"]]
+        for block in blocks:
+            missed = (
+                "rejected, price was good enough" if block["price_was_good_enough"] else "rejected"
+            )
+            rows.append(
+                [
+                    block["order_id"],
+                    block["side"],
+                    kwh_text(block["energy_wh"], 3),
+                    price_text(block["limit_micro_per_kwh"]),
+                    block["begins"] or missed,
+                    money_text(block["payment_nano"]),
+                ]
+            )
+        print_rows(rows)
+    gap = f"; another choice gains at most {money_text(choice.gap_nano)} more"
+    words = gap if choice.gap_nano else "; no other choice of blocks gains more" if blocks else ""
+    typer.echo(f"gain {money_text(choice.cleared.gain_nano)}{words}")

@@ -1,0 +1,205 @@
+"""`clear`: one clearing on the user's own file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.markets.bilateral import clear_bilateral
+from gridpact.apps.cli.markets.blocks import clear_blocks
+from gridpact.apps.cli.markets.sharing import clear_sharing
+from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import write_atomically
+from gridpact.core.registry import Listing, load, order_books
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gridpact.ledger.orderbook.matching import Matching
+    from gridpact.markets.microgrid.solver import MicrogridClearing
+    from gridpact.markets.order_book.io import SlotBook
+
+clear = typer.Typer(name="clear", help="One clearing on a file.", no_args_is_help=True)
+
+
+@clear.callback()
+def _clear() -> None:
+    """One clearing on a file."""
+
+
+def _help(name: str, market: Listing) -> str:
+    """Return the help of the command of a market."""
+    about = f"Clears every slot of the file by itself. Source: {market.source}."
+    example = f"gridpact clear {name} orders.csv -o trades.csv"
+    return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"
+
+
+def _clear_book(name: str, market: Listing) -> Callable[..., None]:
+    """Return the command that clears an order file in a market."""
+
+    def command(
+        file: Annotated[Path, typer.Argument(help="Orders CSV; columns in docs/orders-csv.md.")],
+        output: Annotated[
+            Path | None, typer.Option("-o", "--output", help="Trades CSV; none when left out.")
+        ] = None,
+        tie: Annotated[str, typer.Option(help="Equal prices: pro_rata or time.")] = "pro_rata",
+        as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    ) -> None:
+        from gridpact.core.model import TieRule
+
+        rules = {rule.name.lower(): rule for rule in TieRule}
+        if tie not in rules:
+            raise InputError([Problem("--tie", f"{tie!r} is not one of: {', '.join(rules)}")])
+        from gridpact.markets.order_book.io import read_orders, write_trades
+
+        books = read_orders(file).books
+        match = load(market.match)
+        cleared = [(book, match(book.bids, book.offers, rules[tie])) for book in books]
+        warn_of_cents(
+            file,
+            [
+                price
+                for book in books
+                for side in (book.bids, book.offers)
+                for price in side.price_micro_per_kwh.tolist()
+            ],
+        )
+        if output is not None:
+            write_trades(output, cleared)
+        slots = [_slot(book, matching) for book, matching in cleared]
+        if as_json:
+            print_json({"file": str(file), "market": name, "tie": tie, "slots": slots})
+            return
+        _print_slots(slots)
+        if output is not None:
+            typer.echo(f"trades written to {output}")
+
+    return command
+
+
+def _slot(book: SlotBook, matching: Matching) -> dict[str, Any]:
+    """Return the totals of one slot."""
+    trades = matching.trades
+    return {
+        "slot": book.slot,
+        "bids": len(book.bids),
+        "offers": len(book.offers),
+        "trades": len(trades),
+        "traded_wh": int(trades.energy_wh.sum()),
+        "second_stage_wh": int(trades.energy_wh[trades.stage == 2].sum()),
+        "reference_price_micro_per_kwh": matching.reference_price_micro_per_kwh,
+        "remaining_bid_wh": int(matching.remaining_bid_wh.sum()),
+        "remaining_offer_wh": int(matching.remaining_offer_wh.sum()),
+        "turnover_nano": sum(trades.payment_nano.tolist()),  # may exceed 64 bits
+    }
+
+
+def _print_slots(slots: list[dict[str, Any]]) -> None:
+    """Print a table with one line for each slot, in kWh and currency."""
+    from gridpact.core.text.amounts import NOT_AVAILABLE, kwh_text, money_text, price_text
+
+    heads = ["slot", "bids", "offers", "trades", "kWh traded"]
+    rows = [[*heads, "mean price", "paid", "kWh unserved", "kWh unsold"]]
+    for slot in slots:
+        wh, paid_nano = slot["traded_wh"], slot["turnover_nano"]
+        rows.append(
+            [
+                slot["slot"],
+                str(slot["bids"]),
+                str(slot["offers"]),
+                str(slot["trades"]),
+                kwh_text(wh, 3),
+                price_text(paid_nano // wh) if wh else NOT_AVAILABLE,
+                money_text(paid_nano),
+                kwh_text(slot["remaining_bid_wh"], 3),
+                kwh_text(slot["remaining_offer_wh"], 3),
+            ]
+        )
+    print_rows(rows)
+
+
+def clear_microgrid(
+    file: Annotated[
+        Path | None,
+        typer.Argument(
+            help="A window (JSON), a scenario (TOML: its first day), aeps22 or rural-quarters; "
+            "aeps22 when left out."
+        ),
+    ] = None,
+    output: Annotated[
+        Path | None, typer.Option("-o", "--output", help="Write the certificate here.")
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Nash bargaining [AEPS22] of one window: costs alone and together, transfers, the proof.
+
+    Example: `gridpact clear microgrid microgrids.json --json`
+    """
+    from gridpact.apps.api import choose_scenario
+    from gridpact.core.codec import encode
+    from gridpact.markets.microgrid.agents.days import first_window
+    from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, verify
+    from gridpact.markets.microgrid.solver import clear_microgrids
+    from gridpact.markets.microgrid.solver.proposal import propose
+
+    scenario = choose_scenario(file, days=None, seed=None, market="microgrid")
+    terms, bids = first_window(scenario)
+    names = [member.participant_id for member in scenario.members]
+    cleared = clear_microgrids(terms, bids)
+    weights = [1] * len(names)
+    certificate = propose(terms, bids, weights).certificate
+    verdict = verify(terms, bids, weights, certificate, GAP_PPB_DEFAULT)
+    found = (
+        {"day": scenario.name}
+        | _window(names, cleared)
+        | {
+            "certificate": {
+                "bytes": len(encode(certificate)),
+                "verdict": verdict.name,
+                "transfer_nano": dict(zip(names, certificate.transfer_nano, strict=True)),
+            }
+        }
+    )
+    if output is not None:
+        write_atomically(output, encode(certificate))
+    if as_json:
+        print_json(found)
+        return
+    typer.echo(f"{scenario.name}: surplus {cleared.surplus:,.2f} {scenario.currency}")
+    heads = ("alone", "together", "gain", "transfer", "sold kWh", "bought kWh")
+    typer.echo("".join(["".ljust(12), *(head.rjust(13) for head in heads)]))
+    for name, row in found["microgrids"].items():
+        typer.echo(name.ljust(12) + "".join(f"{value:13,.2f}" for value in row.values()))
+    size = len(encode(certificate))
+    typer.echo(f"certificate: {size:,} bytes, {verdict.name} within {GAP_PPB_DEFAULT / 1e9:g}")
+    if output is not None:
+        typer.echo(f"certificate written to {output}")
+
+
+def _window(ids: list[str], cleared: MicrogridClearing) -> dict[str, Any]:
+    """Return the result of a clearing by microgrid, money in currency."""
+    net = cleared.together.net_sales_kwh
+    rows = zip(
+        ids,
+        cleared.disagreement_costs.tolist(),
+        cleared.net_costs.tolist(),
+        cleared.gains.tolist(),
+        cleared.transfers.sum(axis=1).tolist(),
+        net.clip(0).sum(axis=1).tolist(),
+        (-net).clip(0).sum(axis=1).tolist(),
+        strict=True,
+    )
+    names = ("alone", "together", "gain", "transfer", "sold_kwh", "bought_kwh")
+    microgrids = {name: dict(zip(names, row, strict=True)) for name, *row in rows}
+    return {"surplus": cleared.surplus, "microgrids": microgrids}
+
+
+for _name, _market in order_books().items():
+    clear.command(_name, help=_help(_name, _market))(_clear_book(_name, _market))
+clear.command("microgrid")(clear_microgrid)
+clear.command("sharing")(clear_sharing)
+clear.command("bilateral")(clear_bilateral)
+clear.command("blocks")(clear_blocks)

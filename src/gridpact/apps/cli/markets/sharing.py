@@ -1,0 +1,178 @@
+"""`clear sharing`: metered energy split by a key, and checked against the grid operator's split."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from datetime import tzinfo
+
+    from gridpact.markets.sharing.io.allocations import Allocations, Difference
+    from gridpact.markets.sharing.io.energies import Energies
+    from gridpact.markets.sharing.rules import SharingRules
+
+HOURLY = "hourly"
+"""The dynamic key on sums of whole hours."""
+
+
+def clear_sharing(
+    file: Annotated[
+        Path, typer.Argument(help="What meters took and fed in, CSV; columns in docs/sharing.md.")
+    ],
+    key: Annotated[
+        str,
+        typer.Option(
+            help="dynamic, static, static-then-dynamic, priority, pairs, or hourly: dynamic on "
+            "whole hours."
+        ),
+    ] = "dynamic",
+    terms: Annotated[
+        Path | None, typer.Option(help="Shares, participation and days of the meters, CSV.")
+    ] = None,
+    time_zone: Annotated[
+        str, typer.Option(help="Of times without an offset, such as Europe/Vienna.")
+    ] = "UTC",
+    output: Annotated[
+        Path | None, typer.Option("-o", "--output", help="Allocations CSV; none when left out.")
+    ] = None,
+    against: Annotated[
+        Path | None,
+        typer.Option(help="Another split, such as the grid operator's, CSV; lists differences."),
+    ] = None,
+    tolerance_wh: Annotated[
+        int, typer.Option(min=0, help="Leave out differences up to this much.")
+    ] = 0,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Who gets which part of what was fed in, without orders: by shares, or by what each takes.
+
+    With `--against` the exit code is 1 when there are differences.
+
+    Example: `gridpact clear sharing meters.csv --key static --terms terms.csv -o allocated.csv`
+    """
+    from gridpact.markets.sharing.io.allocations import (
+        allocate,
+        by_hour,
+        differences,
+        read_metered,
+        write_allocations,
+    )
+
+    zone = zone_from(time_zone)
+    metered = read_metered(file, zone)
+    rules = _rules(key, terms, metered, zone)
+    found = allocate(rules, by_hour(metered) if key == HOURLY else metered)
+    if output is not None:
+        write_allocations(output, found)
+    wrong = [] if against is None else list(differences(found, against, zone, tolerance_wh))
+    if as_json:
+        print_json(
+            {"file": str(file), "key": key, **_summary(found)}
+            | ({} if against is None else {"differences": [each._asdict() for each in wrong]})
+        )
+    else:
+        _print_meters(found)
+        if output is not None:
+            typer.echo(f"allocations written to {output}")
+        if against is not None:
+            _print_differences(against, wrong)
+    if wrong:
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+def _rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> SharingRules:
+    """Put together what the community agreed on.
+
+    Raises:
+        InputError: all that does not fit together.
+    """
+    from gridpact.markets.sharing.io.allocations import shares_over_time
+    from gridpact.markets.sharing.io.terms import Terms, read_terms, unnamed
+    from gridpact.markets.sharing.rules import (
+        KEYS,
+        MIDDLE,
+        WITH_SHARES,
+        SharingKey,
+        SharingRules,
+        rule_problems,
+    )
+
+    if key not in (*KEYS, HOURLY):
+        names = ", ".join((*KEYS, HOURLY))
+        raise InputError([Problem("--key", f"{key!r} is not one of: {names}")])
+    chosen = KEYS.get(key, SharingKey.DYNAMIC)
+    agreed = Terms([], []) if terms is None else read_terms(terms, zone)
+    shares = [*agreed.shares, *shares_over_time(metered)]
+    rules = SharingRules(chosen, MIDDLE, agreed.participations, shares)
+    where = metered.file if terms is None else terms.name
+    problems = [Problem(where, each) for each in rule_problems(rules)]
+    if chosen in WITH_SHARES and not shares:
+        problems.append(
+            Problem("--key", f"{key} needs shares; give --terms with a column share_percent")
+        )
+    if terms is not None:
+        problems += [
+            Problem(terms.name, f"does not name {meter}, which {metered.file} has; add a row")
+            for meter in unnamed(agreed, metered.meters)
+        ]
+    if problems:
+        raise InputError(problems)
+    return rules
+
+
+def _summary(found: Allocations) -> dict[str, Any]:
+    """Return sums over all intervals, of all meters and of each."""
+    names = ("import_wh", "allocated_wh", "export_wh", "surplus_wh")
+    sums = [getattr(found, name).sum(axis=0).tolist() for name in names]
+    return {
+        "intervals": len(found.metered.labels),
+        "shared_intervals": int(found.allocated_wh.any(axis=1).sum()),
+        **dict(zip(names, map(sum, sums), strict=True)),
+        "meters": {
+            meter: dict(zip(names, row, strict=True))
+            for meter, *row in zip(found.metered.meters, *sums, strict=True)
+        },
+    }
+
+
+def _print_meters(found: Allocations) -> None:
+    """Print a line for each meter and one for all, in kWh."""
+    from gridpact.core.text.amounts import NO_BREAK, counted, kwh_text, percent_text
+
+    summary = _summary(found)
+    rows = [["meter", "kWh taken", "allocated", "share", "kWh fed in", "surplus"]]
+    for meter, sums in (*summary["meters"].items(), ("all", summary)):
+        taken_wh, allocated_wh = sums["import_wh"], sums["allocated_wh"]
+        rows.append(
+            [
+                meter,
+                kwh_text(taken_wh),
+                kwh_text(allocated_wh),
+                percent_text(allocated_wh, taken_wh).replace(NO_BREAK, " "),
+                kwh_text(sums["export_wh"]),
+                kwh_text(sums["surplus_wh"]),
+            ]
+        )
+    print_rows(rows)
+    shared = counted(summary["shared_intervals"], "interval")
+    typer.echo(f"something was shared in {shared} of {summary['intervals']}")
+
+
+def _print_differences(against: Path, wrong: list[Difference]) -> None:
+    """Print every difference, in Wh."""
+    from gridpact.core.text.amounts import counted
+
+    if wrong:
+        rows = [["start", "meter", "what", "ours", against.name]]
+        for each in wrong:
+            sides = ("no row" if wh is None else f"{wh} Wh" for wh in each[3:])
+            rows.append([*each[:3], *sides])
+        print_rows(rows)
+    typer.echo(f"{against}: {counted(len(wrong), 'difference')}")

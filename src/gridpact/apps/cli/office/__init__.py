@@ -1,0 +1,1 @@
+"""The `community` commands, which run the office of an energy community."""

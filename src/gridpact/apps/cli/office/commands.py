@@ -1,0 +1,358 @@
+"""The commands of `gridpact community` that work on a community's folder."""
+
+from __future__ import annotations
+
+import os
+import sys
+from datetime import UTC, date, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import progress_bar
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+Folder = Annotated[Path, typer.Argument(help="Folder of the community.")]
+
+
+def _readable(path: Path | None) -> Path | None:
+    """Refuse a passphrase file that cannot be used before a command says or does anything."""
+    from gridpact.node.signer.keyfile import find_passphrase
+
+    if path is not None and (path.is_file() or not path.exists()):  # a pipe is read only once
+        find_passphrase("", path, None)
+    return path
+
+
+Passphrase = Annotated[
+    Path | None,
+    typer.Option(
+        help="File with the passphrase of the office's key; else it is asked for.",
+        callback=_readable,
+    ),
+]
+DryRun = Annotated[bool, typer.Option("--dry-run", help="Only say what would happen.")]
+SharingKey = Annotated[
+    str, typer.Option(help="How energy is shared: dynamic, static, static-then-dynamic.")
+]
+FileForm = Annotated[
+    list[str] | None,
+    typer.Option("--set", metavar="KEY=VALUE", help="What the files do not tell: unit=wh."),
+]
+DRY_RUN = "a dry run: nothing is written"
+
+
+def init(
+    folder: Folder,
+    name: Annotated[str, typer.Option(help="What the community is called.")],
+    key: SharingKey = "dynamic",
+    time_zone: Annotated[str, typer.Option(help="In which days begin.")] = "Europe/Vienna",
+    language: Annotated[str, typer.Option(help="Of documents: de or en.")] = "de",
+    passphrase_file: Passphrase = None,
+    unsealed: Annotated[
+        bool, typer.Option("--unsealed", help="No passphrase: whoever reads the folder can sign.")
+    ] = False,
+) -> None:
+    """Make a community's folder with settings to edit, a key and an empty ledger.
+
+    Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
+    """
+    from gridpact.community.office import KEY, SETTINGS, command_line, create
+    from gridpact.community.office_key import new_code
+    from gridpact.community.settings import example
+    from gridpact.markets.sharing.rules import KEYS
+    from gridpact.node.signer.keyfile import find_passphrase
+
+    known = ("dynamic", "static", "static-then-dynamic")
+    if key not in known:
+        raise InputError([Problem("--key", f"{key!r} is not one of: {', '.join(known)}")])
+    passphrase = None
+    if not unsealed:
+        passphrase = find_passphrase("the office's new key", passphrase_file, ask_twice)
+
+    def finish(aside: Path) -> None:
+        if passphrase is not None:
+            tell_code(folder, new_code(aside / KEY, passphrase))
+
+    create(folder, example(name, time_zone, language), KEYS[key], passphrase, finish)
+    typer.echo(
+        f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"
+    )
+
+
+def members(
+    command: typer.Context,
+    folder: Folder,
+    table: Annotated[Path, typer.Argument(help="Member table, a row for each metering point.")],
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+) -> None:
+    """Read a member table: register new members, and change the terms of others.
+
+    Example: `gridpact community members sonnfeld members.xlsx`
+    """
+    from gridpact.community.membership.registration import apply_update, update_of
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder, command)
+    update = update_of(office, table)
+    for word, names in (("joins", update.joined), ("changes", update.changed)):
+        for name in names:
+            typer.echo(f"{word}: {name}")
+    for line in (*(f"! {remark}" for remark in update.remarks), *update.corrections):
+        typer.echo(line)
+    if not (update.joined or update.changed):
+        days = counted(len(update.tasks), "settled day")
+        typer.echo(f"new common price for {days}" if update.tasks else "nothing has changed")
+    if dry_run:
+        typer.echo(DRY_RUN)
+        return
+    apply_update(office, update, open_key(office, passphrase_file))
+
+
+def import_(
+    command: typer.Context,
+    folder: Folder,
+    files: Annotated[list[Path], typer.Argument(help="Meter files, or their folder.")],
+    estimate: Annotated[
+        bool,
+        typer.Option("--estimate", help="Let gaps and missing days count as the week before."),
+    ] = False,
+    settings: FileForm = None,
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+) -> None:
+    """Read meter files or the grid operator's reports, and settle the days that are complete.
+
+    The same file twice changes nothing. A corrected file changes the days that differ.
+
+    Example: `gridpact community import sonnfeld 2026-11-03.csv`
+    """
+    from gridpact.apps.cli.simulation.init import profile_keys
+    from gridpact.community.readings.importer import (
+        differences_file,
+        import_of,
+        keep_findings,
+        require_past,
+    )
+    from gridpact.core.text.amounts import counted, energy_text
+
+    office = open_office(folder, command)
+    found = import_of(office, files, profile_keys(settings or []), estimates=estimate)
+    require_past(found, today(), files)
+    for line in found.about_files:
+        typer.echo(line)
+    for line in found.left_out:
+        typer.echo(f"! {line}")
+    for line in (*found.corrections, *found.estimates, *found.waits):
+        typer.echo(line)
+    if found.waits and not estimate:
+        typer.echo("import what is missing, or add --estimate to take the week before instead")
+    if found.differences:
+        readings = counted(len(found.differences), "reading")
+        typer.echo(
+            f"! billed as the grid operator split it; key {office.sharing_key} splits {readings} "
+            f"otherwise: {differences_file(office, found)}"
+        )
+    if not found.tasks:
+        typer.echo("nothing new")
+    elif not dry_run:
+        with progress_bar("import", quiet=False) as show:
+            office.write(found.tasks, open_key(office, passphrase_file), show)
+    if not dry_run:
+        keep_findings(office, found)
+    if found.days:
+        sums = energy_text(found.taken_wh), energy_text(found.fed_in_wh)
+        typer.echo("members took {} and fed in {}".format(*sums))
+    span = f", {found.days[0]} to {found.days[-1]}" if found.days else ""
+    days = counted(len(found.days), "day")
+    typer.echo(f"{days} with new readings{span}; {len(found.settled)} settled")
+    if dry_run:
+        typer.echo(DRY_RUN)
+
+
+def close(
+    command: typer.Context,
+    folder: Folder,
+    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    day: Annotated[
+        datetime | None,
+        typer.Option("--date", formats=["%Y-%m-%d"], help="Of the documents; today if left out."),
+    ] = None,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """End a billing period: number its documents and write them as PDF.
+
+    Example: `gridpact community close sonnfeld 2026-11`
+    """
+    from gridpact.community.periods.close import close as close_period
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder, command)
+    before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
+    with progress_bar("documents", quiet=False) as show:
+        key, issued = open_key(office, passphrase_file), day.date() if day else today()
+        pages = close_period(office, period, key, issued, show)
+    where = f" in {pages[0].parent}" if pages else ""
+    new = ", ".join(page.stem for page in pages if page.name not in before) or "none"
+    typer.echo(f"{counted(len(pages), 'document')}{where}" + f"; new: {new}" * bool(before))
+
+
+def cancel(
+    command: typer.Context,
+    folder: Folder,
+    number: Annotated[str, typer.Argument(help="Of an invoice or a credit note.")],
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Take back a document by another one, and book its amount back.
+
+    Example: `gridpact community cancel sonnfeld 2026-0017`
+    """
+    from gridpact.community.office import command_line
+    from gridpact.community.payments.balances import dues
+    from gridpact.community.periods.cancellation import cancel as cancel_document
+
+    office = open_office(folder, command)
+    page, period = cancel_document(office, number, open_key(office, passphrase_file), today())
+    typer.echo(f"{number} is taken back by {page}")
+    for item, cents, sent, file, _ in dues(office):
+        if sent and number in item.documents:
+            what = "collection" if cents > 0 else "payout"
+            typer.echo(f"! {abs(cents) / 100:,.2f} EUR for it is in the {what} of {sent}, {file}")
+            run = command_line("pay", folder, "--not-at-bank", file or "FILE")
+            typer.echo(f"  if the bank does not have that file yet, run `{run}` now")
+            typer.echo("  else `pay` settles the difference once the bank has booked it")
+    again = command_line("close", folder, period)
+    typer.echo(f"when what was wrong is corrected, `{again}` writes a new one")
+
+
+def status(folder: Folder) -> None:
+    """List missing readings, metering points that are not active yet, and unpaid documents.
+
+    Example: `gridpact community status sonnfeld`
+    """
+    from gridpact.community.membership.directory import read_people
+    from gridpact.community.membership.keys import holds_own_key
+    from gridpact.community.payments.balances import open_lines
+    from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder)
+    days = office.open_days()
+    people = read_people(folder)
+    members = [one for one in people if not one.is_forgotten]
+    typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
+    if days:
+        periods = counted(len(office.issued_periods()), "period")
+        typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
+    waiting = waiting_days(office, people, days_with_readings(office))
+    for line in (*waiting, *not_yet_active(members)):
+        typer.echo(f"! {line}")
+    if own := [one.member.name for one in members if holds_own_key(office, one)]:
+        typer.echo(f"members with a key of their own: {', '.join(own)}")
+    for line in open_lines(office, today()):
+        typer.echo(line)
+
+
+def forget(
+    command: typer.Context,
+    folder: Folder,
+    name: Annotated[str, typer.Argument(help="The member's, as in the member table.")],
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Remove a member that has left and paid: readings, bill lines, address, keys.
+
+    Possible about 90 days after its last day (`correction_days`), and after one more `close`.
+
+    Example: `gridpact community forget sonnfeld "Ben Kern"`
+    """
+    from gridpact.apps.web.erasure import remove_forgotten
+    from gridpact.community.membership.erasure import forget as forget_member
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder, command)
+    left = forget_member(office, name, open_key(office, passphrase_file))
+    remove_forgotten(folder)
+    typer.echo(
+        f"forgot {name}: {left.removed.documents} bill lines, {left.removed.payloads} records"
+    )
+    if left.documents:
+        typer.echo(f"law keeps {counted(len(left.documents), 'document')} until {left.until}")
+    typer.echo("take its rows out of the member table, or it joins again; backups still have them")
+
+
+def today() -> date:
+    """Return the day by this machine's clock."""
+    return datetime.now(UTC).astimezone().date()
+
+
+def open_office(folder: Path, command: typer.Context | None = None) -> Office:
+    """Read a community, and lock it until `command` has ended."""
+    from gridpact.community.office import SETTINGS, Office, alone
+
+    if command is not None and (folder / SETTINGS).is_file():
+        command.with_resource(alone(folder))
+    return Office.open(folder)
+
+
+def open_key(office: Office, passphrase_file: Path | None) -> SigningKey:
+    """Open the office's key with its passphrase, which is asked for unless a file has it."""
+    from gridpact.community.office import KEY, command_line
+    from gridpact.community.office_key import check_key
+    from gridpact.node.signer.keyfile import unlock_with
+
+    check_key(office)
+    try:
+        return unlock_with(office.folder / KEY, passphrase_file=passphrase_file, prompt=ask)
+    except InputError as error:
+        text = f"if it is lost: {command_line('key', office.folder, '--recover')}"
+        raise InputError([*error.problems, Problem("passphrase", text)]) from error
+
+
+def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | None:
+    """Open the office's key for a server, or return None without a passphrase.
+
+    The office's pages then change nothing.
+    """
+    from gridpact.community.office import KEY
+    from gridpact.node.signer.keyfile import PASSPHRASE, is_sealed
+
+    office = open_office(folder)
+    given = passphrase_file is not None or PASSPHRASE in os.environ
+    if given or sys.stdin.isatty() or not is_sealed(folder / KEY):
+        return open_key(office, passphrase_file)
+    typer.echo("no passphrase: the office's pages change nothing; give --passphrase-file")
+    return None
+
+
+def tell_code(folder: Path, code: str) -> None:
+    """Print a recovery code."""
+    from gridpact.community.office import command_line
+
+    typer.echo(f"recovery code: {code}\nWrite it down, and keep it elsewhere. It replaces a lost")
+    typer.echo(f"passphrase: {command_line('key', folder, '--recover')}")
+
+
+def ask(text: str) -> str:
+    """Ask a person for a secret.
+
+    Raises:
+        InputError: nobody is there, as when a timer starts the command.
+    """
+    try:
+        return str(typer.prompt(text, hide_input=True, prompt_suffix=""))
+    except typer.Abort as error:
+        if sys.stdin.isatty():
+            raise
+        message = "nobody answers; give --passphrase-file, or set GRIDPACT_PASSPHRASE"
+        raise InputError([Problem(text.strip(" :"), message)]) from error
+
+
+def ask_twice(text: str) -> str:
+    """Ask a person for a new passphrase."""
+    return str(typer.prompt(text, hide_input=True, confirmation_prompt="Again: ", prompt_suffix=""))

@@ -1,0 +1,206 @@
+"""The commands of `gridpact community`, and `try`, which previews invoices."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any, Literal
+
+import typer
+
+from gridpact.apps.cli.office.backup import backup
+from gridpact.apps.cli.office.commands import (
+    FileForm,
+    SharingKey,
+    cancel,
+    close,
+    forget,
+    import_,
+    init,
+    members,
+    status,
+)
+from gridpact.apps.cli.office.invite import invite
+from gridpact.apps.cli.office.keys import key
+from gridpact.apps.cli.office.pay import pay
+from gridpact.apps.cli.office.send import send
+from gridpact.apps.cli.output import print_json, zone_from
+from gridpact.apps.cli.simulation.init import profile_keys
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import written_aside
+
+if TYPE_CHECKING:
+    from gridpact.community.preview import Preview
+
+community = typer.Typer(
+    name="community", no_args_is_help=True, help="Energy communities: who pays and gets what."
+)
+community.command()(init)
+community.command()(members)
+community.command(name="import")(import_)
+community.command()(close)
+community.command()(cancel)
+community.command()(send)
+community.command()(pay)
+community.command()(status)
+community.command()(forget)
+community.command()(invite)
+community.command()(backup)
+community.command()(key)
+
+
+@community.command(name="try")
+def try_(
+    members: Annotated[
+        Path, typer.Argument(help="Your member table: XLSX, ODS or CSV, a row per metering point.")
+    ],
+    files: Annotated[
+        list[Path],
+        typer.Argument(help="Meter files, or the grid operator's reports; or their folder."),
+    ],
+    out: Annotated[Path, typer.Option(help="Folder for the pages.")] = Path("preview"),
+    price: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="[TARIFF=]EUR",
+            help="Per kWh from the community, for all or for a tariff; what new communities "
+            "begin with when left out.",
+        ),
+    ] = None,
+    delivered: Annotated[
+        str, typer.Option(metavar="EUR", help="Per kWh delivered to it; as --price when left out.")
+    ] = "",
+    retail: Annotated[str, typer.Option(metavar="EUR", help="Own suppliers' price.")] = "0.32",
+    feed_in: Annotated[str, typer.Option(metavar="EUR", help="What the grid pays.")] = "0.08",
+    network_fee: Annotated[
+        str, typer.Option(metavar="EUR", help="What the grid costs for energy from the community.")
+    ] = "0.05",
+    fee: Annotated[
+        str, typer.Option(metavar="EUR", help="Of each member that takes part, per month.")
+    ] = "0",
+    key: SharingKey = "dynamic",
+    name: Annotated[str, typer.Option(help="The community's, for the pages.")] = "",
+    language: Annotated[
+        Literal["de", "en"] | None,
+        typer.Option(help="Of the pages; that of the member table when left out."),
+    ] = None,
+    time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
+    settings: FileForm = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Preview invoices and who gains how much; needs no keys and keeps nothing but the pages.
+
+    Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
+    """
+    from gridpact.community.periods.billing import Prices
+    from gridpact.community.preview import preview
+    from gridpact.community.preview_pages import write_pages
+
+    _check(out)
+    zone_from(time_zone)
+    parts = (each.rpartition("=") for each in price or ())
+    tariffs = {tariff: _price("--price", text) for tariff, _, text in parts}
+    found = preview(
+        members,
+        files,
+        Prices(
+            retail=_price("--retail", retail),
+            feed_in=_price("--feed-in", feed_in),
+            network_fee=_price("--network-fee", network_fee),
+            taken=tariffs.pop("", None),
+            delivered=_price("--delivered", delivered) if delivered else None,
+            tariffs=tariffs,
+            fee_per_month=_fee(fee),
+        ),
+        key=key,
+        community=name,
+        language=language,
+        time_zone=time_zone,
+        form=profile_keys(settings or []),
+    )
+    with written_aside(out) as aside:
+        names = write_pages(found, aside)
+    if as_json:
+        print_json(_summary(found, out, names))
+    else:
+        _print(found, out, names)
+
+
+def _price(option: str, text: str) -> int:
+    from gridpact.community.membership.cells import price_in
+
+    found = price_in(text)
+    if found is None:
+        message = (
+            f"{text!r} is no price; allowed: EUR per kWh, such as 0.12, or cents, such as 12ct"
+        )
+        raise InputError([Problem(option, message)])
+    return found
+
+
+def _fee(text: str) -> int:
+    """Read the monthly fee in EUR as micro-EUR."""
+    from gridpact.community.banking.statements import cents_of
+    from gridpact.community.settings import FEE_MAX, MICRO_PER_CENT
+
+    cents = cents_of(text)
+    if cents is None or not 0 <= cents <= FEE_MAX * 100:
+        message = f"{text!r} is no fee; allowed: 0 to {FEE_MAX} EUR per month, such as 1.50"
+        raise InputError([Problem("--fee", message)])
+    return cents * MICRO_PER_CENT
+
+
+def _check(out: Path) -> None:
+    """Refuse a folder with anything that a preview did not write."""
+    from gridpact.community.preview_pages import is_page
+
+    if out.exists() and not (out.is_dir() and all(is_page(path.name) for path in out.iterdir())):
+        message = f"{out} has other files than an earlier preview; name another folder"
+        raise InputError([Problem("--out", message)])
+
+
+def _print(found: Preview, out: Path, names: list[str]) -> None:
+    """Print the findings and remarks of a preview, its sums, and the path of its first page."""
+    from gridpact.community.invoicing.types import NANO_PER_CENT
+    from gridpact.core.text.amounts import counted, money_with_code
+
+    for line in (*found.findings, *(f"! {remark}" for remark in found.remarks)):
+        typer.echo(line)
+    gains, kept = [one.gain_cents for one in found.outcomes], found.kept_cents
+    owed = map(sum, zip(*(one.owed_cents for one in found.outcomes), strict=True))
+    gained, more, pays, gets = (
+        money_with_code(cents * NANO_PER_CENT, "EUR") for cents in (sum(gains), abs(kept), *owed)
+    )
+    members = f"{sum(gain > 0 for gain in gains)} of {counted(len(gains), 'member')}"
+    typer.echo(f"{found.days[0]} to {found.days[-1]}: {members} gain, all together {gained}")
+    typer.echo(f"they pay {pays} and get {gets}")
+    if kept:
+        typer.echo(
+            f"the community keeps {more}" if kept > 0 else f"! the community pays {more} on top"
+        )
+    typer.echo(f"begin with {out / names[0]}")
+
+
+def _summary(found: Preview, out: Path, names: list[str]) -> dict[str, Any]:
+    """Return a preview as JSON has it, with exact amounts."""
+    return {
+        "folder": str(out),
+        "pages": names,
+        "first_day": str(found.days[0]),
+        "last_day": str(found.days[-1]),
+        "gain_nano": sum(one.gain_nano for one in found.outcomes),
+        "differences": len(found.differences),
+        "remarks": found.remarks,
+        "members": [
+            {
+                "member": one.member.name,
+                "taken_wh": one.taken.whole_wh,
+                "allocated_wh": one.taken.shared_wh,
+                "fed_in_wh": one.fed_in.whole_wh,
+                "shared_wh": one.fed_in.shared_wh,
+                "pays_cents": one.owed_cents[0],
+                "gets_cents": one.owed_cents[1],
+                "gain_nano": one.gain_nano,
+            }
+            for one in found.outcomes
+        ],
+    }

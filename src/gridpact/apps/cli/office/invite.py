@@ -1,0 +1,59 @@
+"""`community invite`: a link with which a person chooses a password for the pages."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from pathlib import Path
+from typing import Annotated, Literal
+
+import typer
+
+
+def invite(
+    folder: Annotated[Path, typer.Argument(help="Folder of the community, or of a validator.")],
+    name: Annotated[
+        str,
+        typer.Argument(help="Of a member: name, e-mail address or number; else to sign in with."),
+    ],
+    role: Annotated[
+        Literal["member", "office", "auditor"],
+        typer.Option(help="An auditor checks the ledger, and needs no membership."),
+    ] = "member",
+    url: Annotated[
+        str, typer.Option(help="What people type to reach the server.")
+    ] = "http://127.0.0.1:8420",
+) -> None:
+    """Print a link with which a person chooses a password for the pages of `gridpact serve`.
+
+    It works once, within two weeks, also for a forgotten password.
+
+    Example: `gridpact community invite sonnfeld anna@example.org --role auditor`
+    """
+    import time
+
+    from gridpact.apps.web.accounts import FILE, Accounts, Role
+    from gridpact.apps.web.addresses import is_local
+    from gridpact.apps.web.invitations import invite as invite_person
+    from gridpact.apps.web.validator.invitations import invite as invite_party
+    from gridpact.community.membership.directory import read_people
+    from gridpact.community.office import SETTINGS, command_line
+    from gridpact.core.errors import InputError, Problem
+    from gridpact.node.replica.settings import NODE
+
+    beside_validator = (folder / NODE).is_file()
+    if not beside_validator and not (folder / SETTINGS).is_file():
+        text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
+        raise InputError([Problem(str(folder), text)])
+    with closing(Accounts(folder / FILE)) as accounts:
+        rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())
+        if beside_validator:
+            found, path = invite_party(accounts, folder, name, rights, now_s)
+        else:
+            found, path = invite_person(accounts, read_people(folder), name, rights, now_s)
+    typer.echo(f"{found} chooses a password here, once and within two weeks:")
+    if is_local(url):
+        typer.echo(
+            "Only this computer can open it; for others give the server's --url, see "
+            "`gridpact manual serving`:"
+        )
+    typer.echo(f"{url.rstrip('/')}{path}")

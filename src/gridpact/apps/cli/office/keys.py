@@ -1,0 +1,92 @@
+"""`community key`: another key for a community's office, or for one of its members."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import (
+    Folder,
+    Passphrase,
+    ask,
+    ask_twice,
+    open_key,
+    open_office,
+    tell_code,
+)
+from gridpact.core.errors import InputError, Problem
+
+KEY_BYTES = 32
+
+
+def key(
+    command: typer.Context,
+    folder: Folder,
+    passphrase_file: Passphrase = None,
+    lost: Annotated[
+        bool, typer.Option("--recover", help="The passphrase is lost: ask for the recovery code.")
+    ] = False,
+    member: Annotated[
+        str | None,
+        typer.Option(metavar="NAME", help="Replace the key of this member, not the office's."),
+    ] = None,
+    public_key: Annotated[
+        str | None,
+        typer.Option(
+            metavar="HEX|FILE",
+            help="Of the key that the member holds itself; without it the office holds a new one.",
+        ),
+    ] = None,
+) -> None:
+    """Replace the office's key, its passphrase and the recovery code; or a member's key.
+
+    The ledger records the new key. Documents and proofs stay valid.
+
+    Example: `gridpact community key sonnfeld`
+    """
+    from gridpact.community.membership.keys import replace_member_key
+    from gridpact.community.office import KEY
+    from gridpact.community.office_key import recovered, replace_key
+    from gridpact.node.signer.keyfile import unlock_with
+
+    if public_key is not None and member is None:
+        raise InputError([Problem("--public-key", "is for members; name one with --member")])
+    if lost and member is not None:
+        text = "is for the office's key; run it without --member first"
+        raise InputError([Problem("--recover", text)])
+    given = None if public_key is None else _read_key(public_key)
+    office = open_office(folder, command)
+    if member is not None:
+        person = replace_member_key(office, member, given, open_key(office, passphrase_file))
+        holder = "the office" if given is None else "the member alone"
+        typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
+        typer.echo(f"{holder} has its secret half")
+        return
+    if lost:
+        old = recovered(folder, ask("Recovery code: "))
+    else:
+        old = unlock_with(folder / KEY, passphrase_file=passphrase_file, prompt=ask)
+    code = replace_key(office, old, ask_twice("New passphrase: ").encode())
+    typer.echo(f"the ledger has the office's new key {office.public_key.hex()}")
+    tell_code(folder, code)
+
+
+def _read_key(text: str) -> bytes:
+    """Read a public key from its hexadecimal digits, or from the file that has the key."""
+    from nacl.bindings import crypto_core_ed25519_is_valid_point
+
+    from gridpact.node.signer.keyfile import public_key
+
+    wanted = Problem("--public-key", "give 64 hexadecimal digits, or the file that has the key")
+    try:
+        found = bytes.fromhex(text)
+    except ValueError:
+        try:
+            found = public_key(Path(text))
+        except InputError as error:
+            raise InputError([*error.problems, wanted]) from error
+    if len(found) != KEY_BYTES or not crypto_core_ed25519_is_valid_point(found):
+        raise InputError([Problem(text, "is no Ed25519 public key"), wanted])
+    return found

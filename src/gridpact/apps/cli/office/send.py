@@ -1,0 +1,75 @@
+"""`community send`: documents to members, by e-mail."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import DryRun, Folder, open_office
+
+PASSWORD = "GRIDPACT_MAIL_PASSWORD"  # noqa: S105 (the name of a variable)
+PASSWORD_HELP = f"Of the e-mail account; else the variable {PASSWORD}."
+
+
+def send(
+    command: typer.Context,
+    folder: Folder,
+    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    again: Annotated[
+        list[str] | None, typer.Option(help="Number of a document that goes once more.")
+    ] = None,
+    password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
+    dry_run: DryRun = False,
+) -> None:
+    """Send a period's documents by e-mail, each once; name those to print.
+
+    Example: `gridpact community send sonnfeld 2026-11 --password-file mail.txt`
+    """
+    from gridpact.community.office import SETTINGS
+    from gridpact.community.periods.mail import Letter, letters_of, send_letters
+    from gridpact.core.text.amounts import counted
+
+    office = open_office(folder, command)
+    letters = letters_of(office, period, again or ())
+    mailed = [one for one in letters if one.documents and one.address]
+    for one in letters:
+        for number in one.unanswered:
+            text = "the server gave no answer; ask whether it came, else add"
+            typer.echo(f"! {number} to {one.name}: {text} --again {number}")
+        if one.documents and not one.address:
+            typer.echo(f"print for {one.name}, who has no valid e-mail address: {one.numbers}")
+    if dry_run:
+        for one in mailed:
+            typer.echo(f"would go to {one.name}, {one.address}: {one.numbers}")
+        return
+    password = mail_password(password_file)
+    now, refused = datetime.now().astimezone(), defaultdict[str, list[Letter]](list)
+    for one, wrong in send_letters(office, period, mailed, password, now) if mailed else ():
+        if wrong:
+            refused[wrong].append(one)
+        else:
+            typer.echo(f"sent to {one.name}: {one.numbers}")
+    for wrong, some in refused.items():
+        if len(some) == len(mailed) > 1:
+            typer.echo(f"! not sent to anybody, {wrong}; see [mail] in {SETTINGS}")
+        else:
+            names = ", ".join(one.name for one in some)
+            numbers = ", ".join(one.numbers for one in some)
+            typer.echo(f"! not sent to {names}, {wrong}: {numbers}")
+    typer.echo(f"{counted(len(mailed) - sum(map(len, refused.values())), 'message')} sent")
+    if refused:
+        raise typer.Exit(1)
+
+
+def mail_password(file: Path | None) -> str:
+    """Return the password of the e-mail account, or an empty text without one."""
+    from gridpact.core.files import read_text
+
+    if file is None:
+        return os.environ.get(PASSWORD, "")
+    return read_text(file).rstrip("\r\n")

@@ -1,0 +1,237 @@
+"""What commands print: one JSON object on stdout for machines, words on stderr for people."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import re
+import shlex
+import shutil
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from itertools import count
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import structlog
+
+from gridpact.core.errors import GridpactError, InputError, Problem, needed
+from gridpact.core.units import MICRO_PER_CURRENCY
+
+if TYPE_CHECKING:
+    from datetime import tzinfo
+
+    from rich.console import Console
+    from rich.progress import Progress
+
+    from gridpact.core.model import Scenario, SlotResult
+
+EXIT_FAILED_CHECK = 1
+EXIT_BAD_INPUT = 2
+LARGEST_SNAPSHOT_BYTES = 2**34
+ALIKE_SHOWN = 3
+PROBLEMS_SHOWN = 50
+
+
+def configure_logging(verbose: bool) -> None:
+    """Structured log on stderr: warnings, or everything worth knowing with `--verbose`."""
+    structlog.configure(
+        processors=[
+            structlog.processors.add_log_level,
+            structlog.processors.TimeStamper(fmt="iso", utc=True),
+            structlog.processors.format_exc_info,
+            structlog.processors.JSONRenderer(),
+        ],
+        wrapper_class=structlog.make_filtering_bound_logger(
+            logging.INFO if verbose else logging.WARNING
+        ),
+        logger_factory=_to_stderr,
+    )
+
+
+def _to_stderr(*_: object) -> structlog.PrintLogger:
+    """Log to the present standard error, which a calling program may have replaced."""
+    return structlog.PrintLogger(sys.stderr)
+
+
+def print_json(value: Mapping[str, object]) -> None:
+    """Print the single JSON object of `--json`."""
+    sys.stdout.write(json.dumps(value, indent=2) + "\n")
+
+
+def print_rows(rows: Sequence[Sequence[str]]) -> None:
+    """Print a table whose columns are as wide as they need to be."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    for row in rows:
+        cells = (cell.rjust(width) for cell, width in zip(row, widths, strict=True))
+        sys.stdout.write("  ".join(cells) + "\n")
+
+
+def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
+    """Say on stderr when the highest price of an order file may be hundredths of a currency.
+
+    The file names no currency, and 30 JPY is a usual price, so nothing is refused.
+    """
+    from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
+
+    micro = max(prices_micro_per_kwh)
+    price = micro / MICRO_PER_CURRENCY
+    in_micro = 0 < micro < LOWEST_RETAIL_MICRO_PER_KWH
+    if not in_micro and price <= HIGHEST_PRICES["EUR"]:
+        return
+    cents = micro if in_micro else price
+    shown = f"{price:f}".rstrip("0").rstrip(".")
+    sys.stderr.write(
+        f"! {file.name}: the highest price is {shown} per kWh. Did you mean cents? {cents:g} cents "
+        f"are {cents / 100:g} in a column price, {cents * 10_000:.0f} in price_micro_per_kwh\n"
+    )
+
+
+def explain_failure(error: BaseException) -> int:
+    """Print an expected error and give its exit code; an unexpected one goes on as it is.
+
+    Codes: 2 for bad input, 1 for a failed check or a disk that refused.
+    """
+    if isinstance(error, InputError):
+        lines = problem_lines(error.problems)
+        for line in lines[:PROBLEMS_SHOWN]:
+            sys.stderr.write(f"error: {line}\n")
+        if len(lines) > PROBLEMS_SHOWN:
+            sys.stderr.write(f"error: and {len(lines) - PROBLEMS_SHOWN} more kinds of problems\n")
+        return EXIT_BAD_INPUT
+    if isinstance(error, GridpactError):
+        sys.stderr.write(f"error: {error}\n")
+        return EXIT_FAILED_CHECK
+    if isinstance(error, ModuleNotFoundError) and needed(error):
+        sys.stderr.write(f"error: this command needs {needed(error)}\n")
+        return EXIT_BAD_INPUT
+    if isinstance(error, BrokenPipeError):
+        # Whoever read our output has enough; keep Python from complaining when it flushes.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return EXIT_FAILED_CHECK
+    raise error
+
+
+def problem_lines(problems: Sequence[Problem]) -> list[str]:
+    """Give each problem a line, and problems that are alike the first lines and a count.
+
+    Alike are those that differ only in numbers outside quotes, such as that of the line.
+    """
+    alike: dict[str, list[Problem]] = {}
+    for problem in problems:
+        kind = re.sub(r"('[^']*')|\d+", r"\1", str(problem))
+        alike.setdefault(kind, []).append(problem)
+    lines = []
+    for group in alike.values():
+        lines += [str(problem) for problem in group[:ALIKE_SHOWN]]
+        if more := group[ALIKE_SHOWN:]:
+            ends = more[0].where, more[-1].where
+            where = f", from {ends[0]} to {ends[1]}" if ends[0] != ends[1] else ""
+            lines.append(f"and {len(more)} more like the last{where}")
+    return lines
+
+
+@contextmanager
+def progress_bar(label: str, *, quiet: bool) -> Iterator[Callable[[int, int], None]]:
+    """Show a bar on stderr when that is a terminal, else nothing."""
+    if quiet or not sys.stderr.isatty():
+        yield lambda *_: None
+        return
+    from rich.console import Console
+
+    bar = _bar(Console(stderr=True))
+    with bar:
+        task = bar.add_task(label, total=None)
+        yield lambda done, total: bar.update(task, completed=done, total=total)
+
+
+@contextmanager
+def trading_display(
+    scenario: Scenario, *, quiet: bool, console: Console | None = None
+) -> Iterator[Callable[[int, int, SlotResult], None]]:
+    """Show a bar on stderr and below it the slot that was just settled; without a terminal nothing.
+
+    Args:
+        scenario: what is run.
+        quiet: whether to be silent in any case.
+        console: where to draw; stderr when left out.
+    Yields:
+        What the pipeline calls with (slots done, slots in all, the slot just settled).
+    """
+    if quiet or (console is None and not sys.stderr.isatty()):
+        yield lambda *_: None
+        return
+    from rich.console import Console, Group
+    from rich.live import Live
+    from rich.text import Text
+
+    from gridpact.simulation.reports.terminal import slot_line
+
+    shown = Console(stderr=True) if console is None else console
+    bar, below = _bar(shown), Text(style="dim", overflow="ellipsis", no_wrap=True)
+    task = bar.add_task("trading", total=None)
+
+    def show(done: int, total: int, slot: SlotResult) -> None:
+        bar.update(task, completed=done, total=total)
+        below.plain = slot_line(slot, scenario.time_zone, scenario.currency)
+
+    with Live(Group(bar, below), console=shown, transient=True):
+        yield show
+
+
+def _bar(console: Console) -> Progress:
+    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
+
+    return Progress(
+        "{task.description}",
+        BarColumn(),
+        MofNCompleteColumn(),
+        TimeRemainingColumn(),
+        console=console,
+        transient=True,
+    )
+
+
+def file_bytes(path: Path, largest: int) -> bytes:
+    """Read a file.
+
+    Raises:
+        InputError: it cannot be read, or is larger than `largest` bytes.
+    """
+    try:
+        if path.stat().st_size > largest:
+            raise InputError([Problem(str(path), f"is above {largest} bytes")])
+        return path.read_bytes()
+    except OSError as error:
+        raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
+
+
+def numbered(name: str) -> Path:
+    """Return a new folder in `out`, such as `out/NAME-1`."""
+    return next(
+        path for number in count(1) if not (path := Path("out") / f"{name}-{number}").exists()
+    )
+
+
+def zone_from(name: str) -> tzinfo:
+    """Return the time zone that `--time-zone` names.
+
+    Raises:
+        InputError: there is none of this name.
+    """
+    from gridpact.energy.tables.calendar import parse_zone
+
+    try:
+        return parse_zone(name)
+    except ValueError as error:
+        raise InputError([Problem("--time-zone", str(error))]) from error
+
+
+def program() -> str:
+    """Return what starts this program when it is typed, also where it is not on the path."""
+    own = Path(sys.argv[0])
+    if shutil.which("gridpact") or own.name != "gridpact":
+        return "gridpact"
+    return shlex.quote(os.path.relpath(own))

@@ -1,0 +1,325 @@
+"""`audit`, `prove`: nobody has to trust whoever keeps the ledger."""
+
+from __future__ import annotations
+
+import getpass
+import sys
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import (
+    EXIT_FAILED_CHECK,
+    LARGEST_SNAPSHOT_BYTES,
+    file_bytes,
+    print_json,
+    progress_bar,
+)
+from gridpact.core.errors import InputError, Problem, hash_from
+from gridpact.core.files import write_atomically
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gridpact.ledger.kernel.proofs import ProofFile
+    from gridpact.node import LedgerStore
+    from gridpact.node.signer.keyfile import SigningKey
+    from gridpact.node.verification.audit import AuditReport
+    from gridpact.simulation.runner.carbon_audit import Retraced
+
+LedgerArgument = Annotated[
+    Path, typer.Argument(help="A ledger folder, or the folder of a run.", show_default=False)
+]
+VIOLATIONS_SHOWN = 10
+"""The first wrong blocks matter: later ones build on them."""
+AUDITED = (
+    *("ok", "height", "transactions", "record_hash", "state_root", "market_state_root"),
+    *("pruned_payloads", "since_height", "base_height", "first_height", "expected_height"),
+)
+"""Figures of an audit in its JSON, by their names in the report."""
+
+
+def audit(
+    ledger: LedgerArgument,
+    root: Annotated[
+        str,
+        typer.Option(
+            help="Expected hash of a block's record, such as the last one, from elsewhere; or the "
+            "code on a community's documents."
+        ),
+    ] = "",
+    scenario: Annotated[
+        str, typer.Option(help="Scenario file or built-in name: trace all carbon again.")
+    ] = "",
+    since: Annotated[
+        Path | None,
+        typer.Option(help="What `snapshot` wrote after an earlier audit: only later blocks."),
+    ] = None,
+    anchored: Annotated[
+        Path | None,
+        typer.Option(help="Ledger of the master chain: compare the blocks that it has anchored."),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Re-execute every block from genesis and compare everything that is stored.
+
+    Signatures, nonces, payload hashes, links, roots, receipts; money, escrow and energy at each
+    barrier. With the scenario the power flow of each slot is solved again, and its carbon traced
+    again. Exit code 1 when anything differs.
+
+    Example: `gridpact audit out/demo/ledger --scenario rural-day`
+    """
+    from gridpact.ledger.kernel.check_code import digits_from
+    from gridpact.node import audit_ledger
+    from gridpact.node.storage.snapshot import open_snapshot
+
+    folder = ledger_folder(ledger)
+    expected = digits_from(root, "--root") if root else ""
+    known = None
+    if since is not None:
+        known = open_snapshot(file_bytes(since, LARGEST_SNAPSHOT_BYTES), str(since))
+    with progress_bar("auditing", quiet=as_json) as progress:
+        report = audit_ledger(folder, expected_root=expected, since=known, progress=progress)
+    anchored_height = None
+    if anchored is not None:
+        anchored_height, difference = _compared(folder, anchored)
+        # First, since it names the block where a sound chain was left.
+        report.violations[:0] = [difference] * bool(difference)
+    again = _traced_again(folder, scenario) if scenario and report.ok else None
+    if again is not None:
+        report.violations += again.violations
+    if as_json:
+        print_json(_facts(report, again, anchored_height))
+    else:
+        for violation in report.violations[:VIOLATIONS_SHOWN]:
+            typer.echo(f"violation: {violation}", err=True)
+        count = len(report.violations)
+        if count > VIOLATIONS_SHOWN:
+            typer.echo(f"and {count - VIOLATIONS_SHOWN} more; --json has all", err=True)
+        verdict = f"found {count} violation{'s' * (count > 1)}" if count else "ok"
+        blocks = report.height - report.first_height + 1
+        how = _how_checked(report)
+        typer.echo(f"audit {verdict}: {blocks} blocks, {report.transactions} transactions {how}")
+        if report.record_hash:
+            typer.echo(f"last record  {report.record_hash}")
+            typer.echo(f"market root  {report.market_state_root}")
+        if report.expected_height:
+            typer.echo(f"expected     {_expected_words(report)}")
+        if report.written_by:
+            wrote = [f"{each.version} from block {each.first_height}" for each in report.written_by]
+            typer.echo(f"written by   gridpact {', '.join(wrote)}")
+        if anchored_height is not None and report.ok:
+            typer.echo(f"anchored     up to block {anchored_height} of {report.height}")
+        if again is not None:
+            typer.echo(_traced_words(again))
+    if not report.ok:
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+def _facts(
+    report: AuditReport, again: Retraced | None, anchored_height: int | None
+) -> dict[str, object]:
+    """Return what `--json` prints of an audit."""
+    carbon = None if again is None else {"slots": again.slots, "largest_ug": again.largest_ug}
+    return {
+        "carbon_traced_again": carbon,
+        **{name: getattr(report, name) for name in AUDITED},
+        "anchored_height": anchored_height,
+        "written_by": [
+            {"first_height": writer.first_height, "version": writer.version}
+            for writer in report.written_by
+        ],
+        "violations": report.violations,
+    }
+
+
+def _compared(folder: Path, master: Path) -> tuple[int, str]:
+    """Hold a ledger against the anchors on its master chain; see `compare_anchors`."""
+    from gridpact.node.verification.anchoring import compare_anchors
+
+    with opened(folder) as slave, opened(master) as other:
+        return compare_anchors(slave, other)
+
+
+def _traced_again(folder: Path, scenario: str) -> Retraced:
+    from gridpact.simulation.runner.carbon_audit import retrace
+    from gridpact.simulation.scenario import builtin_scenario, load_scenario
+
+    is_file = scenario.endswith(".toml") or Path(scenario).exists()
+    return retrace(folder, load_scenario(scenario) if is_file else builtin_scenario(scenario))
+
+
+def _traced_words(again: Retraced) -> str:
+    words = f"carbon traced again in {again.slots} slots, at most {again.largest_ug} ug apart"
+    if again.pruned:
+        words += f"; members' parts of {again.pruned} allotments were removed"
+    return words
+
+
+def _expected_words(report: AuditReport) -> str:
+    """Name the block of the expected record, and how far the ledger has gone on since."""
+    from gridpact.core.text.amounts import counted
+
+    later = report.height - report.expected_height
+    since = f"; the ledger has gone on since, by {counted(later, 'block')}" if later else ""
+    return f"record of block {report.expected_height}{since}"
+
+
+def _how_checked(report: AuditReport) -> str:
+    """Say which blocks an audit executed, and why not the others."""
+    if report.since_height:
+        return f"replayed since block {report.since_height}, which was audited before"
+    base = report.base_height
+    if not base:
+        return "replayed from genesis"
+    if report.first_height > base:
+        return f"replayed from the snapshot of block {base}"
+    return (
+        f"checked, replayed from block {base + 1} on; those before by their public parts, "
+        f"since {report.pruned_payloads} payloads were removed"
+    )
+
+
+def prove(
+    ledger: LedgerArgument,
+    output: Annotated[Path, typer.Option("-o", "--output", help="Where the proof goes.")],
+    bill: Annotated[str, typer.Option(help="A participant's bill with all its lines.")] = "",
+    carbon: Annotated[str, typer.Option(help="A participant's carbon statement.")] = "",
+    use: Annotated[
+        str, typer.Option(help="What a participant used, with the certificates retired for it.")
+    ] = "",
+    day: Annotated[str, typer.Option(help="Day of these, YYYY-MM-DD; the last one.")] = "",
+    state: Annotated[str, typer.Option(help="A state key, present or absent.")] = "",
+    tx: Annotated[str, typer.Option(help="A transaction id in hexadecimal.")] = "",
+    decision: Annotated[
+        int, typer.Option(help="A block's height: that validators decided on its record.")
+    ] = 0,
+    anchored: Annotated[
+        Path | None,
+        typer.Option(
+            help="Ledger of the master chain, where the block is anchored: the proof then needs a "
+            "record of the master only."
+        ),
+    ] = None,
+) -> None:
+    """Write a proof that can be checked offline, without the ledger.
+
+    Example: `gridpact prove out/demo/ledger --bill h0-a-008 -o bill.proof` or
+    `gridpact prove out/demo/ledger --carbon h0-a-008 -o carbon.proof`
+    """
+    from gridpact.ledger.app.proof_values import with_genesis
+    from gridpact.node import prove_bill, prove_state, prove_transaction
+    from gridpact.node.verification.prover import prove_carbon, prove_use
+
+    provers: dict[str, tuple[object, Callable[[LedgerStore], ProofFile]]] = {
+        "--bill": (bill, lambda store: prove_bill(store, bill, day)),
+        "--carbon": (carbon, lambda store: prove_carbon(store, carbon, day)),
+        "--use": (use, lambda store: prove_use(store, use, day)),
+        "--state": (state, lambda store: prove_state(store, state)),
+        "--tx": (tx, lambda store: prove_transaction(store, hash_from(tx, "--tx"))),
+    }
+    asked = [name for name, (value, _) in provers.items() if value]
+    asked += ["--decision"] * bool(decision)
+    if len(asked) != 1:
+        message = f"give one of {', '.join((*provers, '--decision'))}"
+        raise InputError([Problem("prove", f"{message}; found {', '.join(asked) or 'none'}")])
+    if decision and anchored is not None:
+        raise InputError([Problem("--anchored", "is for entries and transactions, not --decision")])
+    with opened(ledger) as store:
+        if decision:
+            _write_decision(store, decision, output)
+            return
+        proof = provers[asked[0]][1](store)
+        if (bill or carbon or use) and not day and proof.state is not None:
+            last_day = proof.state.key.rpartition("/")[2]
+            typer.echo(f"proving {last_day}, the last day; choose another with --day", err=True)
+        proof = with_genesis(proof, store.genesis)
+        changed = _changed_since(store, proof, output)
+        if anchored is None:
+            write_proof(proof, store.last_filled(), output)
+        else:
+            _write_anchored(store, proof, anchored, output)
+    if changed:
+        typer.echo(changed)
+
+
+def write_proof(proof: ProofFile, last: tuple[int, bytes] | None, output: Path) -> None:
+    """Write a proof under one record; `last` is the last one with transactions."""
+    from gridpact.ledger.kernel.blocks import read_record, record_hash
+    from gridpact.ledger.kernel.proofs import proof_bytes
+
+    write_atomically(output, proof_bytes(proof))
+    root = record_hash(read_record(proof.record)).hex()
+    at_tip = "" if last is not None and last[1].hex() == root else " (an earlier block)"
+    typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}{at_tip}")
+
+
+def _write_anchored(store: LedgerStore, proof: ProofFile, master: Path, output: Path) -> None:
+    from gridpact.ledger.app.anchor_proofs import anchored_bytes
+    from gridpact.ledger.kernel.blocks import read_record, record_hash
+    from gridpact.node.verification.anchoring import prove_anchored
+
+    with opened(master) as other:
+        file = prove_anchored(store, other, proof)
+    write_atomically(output, anchored_bytes(file))
+    root = record_hash(read_record(file.anchor.record)).hex()
+    typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}")
+
+
+def _changed_since(store: LedgerStore, proof: ProofFile, output: Path) -> str:
+    """Say that a credit note changed the bill that a proof is about; empty where none did."""
+    from gridpact.apps.cli.proofs.statement_text import credit_command, due_text
+    from gridpact.core.model import CreditNote
+    from gridpact.ledger.rules.keys import credit_key
+
+    if proof.state is None or not proof.state.key.startswith("bill/"):
+        return ""
+    _, participant, day = proof.state.key.split("/")
+    wanted = credit_key(participant, day)
+    note = next((entry.value for key, entry in store.entries() if key == wanted), None)
+    if not isinstance(note, CreditNote):
+        return ""
+    due = due_text(note.billed_nano + note.change.total_nano, store.genesis.currency)
+    other = output.with_name(f"{output.stem}-corrected{output.suffix}")
+    command = credit_command(str(store.folder), proof.state.key, str(other))
+    return (
+        "this proves the bill as issued, which is not what holds: a credit note changed it, "
+        f"{due}\nprove that with: {command}"
+    )
+
+
+def _write_decision(store: LedgerStore, height: int, output: Path) -> None:
+    from gridpact.node.verification.commit_proofs import decision_bytes, prove_decision
+
+    write_atomically(output, decision_bytes(prove_decision(store, height)))
+    typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --validators FOLDER")
+
+
+def opened(ledger: Path) -> closing[LedgerStore]:
+    """Open a ledger, or that in the folder of a run, for reading; to be used in `with`."""
+    from gridpact.node import LedgerStore
+
+    return closing(LedgerStore.open(ledger_folder(ledger), writable=False))
+
+
+def ledger_folder(path: Path) -> Path:
+    """Return the ledger, also when the folder of a run was named."""
+    return path / "ledger" if (path / "ledger" / "genesis.json").is_file() else path
+
+
+def signing_with(seed: int | None, key: Path | None) -> SigningKey | int:
+    """Return what signs: a key from its file, or the seed of a simulated ledger.
+
+    Raises:
+        InputError: neither is given, or both are.
+    """
+    from gridpact.node.signer.keyfile import unlock_with
+
+    if seed is not None and key is None:
+        return seed
+    if key is not None and seed is None:
+        return unlock_with(key, prompt=getpass.getpass)
+    text = "give --seed for a simulated ledger, or --key for a party's own key"
+    raise InputError([Problem("--seed", text)])

@@ -1,0 +1,122 @@
+"""What a community's document says, next to what its proof has from the ledger."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime
+from decimal import Decimal, InvalidOperation
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import LineKind
+from gridpact.ledger.kernel.proofs import ProofError
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from gridpact.ledger.app.proof_values import Statement
+
+INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
+"""Types of EN 16931; a cancelled invoice is in both."""
+
+
+def document_texts(xml: bytes, statement: Statement) -> list[str]:
+    """Say how a document's total comes about, and which part of it the ledger proves.
+
+    Args:
+        xml: the invoice that is in its PDF.
+        statement: the proved bill.
+    Raises:
+        ProofError: the document has other energy than the bill, or does not add up.
+    """
+    root = _read(xml)
+    what, _, member_period = statement.key.partition("/")
+    if what != "bill":
+        raise ProofError(f"the proof is of {statement.key!r}, not of a bill")
+    member, _, period = member_period.partition("/")
+
+    def text(path: str, element: _Element = root) -> str:
+        steps = "//".join(f"{{*}}{name}" for name in path.split("/"))
+        return element.findtext(f".//{steps}") or ""
+
+    kind, number = text("ExchangedDocument/TypeCode"), text("ExchangedDocument/ID")
+    old = text("InvoiceReferencedDocument/IssuerAssignedID")
+    first_day = text("ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod/DateTimeString")
+    rows = root.findall(".//{*}IncludedSupplyChainTradeLineItem")
+    parts = dict.fromkeys(("energy", "corrections", "fee"), Decimal(0))
+    for row in rows:
+        is_early = "" < text("BillingSpecifiedPeriod/DateTimeString", row) < first_day
+        is_energy = row.find(".//{*}BilledQuantity[@unitCode='KWH']") is not None
+        part = ("corrections" if is_early else "energy") if is_energy else "fee"
+        parts[part] += _amount(text("LineTotalAmount", row))
+    parts["VAT"] = _amount(text("TaxTotalAmount") or "0")
+    sum_of_parts, total = sum(parts.values()), _amount(text("GrandTotalAmount"))
+    if sum_of_parts != total:
+        raise ProofError(f"the parts of {number} are {sum_of_parts} EUR, its total is {total} EUR")
+    if first_day != _beginning(period):
+        raise ProofError(f"{number} begins on {first_day}, its proof is of {period}")
+
+    proved = dict.fromkeys(("energy", "corrections"), Decimal(0))
+    billed, sign = (LineKind.PURCHASE, -1) if kind in INVOICES else (LineKind.SALE, 1)
+    for line in statement.lines:
+        if line.kind == billed:
+            day = f"{datetime.fromtimestamp(line.slot_start_s, UTC):%Y%m%d}"
+            part = "corrections" if day < first_day else "energy"
+            proved[part] += Decimal(sign * line.amount_nano).scaleb(-9)
+    cents = Decimal(len(rows)).scaleb(-2)  # each row is rounded
+    other = {part: parts[part] - amount for part, amount in proved.items()}
+    if abs(other["energy"]) >= cents and not old:
+        amounts = f"{parts['energy']} EUR, that on the ledger {proved['energy']:.2f} EUR"
+        raise ProofError(f"the energy on {number} is {amounts}")
+
+    name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
+    relation = f", which {'takes back' if kind in CANCELLATIONS else 'replaces'} {old}" * bool(old)
+    sums = " + ".join(f"{part} {amount}" for part, amount in parts.items() if amount)
+    shown = " + ".join(f"{part} {amount:.2f}" for part, amount in proved.items() if amount)
+    found = [
+        f"{number} of {name}{relation}:",
+        f"  {sums or 0} = {total} EUR, as on the document".replace("+ -", "- "),
+        f"proved by the ledger, for its member {member} in {period}:",
+        f"  {shown or 'no energy'}".replace("+ -", "- "),
+    ]
+    where = "not in this proof, as it was corrected later"
+    if not old:
+        where = (
+            "not in this proof, but on the one in place of a cancelled document; else it is wrong"
+        )
+    changed = [part for part, amount in other.items() if abs(amount) >= cents]
+    found += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
+    return (
+        found if changed else [*found, "if something is corrected later, a later document has it"]
+    )
+
+
+def _read(xml: bytes) -> _Element:
+    from lxml import etree
+
+    try:
+        root = etree.fromstring(xml, etree.XMLParser(resolve_entities=False, no_network=True))
+    except etree.XMLSyntaxError as error:
+        raise ProofError(f"the invoice data cannot be read: {error}") from error
+    if root.getroottree().docinfo.doctype:
+        raise ProofError("the invoice data cannot be read: a document type")
+    return root
+
+
+def _amount(text: str) -> Decimal:
+    try:
+        return Decimal(text)
+    except InvalidOperation as error:
+        raise ProofError(f"the invoice data cannot be read: {text!r} is no amount") from error
+
+
+def _beginning(period: str) -> str:
+    """Return the first day of a billing period as documents write it.
+
+    >>> _beginning("2026-11"), _beginning("2026-q4"), _beginning("2026")
+    ('20261101', '20261001', '20260101')
+    """
+    found = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?", period, re.ASCII)
+    if found is None:
+        return ""
+    number = int(found[3] or 1)
+    return f"{found[1]}{3 * number - 2 if found[2] else number:02}01"

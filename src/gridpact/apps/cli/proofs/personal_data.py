@@ -1,0 +1,139 @@
+"""`export`, `forget`, `snapshot`, `restore`: a participant's data, and states without a past."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes
+from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
+from gridpact.apps.cli.proofs.exact_text import money
+from gridpact.apps.cli.proofs.report_copies import copies_of, remove_from
+from gridpact.core.files import OWNER_ONLY, write_atomically
+
+if TYPE_CHECKING:
+    from gridpact.ledger.rules.genesis import Genesis
+
+LARGEST_GENESIS_BYTES = 2**26
+
+ParticipantArgument = Annotated[str, typer.Argument(help="Id of the participant.")]
+
+
+def export(
+    participant: ParticipantArgument,
+    ledger: LedgerArgument,
+    output: Annotated[Path, typer.Option("-o", "--output", help="Where the JSON file goes.")],
+) -> None:
+    """Write everything that a ledger holds of one participant, for that participant.
+
+    Salts and the secret are in it: whoever has the file can open the participant's commitments.
+
+    Example: `gridpact export h0-a-008 out/demo/ledger -o h0-a-008.json`
+    """
+    from gridpact.node import export_participant
+
+    value = export_participant(ledger_folder(ledger), participant)
+    write_atomically(output, json.dumps(value, indent=1).encode() + b"\n", OWNER_ONLY)
+    typer.echo(f"wrote {output}; it opens commitments, so keep it as you keep your bills")
+
+
+def forget(
+    participant: ParticipantArgument,
+    ledger: LedgerArgument,
+    seed: Annotated[int, typer.Option(help="Seed of the scenario: the operator's key.")],
+    delete: Annotated[
+        bool,
+        typer.Option("--delete-copies", help="Also write the run's files without it."),
+    ] = False,
+) -> None:
+    """Close a participant's account and remove what is about it, for good.
+
+    Its orders, readings, bill lines, salts and secret go; envelopes, commitments and one row of
+    totals per year stay. Works on simulated ledgers, whose keys come from the scenario's seed.
+
+    Example: `gridpact forget h0-a-008 out/demo/ledger --seed 7`
+    """
+    from gridpact.core.model import LineKind
+    from gridpact.node import forget_participant
+
+    folder = ledger_folder(ledger)
+    done = forget_participant(folder, participant, seed)
+    if done.already:
+        typer.echo(f"{participant} was forgotten already; nothing was left to remove")
+    else:
+        typer.echo(
+            f"forgot {participant} at block {done.height}\n"
+            f"removed  {done.payloads} payloads with their salts, {done.documents} bill lines, "
+            f"{done.state_entries} state entries with the secret\n"
+            "kept     the chain: records, commitments, envelopes with all they say in public"
+        )
+    for year, totals in done.totals.items():
+        shown = ", ".join(
+            f"{LineKind(kind).name.lower()} {money(amount)}" for kind, amount in totals.items()
+        )
+        typer.echo(f"kept     {year}: {shown}; sums that bookkeeping law asks for")
+    copies = copies_of(folder, participant)
+    for path in copies:
+        done_to_it = remove_from(path, participant) if delete else "still names it:"
+        typer.echo(f"{done_to_it} {path}")
+    typer.echo("snapshots, exports and backups elsewhere still hold it: delete them yourself")
+    if copies and not delete:
+        typer.echo("remove it from them yourself, or run the command again with --delete-copies")
+
+
+def snapshot(
+    ledger: LedgerArgument,
+    output: Annotated[Path, typer.Option("-o", "--output", help="Where the snapshot goes.")],
+) -> None:
+    """Write the state after the last block, with which a ledger can begin without a past.
+
+    The private part is in it: keep it as you keep the ledger.
+
+    Example: `gridpact snapshot out/demo/ledger -o demo.snapshot`
+    """
+    from gridpact.ledger.kernel.blocks import record_hash
+    from gridpact.node import snapshot_ledger
+
+    data, record = snapshot_ledger(ledger_folder(ledger))
+    write_atomically(output, data, OWNER_ONLY)
+    root = record_hash(record).hex()
+    typer.echo(
+        f"wrote {output}: block {record.height}, {len(data)} bytes\n"
+        f"restore it with: gridpact restore {output} FOLDER --root {root}"
+    )
+
+
+def restore(
+    snapshot: Annotated[Path, typer.Argument(help="A file that `snapshot` wrote.")],
+    folder: Annotated[Path, typer.Argument(help="The new ledger's folder; empty or absent.")],
+    genesis: Annotated[
+        Path | None, typer.Option(help="A genesis.json that the chain must have begun with.")
+    ] = None,
+    root: Annotated[
+        str, typer.Option(help="Hash of the block's record, from a source you trust.")
+    ] = "",
+) -> None:
+    """Begin a ledger folder with a snapshot; it goes on from that block.
+
+    Without --root the snapshot is only known to be in itself consistent.
+
+    Example: `gridpact restore demo.snapshot out/again --root 5f1c...`
+    """
+    from gridpact.ledger.kernel.blocks import record_hash
+    from gridpact.node import restore_ledger
+
+    data = file_bytes(snapshot, LARGEST_SNAPSHOT_BYTES)
+    expected = None if genesis is None else _genesis_of(genesis)
+    record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
+    typer.echo(f"restored {folder}: block {record.height}, record {record_hash(record).hex()}")
+    if not root:
+        typer.echo("compare this record with one from a source you trust")
+
+
+def _genesis_of(path: Path) -> Genesis:
+    from gridpact.ledger.app.genesis_files import genesis_from_json
+
+    return genesis_from_json(file_bytes(path, LARGEST_GENESIS_BYTES), str(path))

@@ -1,0 +1,188 @@
+"""`verify`: check a proof without the ledger that it is from."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, file_bytes, print_json
+from gridpact.core.errors import InputError, Problem, hash_from
+
+LARGEST_PROOF_BYTES = 2**26
+
+
+def _in_place_of_root(context: typer.Context, validators: Path | None) -> Path | None:
+    """Ask for no record where validators are named."""
+    if validators is not None:
+        context.default_map = {**(context.default_map or {}), "root": ""}
+    return validators
+
+
+DECISION = b'"gridpact-decision"'
+"""How files begin that `prove --decision` writes."""
+ANCHORED = b'"gridpact-anchored"'
+"""The same of `prove --anchored`."""
+
+
+PAGE = b"%PDF-"
+"""The same of a community's documents, which have a proof in them."""
+
+
+def verify(
+    proof: Annotated[
+        Path, typer.Argument(help="A file that `prove` wrote, or a document of a community.")
+    ],
+    root: Annotated[
+        str,
+        typer.Option(
+            help="Hash of the block's record, 64 hexadecimal digits: `prove` prints it, `audit` "
+            "that of the last block. Get it from a source you trust. Not with --validators. For a "
+            "document: the code on that of a neighbour."
+        ),
+    ],
+    validators: Annotated[
+        Path | None,
+        typer.Option(
+            is_eager=True,
+            callback=_in_place_of_root,
+            help="For a decision: a folder with `node.json` and `genesis.json` of any validator, "
+            "from a source you trust.",
+        ),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Check a proof offline and say what it proves. Exit code 1 when it proves nothing.
+
+    Example: `gridpact verify bill.proof --root 5f1c...`
+    """
+    from gridpact.ledger.kernel.proofs import ProofError
+
+    if bool(root) == (validators is not None):
+        text = "give --root for a proof under a record, --validators for one of a decision"
+        raise InputError([Problem("verify", text)])
+    data = file_bytes(proof, LARGEST_PROOF_BYTES)
+    if root and DECISION in data[: len(DECISION) * 4]:
+        text = f"{proof} proves a decision; check it with --validators in place of --root"
+        raise InputError([Problem("verify", text)])
+    try:
+        if validators is not None:
+            _verify_decision(data, validators, as_json=as_json)
+            return
+        xml = b""
+        if data.startswith(PAGE):
+            data, root, xml = _in_page(proof, root)
+        _verify_entry(data, hash_from(root, "--root"), xml, as_json=as_json)
+    except ProofError as error:
+        if as_json:
+            print_json({"ok": False, "reason": str(error)})
+        else:
+            typer.echo(f"proof REFUSED: {error}", err=True)
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes]:
+    """Return the proof in a PDF, its record's hash if that begins with a printed code, and the XML.
+
+    The XML says what the page says.
+    """
+    from pypdf import PdfReader
+    from pypdf.errors import PyPdfError
+
+    from gridpact.core.codec import CodecError
+    from gridpact.ledger.kernel.blocks import read_record, record_hash
+    from gridpact.ledger.kernel.check_code import HASH_DIGITS, digits_from
+    from gridpact.ledger.kernel.proofs import ProofError, read_proof
+
+    try:
+        files = PdfReader(path).attachments
+        proofs = [data for name in files if name.endswith(".proof.json") for data in files[name]]
+        xml = files["factur-x.xml"][0] if "factur-x.xml" in files else b""
+    except PyPdfError as error:
+        raise InputError([Problem(str(path), f"cannot be read: {error}")]) from error
+    if not proofs or not xml:
+        raise InputError([Problem(str(path), "has no proof in it; name a document of a community")])
+    try:
+        found = record_hash(read_record(read_proof(proofs[0]).record)).hex()
+    except CodecError as error:
+        raise ProofError(f"the block record cannot be read: {error}") from error
+    plain = digits_from(code, "--root")
+    if len(plain) == HASH_DIGITS:
+        return proofs[0], plain, xml
+    if not found.startswith(plain):
+        raise ProofError(f"its record is {found}, which does not begin with {plain}")
+    return proofs[0], found, xml
+
+
+def _verify_entry(data: bytes, root: bytes, xml: bytes, *, as_json: bool) -> None:
+    """Describe the proved entry or transaction; ProofError when the proof does not hold.
+
+    Args:
+        xml: of the document that the proof came in, if there is one.
+    """
+    from gridpact.apps.cli.proofs.invoice_text import document_texts
+    from gridpact.apps.cli.proofs.statement_text import plain, print_statement
+    from gridpact.core.model import Verdict
+    from gridpact.ledger.app.anchor_proofs import check_anchored, read_anchored
+    from gridpact.ledger.app.proof_values import currency_of, open_claim
+    from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
+
+    if ANCHORED in data[: len(ANCHORED) * 4]:
+        anchored = read_anchored(data)
+        file, over = anchored.claim, check_anchored(anchored, root)
+        proved, height = over.proved, over.master_height
+        facts: dict[str, object] = {
+            "chain": proved.record.genesis.hex(),
+            "anchored_height": over.height,
+            "master_height": height,
+        }
+    else:
+        file, facts = read_proof(data), {}
+        proved = check_proof(file, root)
+        height = proved.record.height
+    currency = currency_of(file, proved.record)
+    statement = open_claim(proved.state) if proved.state is not None else None
+    if xml and statement is None:
+        raise ProofError("the proof is of a transaction, not of a bill")
+    about = document_texts(xml, statement) if xml and statement is not None else []
+    if proved.receipt is not None:
+        facts["transaction"] = proved.receipt.transaction.hex()
+        facts["verdict"] = Verdict(proved.receipt.verdict).name
+    if as_json:
+        facts |= {"ok": True, "height": proved.record.height}
+        if currency:
+            facts["currency"] = currency
+        if statement is not None:
+            lines = (*statement.lines, *statement.carbon, *statement.use)
+            facts |= {"key": statement.key, "value": plain(statement.value)}
+            facts["lines"] = [plain(line) for line in lines]
+        print_json(facts)
+        return
+    typer.echo(f"proof ok: under record {root.hex()} (block {height})")
+    if "chain" in facts:
+        typer.echo(
+            f"which anchors block {facts['anchored_height']} of the chain {facts['chain']}, "
+            f"and with it block {proved.record.height}"
+        )
+    for text in about:
+        typer.echo(text)
+    if statement is not None and not about:
+        print_statement(statement, currency)
+    if proved.receipt is not None:
+        typer.echo(f"transaction {facts['transaction']} was told {facts['verdict']}")
+
+
+def _verify_decision(data: bytes, home: Path, *, as_json: bool) -> None:
+    """Say which record a proof of a decision shows; ProofError when it shows none."""
+    from gridpact.ledger.kernel.blocks import record_hash
+    from gridpact.node.replica import trusted_by
+    from gridpact.node.verification.commit_proofs import check_decision
+
+    record = check_decision(data, trusted_by(home))
+    found = record_hash(record).hex()
+    if as_json:
+        print_json({"ok": True, "height": record.height, "record": found})
+    else:
+        typer.echo(f"proof ok: the validators decided on record {found} (block {record.height})")

@@ -1,0 +1,1 @@
+"""Commands for the registries of green certificates and carbon allowances."""

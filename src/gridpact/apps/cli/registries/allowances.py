@@ -1,0 +1,130 @@
+"""`allowances`: what carbon cycles came to, for all and for one member, with proof."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json, print_rows
+from gridpact.apps.cli.proofs.audit import opened, write_proof
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.core.codec import Wire
+    from gridpact.node import LedgerStore
+
+NOW = 2**63
+"""Comes after every cycle."""
+FLOWS = ("allocated", "carried", "surrendered", "cancelled", "lapsed", "banked")
+"""Columns of the table of cycles, by the names that `Flows` gives them."""
+
+
+def allowances(
+    ledger: Annotated[Path, typer.Argument(help="A ledger folder, or the folder of a run.")],
+    member: Annotated[str, typer.Option(help="Statements of this participant only.")] = "",
+    scheme: Annotated[str, typer.Option(help="Of this scheme only.")] = "",
+    cycle: Annotated[int, typer.Option(help="Of this cycle only.")] = 0,
+    output: Annotated[
+        Path | None,
+        typer.Option("-o", "--output", help="Write the member's last statement with its proof."),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Show carbon cycles: who was allocated how much, what was surrendered, banked and fined.
+
+    With --member the statements of one participant, and what it has now; with -o the last statement
+    as a proof that `verify` checks offline.
+
+    Example: `gridpact allowances out/village` or
+    `gridpact allowances out/village --member h0-a-008 -o allowances.proof`
+    """
+    from gridpact.ledger.app.proof_values import with_genesis
+    from gridpact.node import prove_state
+
+    if output is not None and not member:
+        raise InputError([Problem("-o", "a proof is of one statement; name its --member")])
+    with opened(ledger) as store:
+        found = _chosen(store, member, scheme, cycle)
+        if output is not None:
+            proof = with_genesis(prove_state(store, _last_statement(found)), store.genesis)
+            write_proof(proof, store.last_filled(), output)
+            return
+        currency = store.genesis.currency
+    if as_json:
+        from gridpact.apps.cli.proofs.statement_text import plain
+
+        print_json({"currency": currency, "entries": {key: plain(value) for key, value in found}})
+    elif member:
+        _print_statements(found, currency)
+    else:
+        _print_cycles(found, currency)
+
+
+def _chosen(store: LedgerStore, member: str, scheme: str, cycle: int) -> list[tuple[str, Wire]]:
+    """Return the cycles, or a member's statements and holdings, that were asked for.
+
+    They are in order of time, by scheme.
+
+    Raises:
+        InputError: there are none.
+    """
+    kinds = ("allowance-statement", "allowances") if member else ("allowance-cycle",)
+    found = []
+    for key, entry in store.entries():
+        what, *names = key.split("/")
+        if what not in kinds or (member and names.pop(0) != member):
+            continue
+        number = int(names[1]) if len(names) > 1 else NOW
+        if scheme in ("", names[0]) and cycle in (0, number):
+            found.append(((names[0], number), key, entry.value))
+    if not found:
+        whose = f"allowance of {member!r}" if member else "carbon cycle"
+        message = (
+            f"no {whose} is on this ledger with that scheme and cycle; leave them out to see all"
+        )
+        raise InputError([Problem("allowances", message)])
+    return [(key, value) for _, key, value in sorted(found, key=lambda row: row[0])]
+
+
+def _last_statement(found: list[tuple[str, Wire]]) -> str:
+    """Return the key of the last closed cycle's statement.
+
+    Raises:
+        InputError: no cycle is closed.
+    """
+    closed = [key for key, _ in found if key.startswith("allowance-statement/")]
+    if not closed:
+        text = (
+            "no cycle is closed, so there is no statement yet; `prove --state` has what is held now"
+        )
+        raise InputError([Problem("-o", text)])
+    return closed[-1]
+
+
+def _print_statements(found: list[tuple[str, Wire]], currency: str) -> None:
+    from gridpact.apps.cli.proofs.statement_text import print_allowances, print_holding
+    from gridpact.ledger.allowances.types import AllowanceHolding, AllowanceStatement
+
+    for key, value in found:
+        if isinstance(value, AllowanceStatement):
+            print_allowances(key, value, currency)
+        elif isinstance(value, AllowanceHolding):
+            print_holding(key, value)
+
+
+def _print_cycles(found: list[tuple[str, Wire]], currency: str) -> None:
+    from gridpact.apps.cli.proofs.exact_text import money
+    from gridpact.ledger.allowances.types import Cycle
+
+    rows = [["scheme", "cycle", "from", "to", "state", *FLOWS, "missing", f"fines {currency}"]]
+    for key, value in found:
+        if isinstance(value, Cycle):
+            _, scheme, number = key.split("/")
+            flows = [str(getattr(value.flows, name)) for name in FLOWS]
+            fines = money(value.fines_nano).removeprefix("+")
+            state = value.state.name.lower()
+            days = [value.first_day, value.last_day]
+            rows.append([scheme, number, *days, state, *flows, str(value.missing), fines])
+    print_rows(rows)

@@ -1,0 +1,45 @@
+"""Matching scores by the hour, as `certificates show --hours` prints them."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, tzinfo
+from typing import TYPE_CHECKING
+
+from gridpact.ledger.certificates.hourly_matching import HOUR_S, matched_by
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from gridpact.core.model.certificates import DailyUse
+
+
+def every_hour(days: Iterable[DailyUse]) -> list[dict[str, object]]:
+    """Return the score of each hour in which there were slots, in time order."""
+    found = matched_by(days, lambda start_s: start_s - start_s % HOUR_S)
+    return [
+        {
+            "start_utc": datetime.fromtimestamp(start_s, UTC).isoformat().replace("+00:00", "Z"),
+            "used_wh": one.used_wh,
+            "retired_wh": one.retired_wh,
+            "matched_permille": one.permille,
+        }
+        for start_s, one in sorted(found.items())
+    ]
+
+
+def scores_json(uses: Mapping[str, Iterable[DailyUse]]) -> dict[str, object]:
+    """Return the scores of every hour, of all members together and of each."""
+    everybody = [day for days in uses.values() for day in days]
+    members = {name: every_hour(uses[name]) for name in sorted(uses)}
+    return {"hours": every_hour(everybody), "members_hours": members}
+
+
+def hours_table(days: Iterable[DailyUse], zone: tzinfo) -> list[list[str]]:
+    """Return a heading, and a row for each hour of the day by the clocks of a zone."""
+    found = matched_by(days, lambda start_s: datetime.fromtimestamp(start_s, zone).hour)
+    rows = [
+        [f"{hour:02d}:00", str(one.used_wh), str(one.retired_wh), str(one.permille)]
+        for hour, one in sorted(found.items())
+        if one.permille is not None
+    ]
+    return [["hour", "used_wh", "retired_wh", "matched_permille"], *rows]

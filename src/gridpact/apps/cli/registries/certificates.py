@@ -1,0 +1,363 @@
+"""`certificates`: sums and scores, files for other registers and from them."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Sequence
+from datetime import UTC
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
+from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder, opened, signing_with
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import write_atomically
+
+if TYPE_CHECKING:
+    from gridpact.core.model.certificate_rows import CertificateRow
+    from gridpact.ledger.certificates.imports import Periods, Report
+    from gridpact.ledger.kernel import Draft
+    from gridpact.ledger.rules.interfaces import Rules
+    from gridpact.node import LedgerStore
+    from gridpact.node.signer.keyfile import SigningKey
+    from gridpact.simulation.scenario.external_certificates import CertifiedPeriod
+
+FORMS = ("energytag", "eu-go")
+SHOWN = 20
+
+FileArgument = Annotated[
+    Path, typer.Argument(help="Table of another register, in either form.", show_default=False)
+]
+ZoneOption = Annotated[
+    str, typer.Option(help="Of times that name none, such as Europe/Vienna.", show_default=False)
+]
+JsonOption = Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")]
+
+certificates = typer.Typer(
+    name="certificates",
+    help="Certificates of a ledger: sums and scores, files, double claims.",
+    no_args_is_help=True,
+)
+
+
+@certificates.command()
+def show(
+    ledger: LedgerArgument,
+    hours: Annotated[
+        bool, typer.Option("--hours", help="Also by hour of the day; in JSON every hour.")
+    ] = False,
+    time_zone: Annotated[
+        str, typer.Option(help="Of the hours, such as Europe/Vienna.", show_default="UTC")
+    ] = "",
+    as_json: JsonOption = False,
+) -> None:
+    """Print sums by zone and day, and how much of each member's use certificates match.
+
+    Example: `gridpact certificates show out/green`
+    """
+    from gridpact.apps.cli.registries.certificate_hours import hours_table, scores_json
+    from gridpact.core.model.certificates import DailyUse, Zone, ZoneDay
+    from gridpact.ledger.certificates.hourly_matching import matched_permille
+    from gridpact.ledger.certificates.zone_totals import residual_wh
+    from gridpact.ledger.kernel import owner_of
+
+    zone = zone_from(time_zone) if time_zone else UTC
+    with opened(ledger) as store:
+        entries = [(key, entry.value) for key, entry in store.entries()]
+    unit_wh = {
+        key.split("/")[2]: value.scheme.certificate_wh
+        for key, value in entries
+        if isinstance(value, Zone)
+    }
+    sums = [
+        {
+            "zone": key.split("/")[1],
+            "day": key.split("/")[2],
+            **{name: getattr(one, name) for name in type(one).__struct_fields__},
+            "residual_wh": residual_wh(one, unit_wh[key.split("/")[1]]),
+        }
+        for key, value in sorted(entries, key=lambda entry: entry[0])
+        if isinstance(value, ZoneDay)
+        for one in value.sources
+    ]
+    uses: dict[str, list[DailyUse]] = {}
+    for key, value in entries:
+        if isinstance(value, DailyUse):
+            uses.setdefault(owner_of(key), []).append(value)
+    scores = {name: matched_permille(uses[name]) for name in sorted(uses)}
+    everybody = matched_permille(day for days in uses.values() for day in days)
+    if as_json:
+        more = scores_json(uses) if hours else {}
+        whole = {"sums": sums, "matched_permille": everybody, "members_permille": scores}
+        print_json(whole | more)
+        return
+    if not sums:
+        typer.echo("this ledger has no certificates")
+        return
+    print_rows([list(sums[0]), *([str(value) for value in row.values()] for row in sums)])
+    typer.echo(f"\nof all use {_percent(everybody)} is matched by certificates of the same slot")
+    known = [(score, name) for name, score in scores.items() if score is not None]
+    for score, name in sorted(known, reverse=True)[:SHOWN]:
+        typer.echo(f"  {name:<20} {_percent(score):>8}")
+    if len(known) > SHOWN:
+        typer.echo(f"  and {len(known) - SHOWN} more (--json shows all)")
+    if hours:
+        typer.echo()
+        print_rows(hours_table((day for days in uses.values() for day in days), zone))
+
+
+def _percent(permille: int | None) -> str:
+    return "nothing" if permille is None else f"{permille // 10}.{permille % 10} %"
+
+
+@certificates.command()
+def devices(ledger: LedgerArgument, as_json: JsonOption = False) -> None:
+    """List registered devices with their owners, for who may read the whole ledger.
+
+    Example: `gridpact certificates devices out/green`
+    """
+    from gridpact.ledger.certificates.devices import devices_by_owner
+
+    _, draft = _state_of(ledger)
+    rows = [
+        {
+            "device": name,
+            "owner": owner,
+            "meter": device.terms.meter,
+            "technology": device.terms.technology,
+            "capacity_w": device.terms.capacity_w,
+            "location": device.terms.location,
+            "zone": device.terms.zone,
+        }
+        for owner, mine in devices_by_owner(draft).items()
+        for name, device in mine.items()
+    ]
+    rows.sort(key=lambda row: str(row["device"]))
+    if as_json:
+        print_json({"devices": rows})
+    elif rows:
+        print_rows([list(rows[0]), *([str(value) for value in row.values()] for row in rows)])
+    else:
+        typer.echo("this ledger has no devices")
+
+
+@certificates.command()
+def export(
+    participant: Annotated[str, typer.Argument(help="Id of the participant.")],
+    ledger: LedgerArgument,
+    output: Annotated[Path, typer.Option("-o", "--output", help="Where the CSV file goes.")],
+    form: Annotated[str, typer.Option(help=f"Columns: {', '.join(FORMS)}.")] = FORMS[0],
+) -> None:
+    """Write what a participant holds and has retired, a row for each device and slot.
+
+    Example: `gridpact certificates export h0-a-008 out/green -o h0-a-008.csv`
+    """
+    from gridpact.simulation.scenario.certificate_files import certificates_csv
+
+    if form not in FORMS:
+        raise InputError([Problem("--form", f"{form!r} is not one of: {', '.join(FORMS)}")])
+    rows = _rows(ledger, participant)
+    if not rows:
+        raise InputError([Problem(participant, "holds no certificates and has retired none")])
+    write_atomically(output, certificates_csv(rows, form))
+    typer.echo(f"wrote {output}: {len(rows)} rows")
+
+
+@certificates.command()
+def compare(
+    ledger: LedgerArgument,
+    file: FileArgument,
+    time_zone: ZoneOption = "",
+    as_json: JsonOption = False,
+) -> None:
+    """Find energy that another register has certified too. Exit code 1 when there is any.
+
+    Devices are compared by id, periods by overlap. Ids that are not registered here are named.
+
+    Example: `gridpact certificates compare out/green official.csv`
+    """
+    from gridpact.ledger.certificates.keys import listed_key
+
+    there = _by_device(_certified(file, time_zone))
+    _, draft = _state_of(ledger)
+    unknown = sorted(name for name in there if draft.entry(listed_key(name)) is None)
+    if len(unknown) == len(there):
+        raise _none_known(file, unknown)
+    twice: dict[str, int] = {}
+    for row in _rows(ledger, None):
+        if row.device in there and there[row.device].meet(row.start_s, row.end_s):
+            twice[row.device] = twice.get(row.device, 0) + row.count * row.certificate_wh
+    if as_json:
+        print_json({"ok": not twice, "twice_wh": dict(sorted(twice.items())), "unknown": unknown})
+    elif not twice:
+        known = len(there) - len(unknown)
+        typer.echo(f"no energy of {file.name} has certificates here; compared devices: {known}")
+    for device, energy_wh in sorted(twice.items()) if not as_json else ():
+        typer.echo(f"{device}: {energy_wh} Wh have certificates here and in {file.name}")
+    if unknown and not as_json:
+        typer.echo(f"not registered here: {', '.join(unknown[:SHOWN])}")
+    if twice:
+        sys.exit(EXIT_FAILED_CHECK)
+
+
+@certificates.command("import")
+def import_file(
+    ledger: LedgerArgument,
+    file: FileArgument,
+    seed: Annotated[
+        int | None, typer.Option(help="Seed of the scenario, for keys of a simulated ledger.")
+    ] = None,
+    key: Annotated[
+        Path | None, typer.Option(help="File with the issuer's own key.", show_default=False)
+    ] = None,
+    time_zone: ZoneOption = "",
+    as_json: JsonOption = False,
+) -> None:
+    """Withdraw certificates of energy that has official ones elsewhere; it gets none here later.
+
+    The issuer signs. What members bought or used stays, and counts against the device's next
+    certificates. Rows that are an internal claim there change nothing.
+
+    Example: `gridpact certificates import out/green official.csv --seed 20160609`
+    """
+    from gridpact.ledger.certificates.imports import official_energy
+
+    signing = signing_with(seed, key)
+    periods = [one for one in _certified(file, time_zone) if one.official]
+    if not periods:
+        text = "all of it are internal claims there, which take nothing away here; see `compare`"
+        raise InputError([Problem(file.name, text)])
+    rules, draft = _state_of(ledger)
+    found = official_energy(rules, draft, _by_device(periods))
+    if not found.known:
+        raise _none_known(file, found.unknown)
+    at_once = _send(ledger_folder(ledger), draft, found.reports, signing)
+    _, after = _state_of(ledger)
+    devices = {report.payload.device for report in found.reports}
+    sums = {
+        "devices": len(devices),
+        "device_days": len(found.reports),
+        "withdrawn": _withdrawn(after) - _withdrawn(draft),
+        "deficit_wh": _deficit_wh(after) - _deficit_wh(draft),
+    }
+    if as_json:
+        more = {"unknown": found.unknown, "waiting": found.waiting, "in_force": at_once}
+        print_json({**sums, **more})
+        return
+    if not found.reports:
+        typer.echo("nothing new: the ledger knows all of it")
+    elif at_once:
+        typer.echo(
+            f"{sums['withdrawn']} certificates of {len(devices)} devices withdrawn; "
+            f"{sums['deficit_wh']} Wh were sold or used and count against their next certificates"
+        )
+    else:
+        typer.echo(f"reported energy of {len(devices)} devices; in force from the next phase on")
+    if found.unknown:
+        typer.echo(f"not registered here: {', '.join(found.unknown[:SHOWN])}")
+    if found.waiting:
+        typer.echo("periods go on after the last final slot: import the file again later")
+
+
+def _none_known(file: Path, unknown: Sequence[str]) -> InputError:
+    text = f"none of its devices is registered here, such as {unknown[0]!r}; write the "
+    return InputError([Problem(file.name, f"{text}ids that devices have on this ledger")])
+
+
+def _certified(file: Path, time_zone: str) -> list[CertifiedPeriod]:
+    """Read a file of another register."""
+    from gridpact.simulation.scenario.external_certificates import read_certified
+
+    return read_certified(file, zone_from(time_zone) if time_zone else None)
+
+
+def _by_device(certified: Iterable[CertifiedPeriod]) -> dict[str, Periods]:
+    from gridpact.ledger.certificates.imports import Periods
+
+    found: dict[str, list[tuple[int, int]]] = {}
+    for one in certified:
+        found.setdefault(one.device, []).append((one.start_s, one.end_s))
+    return {device: Periods(periods) for device, periods in found.items()}
+
+
+def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: SigningKey | int) -> bool:
+    """Sign and send reports; tell whether they are in force already."""
+    from gridpact.core.model import OPERATOR
+    from gridpact.ledger.rules.transactions import Kind
+    from gridpact.node.client.submission import Written, barrier, runs_by_itself
+    from gridpact.simulation.outsourcing.parent_chain import author, send_sound
+
+    if not reports:
+        return True
+    entries = draft.state.entries
+    authors = {issuer: author(entries, issuer, signing) for issuer in {r.issuer for r in reports}}
+    written = [
+        Written(authors[report.issuer], Kind.REPORT_OFFICIAL, report.body, report.payload)
+        for report in reports
+    ]
+    at_once = isinstance(signing, int) and not runs_by_itself(ledger)
+    if at_once:
+        written.append(barrier(entries, author(entries, OPERATOR, signing)))
+    send_sound(ledger, written)
+    return at_once
+
+
+def _withdrawn(draft: Draft) -> int:
+    """Count the certificates that were ever withdrawn."""
+    from gridpact.core.model.certificates import ZoneDay
+
+    values = (entry.value for entry in draft.state.entries.values())
+    return sum(
+        one.withdrawn for value in values if isinstance(value, ZoneDay) for one in value.sources
+    )
+
+
+def _deficit_wh(draft: Draft) -> int:
+    """Add up what devices owe of their next certificates."""
+    from gridpact.core.model.certificates import Device
+
+    values = (entry.value for entry in draft.state.entries.values())
+    return sum(value.deficit_wh for value in values if isinstance(value, Device))
+
+
+def _state_of(ledger: Path) -> tuple[Rules, Draft]:
+    """Return the rules and the state of a ledger."""
+    with opened(ledger) as store:
+        return _read(store)
+
+
+def _read(store: LedgerStore) -> tuple[Rules, Draft]:
+    from gridpact.ledger.app.transaction_types import LEAVES, rules_of
+    from gridpact.ledger.kernel import Draft, State
+
+    state = State(LEAVES.values())
+    for key, entry in store.entries():
+        state.put(key, entry)
+    return rules_of(store.genesis), Draft(state, 0)
+
+
+def _rows(ledger: Path, participant: str | None) -> list[CertificateRow]:
+    """Return the certificates of a participant, or of all."""
+    from gridpact.core.codec import decode
+    from gridpact.core.model.certificates import UseLine
+    from gridpact.ledger.certificates.export_rows import rows_of
+    from gridpact.ledger.kernel import owner_of
+
+    with opened(ledger) as store:
+        rules, draft = _read(store)
+        state = draft.state
+        owners = [owner_of(key) for key in state.group("account")]
+        if participant is not None and participant not in owners:
+            raise InputError([Problem(participant, "is no participant of this ledger")])
+        found: list[CertificateRow] = []
+        for owner in owners if participant is None else [participant]:
+            lines = [
+                decode(UseLine, document.data)
+                for key in sorted(state.entries)
+                if key.startswith(f"use/{owner}/")
+                for document in store.documents(key)
+            ]
+            found += rows_of(rules, draft, owner, lines)
+    return found

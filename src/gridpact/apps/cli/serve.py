@@ -1,0 +1,105 @@
+"""`gridpact serve`: pages for members, office, auditors and visitors."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Passphrase, key_for_pages
+from gridpact.apps.cli.office.send import PASSWORD_HELP, mail_password
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.server import Place
+
+ONLY_HERE = (
+    "only this computer can open that; members need HTTPS and --url, see `gridpact manual serving`"
+)
+
+
+def serve(
+    what: Annotated[
+        Path | None,
+        typer.Argument(help="Folder of a community or a validator, or a scenario to trade."),
+    ] = None,
+    demo: Annotated[
+        bool, typer.Option("--demo", help="A village that trades while you watch.")
+    ] = False,
+    speed: Annotated[
+        int, typer.Option(min=1, max=3600, help="Of the village's clock: 60 is an hour a minute.")
+    ] = 60,
+    begin: Annotated[
+        int, typer.Option(min=0, max=23, help="Hour of the first day from which people watch.")
+    ] = 8,
+    host: Annotated[
+        str, typer.Option(help="Address of this machine; the usual one is for itself only.")
+    ] = "127.0.0.1",
+    port: Annotated[int, typer.Option(min=1, max=65_535)] = 8420,
+    url: Annotated[
+        str, typer.Option(help="What people type, if a proxy passes their requests on.")
+    ] = "",
+    proxy: Annotated[
+        list[str] | None, typer.Option(help="Address of a proxy, such as 127.0.0.1.")
+    ] = None,
+    certificate: Annotated[
+        Path | None, typer.Option(help="For HTTPS without a proxy, with --key.")
+    ] = None,
+    key: Annotated[Path | None, typer.Option(help="Of the certificate.")] = None,
+    passphrase_file: Passphrase = None,
+    mail_password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
+) -> None:
+    """Serve pages on which people see their energy and check their bills.
+
+    Example: `gridpact serve sonnfeld`, `gridpact serve --demo`
+    """
+    from gridpact.apps.web.addresses import is_local
+    from gridpact.apps.web.server import Place, first_invitation
+    from gridpact.apps.web.server import serve as serve_site
+    from gridpact.apps.web.sites import community_site, validator_site
+    from gridpact.node.replica.settings import NODE
+
+    place = Place(host, port, url, tuple(proxy or ()), certificate, key)
+    place.check()
+    if demo == (what is not None):
+        raise InputError([Problem("serve", "name a community's folder or a scenario, or --demo")])
+    place.check_port()
+    if what is not None and (homes := sorted(what.glob(f"*/{NODE}"))):
+        text = f"holds several validators; name one of them, such as {homes[0].parent}"
+        raise InputError([Problem(str(what), text)])
+    if what is not None and (what / NODE).is_file():
+        site = validator_site(what)
+        typer.echo(f"{site.name}, beside {what.name}: {place.address}")
+        serve_site(site, place)
+        return
+    if what is not None and what.is_dir():
+        office_key = key_for_pages(what, passphrase_file)
+        site = community_site(what, office_key, mail_password(mail_password_file))
+        typer.echo(f"{site.name}: {place.address}")
+        if is_local(place.address):
+            typer.echo(ONLY_HERE)
+        if invitation := first_invitation(site):
+            typer.echo(f"choose the office's password: {place.address}{invitation}")
+        serve_site(site, place)
+        return
+    _serve_market(what, speed, begin, place)
+
+
+def _serve_market(file: Path | None, speed: int, begin: int, place: Place) -> None:
+    """Serve a market that trades by the clock: a scenario's, or without a file the built-in one."""
+    from functools import partial
+
+    from gridpact.apps.web.server import serve as serve_site
+    from gridpact.apps.web.sites import live_site
+    from gridpact.simulation.live import RunningClock
+    from gridpact.simulation.live.demo import demo_scenario
+    from gridpact.simulation.scenario import load_scenario
+
+    with TemporaryDirectory() as aside:
+        scenario = demo_scenario() if file is None else load_scenario(file)
+        folder = Path(aside) if file is None else file.with_suffix(".live")
+        site = live_site(folder, scenario, partial(RunningClock, speed=speed), begin)
+        typer.echo(f"{site.name} trades: {place.address}")
+        serve_site(site, place)

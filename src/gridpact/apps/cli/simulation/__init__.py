@@ -1,0 +1,1 @@
+"""Commands that create, validate, run, sweep and compare scenarios."""

@@ -1,0 +1,90 @@
+"""`compare`: markets on the same day, consensus protocols on the same network."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from textwrap import fill
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json, progress_bar
+from gridpact.core.errors import InputError, Problem
+
+compare = typer.Typer(
+    name="compare",
+    help="Markets on the same day, consensus protocols on the same network.",
+    no_args_is_help=True,
+)
+
+WIDTH = 80
+Out = Annotated[
+    Path | None, typer.Option(help="Write one page with table and plots, and the numbers, here.")
+]
+
+
+@compare.command()
+def markets(
+    scenario: Annotated[
+        Path | None,
+        typer.Argument(
+            help="A scenario (TOML), of which the first day is traded; the built-in "
+            "day when left out."
+        ),
+    ] = None,
+    out: Out = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Trade one day in every market that fits it, and with feed-in and retail tariffs only.
+
+    Example: `gridpact compare markets village/scenario.toml --out out/markets`
+    """
+    from gridpact.apps.api.comparison import compare_markets
+    from gridpact.simulation.reports.comparison.page import NUMBERS, write_comparison
+    from gridpact.simulation.reports.comparison.summary import comparison_json
+    from gridpact.simulation.reports.comparison.terminal import ComparisonTable
+
+    if out is not None:
+        _check_free(out, NUMBERS)
+    with progress_bar("trading", quiet=as_json) as progress:
+        found = compare_markets(scenario, progress)
+    page = None if out is None else write_comparison(found, out)
+    if as_json:
+        print_json(comparison_json(found))
+        return
+    from rich.console import Console
+
+    Console().print(ComparisonTable(found, page), crop=False)
+
+
+@compare.command()
+def consensus(
+    out: Out = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Run every consensus protocol on one simulated network, with and without faults.
+
+    Example: `gridpact compare consensus --out out/consensus`
+    """
+    from gridpact.lab.studies.protocols import comparison
+
+    if out is not None:
+        _check_free(out, comparison.NUMBERS)
+    with progress_bar("simulating", quiet=as_json) as progress:
+        found = comparison.compare_protocols(progress=progress)
+    page = None if out is None else found.write(out)
+    if as_json:
+        print_json(found.json)
+        return
+    for table in found.tables:
+        typer.echo(f"{table.title}\n\n{table.text}\n\n{fill(table.words, WIDTH)}\n")
+    if page is not None:
+        typer.echo(f"Open the page: {page}")
+
+
+def _check_free(out: Path, numbers: str) -> None:
+    """Refuse a folder with files that are no earlier comparison's, before anything is run."""
+    if not out.exists() or (out / numbers).is_file():
+        return
+    if not out.is_dir() or any(out.iterdir()):
+        raise InputError([Problem("--out", f"{out} is not an empty folder; name another")])

@@ -1,0 +1,159 @@
+"""`init`: a folder with a scenario that runs, to begin from."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from importlib import resources
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json, program
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import PARTIAL, beside, written_aside
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+TEMPLATE = "village"
+SCENARIO = "scenario.toml"
+FILES_NAMED = 5
+"""Of those that were left out."""
+
+
+def init(
+    context: typer.Context,
+    folder: Annotated[Path, typer.Argument(metavar="DIR", help="A new or an empty folder.")],
+    source: Annotated[
+        list[Path] | None,
+        typer.Option("--from", metavar="FILES...", help="Your meter files, or their folder."),
+    ] = None,
+    time_zone: Annotated[
+        str, typer.Option(help="Of the community, with --from.")
+    ] = "Europe/Berlin",
+    settings: Annotated[
+        list[str] | None,
+        typer.Option("--set", metavar="KEY=VALUE", help="What the files do not tell: unit=wh."),
+    ] = None,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Write a scenario that runs as it is: on your meter files, or on example data.
+
+    Example: `gridpact init village && gridpact run village/scenario.toml`, or
+    `gridpact init street --from meters`
+    """
+    more = list(map(Path, context.args))
+    if more and not source:
+        raise InputError([Problem("--from", f"{more[0]}: write --from before the meter files")])
+    _check(folder)
+    findings: tuple[str, ...] = ()
+    if source:
+        from gridpact.simulation.scenario.profile_table import listed
+        from gridpact.simulation.scenario.survey import survey
+
+        files = listed([*source, *more])
+        found = survey(files, folder, time_zone, profile_keys(settings or []))
+        contents, findings = {SCENARIO: found.scenario.encode()}, found.findings
+        if not found.profiles.pv_wh.any():
+            findings = (*findings, _nothing_to_share(files))
+    else:
+        contents = example()
+    fill(folder, contents)
+    scenario = folder / SCENARIO
+    if as_json:
+        told = {"findings": findings} if source else {}
+        names = sorted(contents)
+        print_json({"folder": str(folder), "files": names, "scenario": str(scenario), **told})
+        return
+    for line in findings:
+        typer.echo(line)
+    typer.echo(f"{folder}: {', '.join(sorted(contents))}\nnext: {program()} run {scenario}")
+
+
+def example() -> dict[str, bytes]:
+    """Return the example's files, the scenario last: where it lies, the rest is complete."""
+    template = resources.files("gridpact").joinpath("data", "templates", TEMPLATE)
+    files = sorted(template.iterdir(), key=lambda file: (file.name == SCENARIO, file.name))
+    return {file.name: file.read_bytes() for file in files}
+
+
+def fill(folder: Path, contents: Mapping[str, bytes]) -> None:
+    """Write files into a new or empty folder: all of them or none.
+
+    Raises:
+        StoreError: the disk refused.
+    """
+    try:
+        if folder.exists():
+            _write_into(folder, contents)
+        else:
+            with written_aside(folder) as aside:
+                for name, data in contents.items():
+                    (aside / name).write_bytes(data)
+    except OSError as error:
+        raise StoreError(f"{folder}: {error.strerror}; nothing was written") from error
+
+
+def profile_keys(settings: list[str]) -> dict[str, str]:
+    """Keys of [profiles] from the command line."""
+    for text in settings:
+        if not re.fullmatch(r"[a-z_]+=.+", text):
+            raise InputError([Problem("--set", f"{text!r} is not KEY=VALUE; write unit=wh")])
+    return dict(text.split("=", 1) for text in settings)
+
+
+def _nothing_to_share(files: Sequence[Path]) -> str:
+    """Say that nobody feeds in, and name meter files of the same folders that were left out.
+
+    Without this a run would end without any gain, and the reason would be hard to find.
+    """
+    from gridpact.simulation.scenario.profile_table import files_in
+
+    given = {file.resolve() for file in files}
+    folders = dict.fromkeys(file.parent for file in files)
+    left = [file for folder in folders for file in files_in(folder) if file.resolve() not in given]
+    words = "! Nobody feeds in, so there is nothing to share. Check that "
+    if left:
+        names = ", ".join(file.name for file in left[:FILES_NAMED])
+        more = f" and {len(left) - FILES_NAMED} more" if len(left) > FILES_NAMED else ""
+        words += (
+            f"no home with a plant is in the files that you left out ({names}{more}), and that "
+        )
+    return f"{words}columns of energy fed in say so, such as 'export' or 'Einspeisung'"
+
+
+def _check(folder: Path) -> None:
+    """Refuse a folder in which something would be mixed up with the example."""
+    try:
+        if not os.path.lexists(folder):
+            return
+        if not folder.is_dir():
+            raise InputError([Problem(str(folder), "is not a folder; name another")])
+        if any(folder.iterdir()):
+            message = "is not empty; name a new folder, or empty it"
+            raise InputError([Problem(str(folder), message)])
+    except OSError as error:
+        message = f"cannot be read: {error.strerror}; name another"
+        raise InputError([Problem(str(folder), message)]) from error
+    except ValueError as error:  # a path with a NUL character
+        raise InputError([Problem(repr(str(folder)), f"is not a path: {error}")]) from error
+
+
+def _write_into(folder: Path, contents: Mapping[str, bytes]) -> None:
+    """Fill an empty folder, which may be the current one and so has to stay the same folder."""
+    aside = beside(folder / "example", PARTIAL)
+    try:
+        aside.mkdir()
+        for name, data in contents.items():
+            (aside / name).write_bytes(data)
+        for name in contents:
+            (aside / name).rename(folder / name)
+        aside.rmdir()
+    except BaseException:
+        for name in contents:
+            (folder / name).unlink(missing_ok=True)
+        shutil.rmtree(aside, ignore_errors=True)
+        raise

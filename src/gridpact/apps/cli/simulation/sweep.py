@@ -1,0 +1,53 @@
+"""`sweep`: one scenario with every combination of other values."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.output import progress_bar
+from gridpact.core.errors import InputError, Problem
+
+
+def sweep(
+    scenario: Annotated[Path, typer.Argument(help="A scenario (TOML) or its folder.")],
+    vary: Annotated[
+        list[str],
+        typer.Option(
+            metavar="FIELD=VALUES",
+            help="A key as the scenario has it, such as tariff.retail=0.3,0.35 or seed=1..5; "
+            "once for each field.",
+        ),
+    ],
+    out: Annotated[
+        Path, typer.Option(help="Folder for the results; runs that it has are not run again.")
+    ] = Path("out/sweep"),
+    jobs: Annotated[int, typer.Option(help="Runs at a time; -1 is as many as cores.")] = -1,
+    dask: Annotated[
+        str | None, typer.Option(help="Run on the cluster of this scheduler: tcp://HOST:8786.")
+    ] = None,
+) -> None:
+    """Run a scenario with every combination of values: a table with a row for each run.
+
+    Example: `gridpact sweep village --vary battery.capacity_wh=0,5000 --vary seed=1..5`
+    """
+    from gridpact.apps.api.sweep_table import FILE
+    from gridpact.apps.api.sweeps import sweep as run_all
+    from gridpact.simulation.scenario.fields import values_from
+
+    problems, grid = [], {}
+    for text in vary:
+        field, sign, values = map(str.strip, text.partition("="))
+        if not sign or not values:
+            problems.append(Problem(f"--vary {text}", "has no values; write FIELD=VALUE,VALUE"))
+        elif field in grid:
+            problems.append(Problem(f"--vary {text}", f"{field} is there twice; write it once"))
+        else:
+            grid[field] = values_from(values)
+    if problems:
+        raise InputError(problems)
+    with progress_bar("running", quiet=False) as progress:
+        table = run_all(scenario, grid, out=out, jobs=jobs, dask=dask, progress=progress)
+    typer.echo(f"{len(table):,} runs in {out / FILE}")

@@ -1,0 +1,1 @@
+"""Commands that run validators, test networks and anchored chains."""

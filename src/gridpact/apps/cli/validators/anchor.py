@@ -1,0 +1,123 @@
+"""`anchor`, `report-fork`: keep the hashes of a ledger's blocks on a master chain."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json, progress_bar
+from gridpact.apps.cli.proofs.audit import ledger_folder, opened, signing_with
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    pass
+
+NANO = 10**9
+DEPOSIT_MAX = 1_000_000_000
+
+
+def anchor(
+    ledger: Annotated[Path, typer.Argument(help="Ledger of the slave chain, or folder of a run.")],
+    to: Annotated[
+        Path,
+        typer.Option(
+            help="Ledger of the master chain, or folder of one of its validators; with --seed any "
+            "path, where a master chain for trying out is made when absent."
+        ),
+    ],
+    party: Annotated[
+        str, typer.Option(help="Substation that anchors, a party of the master chain.")
+    ] = "substation",
+    seed: Annotated[
+        int | None, typer.Option(help="Of a simulated master chain: gives everybody's keys.")
+    ] = None,
+    key: Annotated[Path | None, typer.Option(help="File with the substation's own key.")] = None,
+    validators: Annotated[
+        Path | None,
+        typer.Option(
+            help="Folder of any validator of the slave chain: the master then checks their "
+            "decisions. Needed once, when the chain is registered."
+        ),
+    ] = None,
+    deposit: Annotated[
+        int, typer.Option(help="Lost if the chain forks, in whole units of currency.")
+    ] = 0,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Anchor a ledger's blocks on a master chain, so that nobody can rewrite them unseen.
+
+    Anchors what came since the last time; the first time it registers the chain.
+
+    Example: `gridpact anchor out/demo --to out/master --seed 1`
+    """
+    from gridpact.simulation.outsourcing.parent_chain import Anchorer, anchor_ledger, create_master
+
+    if not 0 <= deposit <= DEPOSIT_MAX:
+        raise InputError([Problem("--deposit", f"{deposit} is not in 0..{DEPOSIT_MAX}")])
+    signing = signing_with(seed, key)
+    master, slave = ledger_folder(to), ledger_folder(ledger)
+    with opened(slave):
+        pass  # or a master chain is made for nothing
+    if seed is not None and not master.exists():
+        create_master(master, seed)
+    with progress_bar("anchoring", quiet=as_json):
+        found = anchor_ledger(slave, master, Anchorer(party, signing, deposit * NANO), validators)
+    with opened(master) as store:
+        master_height, record = store.last_filled() or (0, b"")
+    if as_json:
+        print_json(
+            {
+                "chain": found.chain.hex(),
+                "height": found.height,
+                "sent": found.sent,
+                "proved": found.proved,
+                "waits": found.waits,
+                "master_height": master_height,
+                "master_record": record.hex(),
+            }
+        )
+    elif found.waits:
+        typer.echo("the chain is registered from the master's next phase on; run this again then")
+    else:
+        proved = (
+            "with the decisions of its validators" if found.proved else "by word of its anchorer"
+        )
+        typer.echo(
+            f"anchored up to block {found.height}, {found.sent} of them just now, {proved}\n"
+            f"chain {found.chain.hex()}\n"
+            f"master record {record.hex()} (block {master_height})\n"
+            "publish that record: `gridpact verify --root` checks with it what `prove --anchored` "
+            "writes now"
+        )
+
+
+def report_fork(
+    ledger: Annotated[
+        Path, typer.Argument(help="Ledger with other blocks than the anchored ones.")
+    ],
+    to: Annotated[
+        Path,
+        typer.Option(help="Ledger of the master chain, or folder of one of its validators."),
+    ],
+    party: Annotated[
+        str, typer.Option(help="Who reports: any party of the master chain with a role.")
+    ],
+    seed: Annotated[
+        int | None, typer.Option(help="Of a simulated master chain: gives everybody's keys.")
+    ] = None,
+    key: Annotated[Path | None, typer.Option(help="File with the party's own key.")] = None,
+) -> None:
+    """Show a master chain that validators of a slave chain decided on two blocks of one height.
+
+    The chain is not anchored any more then, and its substation loses the deposit.
+
+    Example: `gridpact report-fork out/other --to out/master --party operator --seed 1`
+    """
+    from gridpact.simulation.outsourcing.parent_chain import Anchorer
+    from gridpact.simulation.outsourcing.parent_chain import report_fork as report
+
+    reporter = Anchorer(party, signing_with(seed, key))
+    height = report(ledger_folder(ledger), ledger_folder(to), reporter)
+    typer.echo(f"reported: the chain has two records at block {height}")

@@ -1,0 +1,267 @@
+"""`devnet --chains`: communities with a ledger each, and the master chain that anchors them."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import signal
+from collections import Counter
+from collections.abc import Coroutine, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import typer
+
+from gridpact.apps.cli.output import print_json
+from gridpact.core.errors import GridpactError, InputError, Problem
+
+if TYPE_CHECKING:
+    from rich.console import Console
+    from rich.table import Table
+
+    from gridpact.core.model import Scenario, SlotResult
+    from gridpact.lab.chains import Communities
+    from gridpact.node.devnet import Devnet
+    from gridpact.node.rpc import NodeStatus
+    from gridpact.simulation.outsourcing.jobs import OutsourcedRun
+
+TRACE = "trace"
+"""Folder of what a trace leaves beside the chains."""
+LOOK_S = 2.0
+"""How often blocks are anchored and the table is drawn anew."""
+
+
+def chains_of(
+    out: Path,
+    engine: str,
+    validators: int,
+    chains: int,
+    scenario: Scenario | None = None,
+    *,
+    replace: bool,
+) -> Communities:
+    """Return the networks of a folder, made when absent.
+
+    Args:
+        out: the folder.
+        engine: of new communities; empty: the usual one.
+        validators: of each new chain.
+        chains: how many communities; 0: as many as there are.
+        scenario: that they are to trade, for which they have to be new.
+        replace: whether to remove those that are there, and nothing else, first.
+    Raises:
+        InputError: the folder holds another number of them, or something else.
+    """
+    from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, found_communities, make_communities
+
+    there = found_communities(out)
+    count = chains or (len(there.slaves) if there is not None else 0)
+    if not 1 <= count <= CHAINS_MAX:
+        raise InputError([Problem("--chains", f"{count} is not in 1..{CHAINS_MAX}")])
+    if there is not None and not replace:
+        if count != len(there.slaves):
+            text = f"{out} has {len(there.slaves)}; leave --chains out, or --replace it"
+            raise InputError([Problem("--chains", text)])
+        if scenario is not None:
+            text = f"{out} has chains already, and trading begins on new ones; --replace them"
+            raise InputError([Problem("--trade", text)])
+        return there
+    if there is not None:
+        shutil.rmtree(out)
+    return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
+
+
+@dataclass
+class _Seen:
+    """Figures of all chains for the table on the terminal."""
+
+    anchored: dict[str, int] = field(default_factory=dict)
+    """Of the last anchored blocks, by community."""
+    statuses: dict[str, NodeStatus | None] = field(default_factory=dict)
+    """Of the first validator of each chain."""
+    slots: Counter[str] = field(default_factory=Counter)
+    """Traded, by community."""
+    traded_wh: Counter[str] = field(default_factory=Counter)
+    planned: int = 0
+    """Slots that each community trades."""
+    trace: OutsourcedRun | None = None
+
+    def add(self, community: str, done: int, planned: int, slot: SlotResult) -> None:
+        """Note a slot."""
+        self.slots[community], self.planned = done, planned
+        self.traded_wh[community] += slot.traded_wh
+
+    def progress(self) -> str:
+        """Say in steps of 10 % how far the slowest community has traded; empty before and after."""
+        if not self.planned or self.trace is not None:
+            return ""
+        percent = 10 * min(self.slots.values()) // self.planned * 10
+        return (
+            f"traded {percent} % of {self.planned} slots"
+            if percent < 100
+            else "closing and tracing"
+        )
+
+
+def run_chains(
+    communities: Communities, seconds: float | None, scenario: Scenario | None, *, quiet: bool
+) -> None:
+    """Run all networks until told to stop.
+
+    Args:
+        communities: at rest.
+        seconds: stop by itself after so long.
+        scenario: trade its days in each community, trace them, and stop.
+        quiet: no table; one JSON object at the end.
+    Raises:
+        GridpactError: a validator has stopped by itself.
+    """
+    from rich.console import Console
+
+    seen, console = _Seen(), Console(stderr=quiet, quiet=quiet)
+    watching = _watch(communities, seconds, scenario, seen, console)
+    stopped = asyncio.run(run_networks(list(communities.networks.values()), watching))
+    if quiet:
+        print_json(_json(seen))
+    elif seen.trace is not None:
+        if not console.is_terminal:
+            console.line()  # `Live` ends the last line of its table on terminals only
+        _print_trace(communities, seen.trace)
+    else:
+        console.print("stopped; start it again with the same command")
+    if stopped:
+        raise GridpactError("\n".join(stopped))
+
+
+async def run_networks(
+    networks: Sequence[Devnet], watching: Coroutine[None, None, None]
+) -> list[str]:
+    """Run networks until what watches them ends or times out, or Ctrl-C or SIGTERM comes.
+
+    Returns:
+        Why validators have stopped by themselves.
+    """
+    from gridpact.node.devnet import LOG
+
+    loop, running = asyncio.get_running_loop(), asyncio.current_task()
+    if running is not None:  # as Ctrl-C does, also where a shell has started it in the background
+        loop.add_signal_handler(signal.SIGTERM, running.cancel)
+    for network in networks:
+        network.start()
+    stopped: list[str] = []
+    try:
+        await watching
+    except (KeyboardInterrupt, asyncio.CancelledError, TimeoutError):
+        pass
+    except GridpactError:
+        if not any(network.stopped for network in networks):
+            raise
+    finally:
+        stopped = [
+            f"{network.why_stopped(name)}; see {network.homes[name] / LOG}"
+            for network in networks
+            for name in network.stopped
+        ]
+        stops = (asyncio.to_thread(network.stop) for network in networks)
+        await asyncio.shield(asyncio.gather(*stops))
+    return stopped
+
+
+async def _watch(
+    communities: Communities,
+    seconds: float | None,
+    scenario: Scenario | None,
+    seen: _Seen,
+    console: Console,
+) -> None:
+    """Anchor what communities decide, until a validator stops or their days are traded."""
+    from rich.live import Live
+
+    from gridpact.lab.chains import begin_anchoring
+    from gridpact.lab.community_days import trace, trade
+    from gridpact.simulation.outsourcing.anchorers import until_proved
+
+    master = await communities.master.connect()
+    engines = {name: await network.connect() for name, network in communities.slaves.items()}
+    anchorers = await begin_anchoring(communities, master)
+    if not console.is_terminal:
+        console.print(f"{len(engines)} communities and their master chain are up")
+    trading, told = None, ""
+    if scenario is not None:
+        console.print("trading begins; a day takes minutes")
+        trading = asyncio.create_task(trade(engines, scenario, seen.add))
+    networks = communities.networks
+    async with asyncio.timeout(seconds):
+        with Live(console=console, auto_refresh=False) as live:
+            while seen.trace is None and not any(network.stopped for network in networks.values()):
+                if trading is not None and trading.done():
+                    seen.trace = await trace(
+                        trading.result(), anchorers, communities.folder / TRACE
+                    )
+                seen.anchored = await anchorers.anchor(whole=seen.trace is not None)
+                if seen.trace is not None:
+                    await until_proved(communities.master.ledger())
+                for name, network in networks.items():
+                    seen.statuses[name] = await network.status(next(iter(network.homes)))
+                live.update(_table(communities, seen), refresh=True)
+                if not console.is_terminal and seen.progress() not in ("", told):
+                    told = seen.progress()
+                    console.print(told)
+                await asyncio.sleep(LOOK_S)
+    for engine in (master, *engines.values()):
+        await engine.close()
+
+
+def _table(communities: Communities, seen: _Seen) -> Table:
+    from rich.table import Table
+
+    title = seen.progress() or None
+    table = Table(title=title, title_justify="left", box=None, pad_edge=False)
+    for name in ("chain", "engine"):
+        table.add_column(name)
+    traded = ("slots", "kWh traded") if seen.slots else ()
+    for name in ("validators", "height", "anchored", *traded):
+        table.add_column(name, justify="right")
+    for name, network in communities.networks.items():
+        status = seen.statuses.get(name)
+        cells = [
+            "" if status is None else f"{status.height:,}",
+            f"{seen.anchored[name]:,}" if name in seen.anchored else "",
+        ]
+        if name in seen.slots:
+            cells += [str(seen.slots[name]), f"{seen.traded_wh[name] / 1000:,.1f}"]
+        table.add_row(name, network.engine, str(len(network.running)), *cells)
+    return table
+
+
+def _json(seen: _Seen) -> dict[str, object]:
+    shown: dict[str, object] = {
+        "heights": {name: status and status.height for name, status in seen.statuses.items()},
+        "anchored": seen.anchored,
+    }
+    if seen.trace is not None:
+        shown["traded_wh"] = dict(seen.traded_wh)
+        shown["trace"] = {
+            "job": seen.trace.key,
+            "state": seen.trace.job.state.name.lower(),
+            "start_s": seen.trace.job.terms.first_start_s,
+            "load_t_per_h": seen.trace.load_t_per_h,
+            "loss_t_per_h": seen.trace.loss_t_per_h,
+        }
+    return shown
+
+
+def _print_trace(communities: Communities, found: OutsourcedRun) -> None:
+    """Say what was traced, and how to check it while no chain runs."""
+    start = datetime.fromtimestamp(found.job.terms.first_start_s, UTC)
+    master = communities.master.ledger().parent
+    typer.echo(f"traced the slot of {start:%Y-%m-%d %H:%M} UTC over all chains")
+    typer.echo(
+        f"carbon of loads {found.load_t_per_h:.6f} t/h, of losses {found.loss_t_per_h:.6f} t/h"
+    )
+    typer.echo(f"prove it with: gridpact prove {master} --state {found.key} -o job.proof")
+    for network in communities.slaves.values():
+        ledger = network.ledger().parent
+        typer.echo(f"check a chain with: gridpact audit {ledger} --anchored {master}")

@@ -1,0 +1,253 @@
+"""`devnet`: a network of validators on this machine, with a live table."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import Mapping
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.validators.chains import chains_of, run_chains, run_networks
+from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
+from gridpact.core.errors import GridpactError, InputError, Problem, install
+
+if TYPE_CHECKING:
+    from rich.console import Console
+    from rich.table import Table
+
+    from gridpact.core.model import Scenario
+    from gridpact.node.devnet import Devnet
+    from gridpact.node.rpc import NodeStatus
+
+ENGINE = "raft"
+VALIDATORS = 3
+"""Of a new network when nothing else is asked for."""
+VALIDATORS_MAX = 16
+BUILT_IN = "built-in"
+"""Names the scenario of the package."""
+LOOK_S = 1.0
+"""How often the table is drawn anew."""
+
+
+def devnet(
+    context: typer.Context,
+    out: Annotated[Path, typer.Option(help="Folder of the network, made when absent.")] = Path(
+        "out/devnet"
+    ),
+    engine: Annotated[
+        str, typer.Option(help=f"What orders transactions: {', '.join(NETWORK_ENGINES)}.")
+    ] = ENGINE,
+    validators: Annotated[
+        int, typer.Option(help=f"How many, up to {VALIDATORS_MAX}.")
+    ] = VALIDATORS,
+    chains: Annotated[
+        int, typer.Option(help="Communities with a ledger each, anchored in a master chain.")
+    ] = 0,
+    trade: Annotated[
+        str | None,
+        typer.Option(
+            help=f"With --chains: trade a scenario's days in each community, `{BUILT_IN}` or a "
+            "TOML file, and trace their carbon."
+        ),
+    ] = None,
+    replace: Annotated[
+        bool, typer.Option("--replace", help="Remove an earlier network in --out first.")
+    ] = False,
+    trace: Annotated[
+        bool, typer.Option("--trace", help="Validators record what `gridpact replay` plays again.")
+    ] = False,
+    seconds: Annotated[
+        float | None, typer.Option(help="Stop by itself after so long; else with Ctrl-C.")
+    ] = None,
+    as_json: Annotated[
+        bool, typer.Option("--json", help="No table; one JSON object at the end.")
+    ] = False,
+) -> None:
+    """Run a network of validators on this machine, with a live table.
+
+    Its keys are unprotected and its parties simulated: for trying out. A network that is there
+    already goes on as it was made. Put load on it from another terminal with `gridpact load`.
+
+    Example: `gridpact devnet --validators 4 --engine weighted-raft`
+    """
+    from gridpact.lab.load import found_network, load_network
+
+    typed = _given(context)
+    if chains or (out / "master").is_dir():
+        problems = _wrong_options(engine, validators, seconds)
+        if trace:
+            problems.append(Problem("--trace", "records a single network; leave --chains out"))
+        if problems:
+            raise InputError(problems)
+        chosen = engine if "engine" in typed else ""
+        scenario = _scenario(trade)
+        communities = chains_of(out, chosen, validators, chains, scenario, replace=replace)
+        run_chains(communities, seconds, scenario, quiet=as_json)
+        return
+    # Refuses a folder of anything else, so that --replace never deletes one.
+    there = found_network(out) if out.exists() and any(out.iterdir()) else None
+    network = None if replace else there
+    problems = _wrong_options(engine, validators, seconds)
+    if trade is not None:
+        problems.append(Problem("--trade", "is for communities; add --chains"))
+    if not problems and network is not None:
+        problems = _differences(network, out, typed)
+    chosen = engine if network is None else network.engine
+    if trace and chosen not in REPLICA_ENGINES:
+        text = f"only these are recorded: {', '.join(REPLICA_ENGINES)}"
+        problems.append(Problem("--trace", text))
+    elif trace and network is not None and not network.traces:
+        text = f'{out} was made without it; set "trace" to true in each node.json there'
+        problems.append(Problem("--trace", text))
+    if problems:
+        raise InputError(problems)
+    if network is None:
+        if there is not None:
+            shutil.rmtree(out)
+        network = load_network(out, chosen, validators, trace=trace)
+    _run(network, seconds, quiet=as_json)
+
+
+def _scenario(named: str | None) -> Scenario | None:
+    """Read what communities are to trade.
+
+    Raises:
+        InputError: what is wrong with it; there is nothing to trace, or scipy is missing.
+    """
+    from gridpact.simulation.scenario import builtin_scenario, load_scenario
+
+    if named is None:
+        return None
+    found = builtin_scenario() if named == BUILT_IN else load_scenario(Path(named))
+    tables = {"[network]": found.network, "[carbon]": found.carbon}
+    problems = []
+    if missing := [name for name, table in tables.items() if table is None]:
+        text = f"{named} lacks what its carbon is traced with; add {' and '.join(missing)}"
+        problems.append(Problem("--trade", text))
+    if find_spec("scipy") is None:
+        problems.append(Problem("--trade", f"tracing carbon needs scipy; {install('outsourcing')}"))
+    if problems:
+        raise InputError(problems)
+    return found
+
+
+def _given(context: typer.Context) -> dict[str, object]:
+    """Return the options that were typed, without those that have their defaults."""
+    sources = {name: context.get_parameter_source(name) for name in context.params}
+    typed = [name for name, source in sources.items() if source and source.name != "DEFAULT"]
+    return {name: context.params[name] for name in typed}
+
+
+def _wrong_options(engine: str, validators: int, seconds: float | None) -> list[Problem]:
+    """Name options that no network can have."""
+    problems = []
+    if engine not in NETWORK_ENGINES:
+        known = ", ".join(NETWORK_ENGINES)
+        problems.append(Problem("--engine", f"{engine!r} is not one of: {known}"))
+    if not 1 <= validators <= VALIDATORS_MAX:
+        problems.append(Problem("--validators", f"{validators} is not in 1..{VALIDATORS_MAX}"))
+    if seconds is not None and not seconds > 0:
+        problems.append(Problem("--seconds", f"{seconds} is not above 0"))
+    return problems
+
+
+def _differences(network: Devnet, out: Path, wanted: Mapping[str, object]) -> list[Problem]:
+    """Name options that the network in the folder does not have."""
+    problems = []
+    if wanted.get("engine", network.engine) != network.engine:
+        text = f"{out} is a network of {network.engine}; leave --engine out, or --replace it"
+        problems.append(Problem("--engine", text))
+    if wanted.get("validators", len(network.homes)) != len(network.homes):
+        text = f"{out} has {len(network.homes)}; leave --validators out, or --replace it"
+        problems.append(Problem("--validators", text))
+    return problems
+
+
+def _run(network: Devnet, seconds: float | None, *, quiet: bool) -> None:
+    """Run the network until it is to stop, or no validator is left.
+
+    Raises:
+        GridpactError: validators have stopped by themselves; says why.
+    """
+    from rich.console import Console
+
+    statuses: dict[str, NodeStatus | None] = {}
+    console = Console(stderr=quiet, quiet=quiet)
+    stopped = asyncio.run(run_networks([network], _watch(network, seconds, statuses, console)))
+    if quiet:
+        print_json(
+            {
+                name: status and {"height": status.height, "record_hash": status.record.hex()}
+                for name, status in statuses.items()
+            }
+        )
+    else:
+        if not console.is_terminal:
+            console.line()  # `Live` ends the last line of its table on terminals only
+        console.print("stopped; start it again with the same command")
+    if stopped:
+        raise GridpactError("\n".join(stopped))
+
+
+async def _watch(
+    network: Devnet,
+    seconds: float | None,
+    statuses: dict[str, NodeStatus | None],
+    console: Console,
+) -> None:
+    """Show a running network, and keep the last status of each validator."""
+    from rich.live import Live
+
+    await (await network.connect()).close()
+    if not console.is_terminal:
+        console.print(f"{len(network.homes)} validators are up; `kill` stops them")
+    async with asyncio.timeout(seconds):
+        with Live(console=console, auto_refresh=False) as live:
+            while network.running:
+                before = dict(statuses)
+                for name in network.homes:
+                    statuses[name] = await network.status(name)
+                live.update(_table(network, statuses, before), refresh=True)
+                await asyncio.sleep(LOOK_S)
+
+
+def _table(
+    network: Devnet,
+    statuses: Mapping[str, NodeStatus | None],
+    before: Mapping[str, NodeStatus | None],
+) -> Table:
+    from rich.table import Table
+
+    engines = {status.engine for status in statuses.values() if status is not None}
+    title = f"{', '.join(sorted(engines)) or 'starting'} · {len(statuses)} validators"
+    table = Table(title=title, title_justify="left", box=None, pad_edge=False)
+    for name in ("validator", "role"):
+        table.add_column(name)
+    for name in ("term", "height", "blocks/s", "waiting"):
+        table.add_column(name, justify="right")
+    table.add_column("record")
+    for name, status in statuses.items():
+        if status is None:
+            up = name in network.running
+            table.add_row(name, "starting" if up else "down", "", "", "", "", "")
+            continue
+        last = before.get(name)
+        rate = "" if last is None else f"{(status.height - last.height) / LOOK_S:.0f}"
+        role = "validator"
+        if status.leader or status.term:  # CometBFT's validators name neither
+            role = "leader" if status.leader == name else "follower"
+        table.add_row(
+            name,
+            role,
+            str(status.term or ""),
+            f"{status.height:,}",
+            rate,
+            f"{status.waiting:,}",
+            status.record.hex()[:16],
+        )
+    return table

@@ -1,0 +1,218 @@
+"""`node`, `signer`, `load`: validators in processes, one by one, and load on all of them."""
+
+from __future__ import annotations
+
+import asyncio
+import getpass
+import os
+from collections.abc import Coroutine
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.proofs.statement_text import plain
+from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.node.rpc import RemoteEngine
+
+DOOR_WAITS_S = 10.0
+
+signer = typer.Typer(name="signer", help="The process that signs for a validator, and its keys.")
+
+
+def node(
+    home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
+) -> None:
+    """Run one validator until it is asked to end.
+
+    Its log goes to standard error. `docs/network.md` says what is in its folder.
+
+    Example: `gridpact node out/devnet/validator-1`
+    """
+    if not (home / "node.json").is_file():
+        raise InputError([Problem(str(home), "holds no validator (node.json expected)")])
+    from gridpact.node.devnet import serve_home
+    from gridpact.node.runtime.logs import log_as_json
+
+    log_as_json()
+    asyncio.run(serve_home(home))
+
+
+def load(
+    network: Annotated[Path, typer.Argument(help="Folder of a network that `devnet` runs.")] = Path(
+        "out/devnet"
+    ),
+    orders: Annotated[int, typer.Option(min=1, help="How many signed orders.")] = 20_000,
+    clients: Annotated[int, typer.Option(min=1, max=1_000, help="Who hand in side by side.")] = 4,
+    batch: Annotated[int, typer.Option(min=1, max=10_000, help="Of each client at a time.")] = 250,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Hand signed orders in at a running network, and say how fast they became durable.
+
+    Example: `gridpact load out/devnet --orders 50000`
+    """
+    from gridpact.lab.load import found_network, put_load, workload_of
+
+    found = found_network(network)
+
+    async def run() -> dict[str, object]:
+        from gridpact.node.rpc import RemoteEngine
+
+        engine = await _within(RemoteEngine.connect(found.doors), network)
+        try:
+            if not (await engine.status()).leader:
+                text = "no leader yet: nothing is decided before more than half of the weight runs"
+                typer.echo(text, err=True)
+            workload = await workload_of(found, engine)
+            if workload.room() < orders:
+                text = f"{orders} is more than the {workload.room()} left; make a new network"
+                raise InputError([Problem("--orders", text)])
+            result = await put_load(engine, workload.orders(orders), clients=clients, batch=batch)
+        finally:
+            await engine.close()
+        return {
+            "accepted": result.accepted,
+            "refused": result.refused,
+            "seconds": round(result.seconds, 3),
+            "orders_per_s": round(result.per_s, 1),
+            "latency_p50_ms": round(result.latency_ms(50), 2),
+            "latency_p99_ms": round(result.latency_ms(99), 2),
+        }
+
+    figures = asyncio.run(run())
+    if as_json:
+        print_json(figures)
+        return
+    for name, value in figures.items():
+        typer.echo(f"{name:<16} {value:>12,}")
+
+
+async def _within(connecting: Coroutine[Any, Any, RemoteEngine], network: Path) -> RemoteEngine:
+    try:
+        return await asyncio.wait_for(connecting, DOOR_WAITS_S)
+    except TimeoutError as error:
+        text = f"no validator answers; start them with `gridpact devnet --out {network}`"
+        raise InputError([Problem(str(network), text)]) from error
+
+
+@signer.command()
+def allow(
+    home: Annotated[Path, typer.Argument(help="Folder of a validator that was restored.")],
+) -> None:
+    """Let a validator take part again whose data were restored from an older copy.
+
+    It stays without a vote until it has everything that it had confirmed before. Do this only when
+    no other copy of the validator runs.
+
+    Example: `gridpact signer allow out/devnet/validator-2`
+    """
+    from gridpact.node.signer import allow as allow_signer
+    from gridpact.node.signer import show as show_signer
+
+    folder = _signer_folder(home)
+    first, second = allow_signer(folder).reach
+    # (term, height) of our replicas, (height, round) of CometBFT
+    height = second if show_signer(folder).settings.kind in REPLICA_ENGINES else first
+    typer.echo(f"allowed: it votes again once its log has come to height {height} again")
+
+
+@signer.command()
+def show(
+    home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+) -> None:
+    """Show a signer's key and how far it has signed.
+
+    Example: `gridpact signer show out/devnet/validator-2`
+    """
+    from gridpact.node.signer import show as show_signer
+
+    shown = show_signer(_signer_folder(home))
+    facts = {
+        "name": shown.settings.name,
+        "kind": shown.settings.kind,
+        "public_key": shown.public.hex(),
+        "position": plain(shown.position),
+        "behind": plain(shown.behind),
+        "allowed": plain(shown.allowed),
+    }
+    if as_json:
+        print_json(facts)
+        return
+    for name, value in facts.items():
+        typer.echo(f"{name:<12} {'no' if value is None else value}")
+
+
+@signer.command()
+def passphrase(
+    home: Annotated[Path, typer.Argument(help="Folder of a validator that does not run.")],
+) -> None:
+    """Seal a validator's key with a passphrase, or with another one.
+
+    Give it to the validator in GRIDPACT_PASSPHRASE, or in a file: `docs/network.md`.
+
+    Example: `gridpact signer passphrase out/devnet/validator-2`
+    """
+    from gridpact.node.signer import reseal
+
+    reseal(_signer_folder(home), lambda question: getpass.getpass(f"{question}: "))
+    typer.echo("sealed")
+
+
+@signer.command()
+def rotate(
+    home: Annotated[Path, typer.Argument(help="Folder of a Raft validator.")],
+    out: Annotated[Path, typer.Option("-o", "--out", help="File for the statement.")] = Path(
+        "rotation.json"
+    ),
+) -> None:
+    """Make a validator's next key, and a statement about it that its present key signs.
+
+    Nothing changes yet: every validator, this one last, takes it with `gridpact signer accept`.
+
+    Example: `gridpact signer rotate out/devnet/validator-2 -o rotation.json`
+    """
+    import msgspec
+
+    from gridpact.core.files import write_atomically
+    from gridpact.node.signer import add_key, show
+
+    folder = _signer_folder(home)
+    if show(folder).settings.kind not in REPLICA_ENGINES:
+        text = "CometBFT's validators are changed on its chain, not here"
+        raise InputError([Problem(str(home), text)])
+    secret = os.environ.get("GRIDPACT_PASSPHRASE")
+    rotation = add_key(folder, None if secret is None else secret.encode())
+    write_atomically(out, msgspec.json.encode(rotation) + b"\n")
+    typer.echo(f"{out}: key {rotation.number} is {rotation.new_public.hex()}")
+
+
+@signer.command()
+def accept(
+    home: Annotated[Path, typer.Argument(help="Folder of a Raft validator that does not run.")],
+    statement: Annotated[Path, typer.Argument(help="What `gridpact signer rotate` wrote.")],
+) -> None:
+    """Know a validator by its new key from the next start on.
+
+    Example: `gridpact signer accept out/devnet/validator-1 rotation.json`
+    """
+    import msgspec
+
+    from gridpact.node.replica import accept_rotation
+    from gridpact.node.signer import Rotation
+
+    try:
+        rotation = msgspec.json.decode(statement.read_bytes(), type=Rotation)
+    except (OSError, msgspec.MsgspecError) as error:
+        raise InputError(
+            [Problem(str(statement), f"no statement of a new key: {error}")]
+        ) from error
+    typer.echo(f"{accept_rotation(home, rotation)} has a new key for {home}")
+
+
+def _signer_folder(home: Path) -> Path:
+    return home / "signer" if (home / "signer").is_dir() else home

@@ -1,0 +1,133 @@
+"""The frame of the manual's pages: navigation by reader, what comes before and after, search."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from importlib.resources import files
+from pathlib import Path
+
+import msgspec
+
+from gridpact.apps.manual.parser import Page, Section, read_page
+from gridpact.core.files import read_text
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.page.palette import css_variables
+
+_START = "index.html"
+"""The page whose sections and links are the navigation."""
+_POLICY = (
+    "default-src 'none'; script-src 'self' file:; style-src 'self' file: 'unsafe-inline'; "
+    "img-src 'self' file: data:; base-uri 'none'; form-action 'none'"
+)
+"""Nothing comes from other hosts. `file:` is for browsers that take no file for a page's own."""
+_CONTENTS_FROM = 3
+"""Headings from which on a page begins with a list of them."""
+
+
+def site_of(sources: Mapping[str, Path]) -> dict[str, str]:
+    """Write the whole site.
+
+    Args:
+        sources: pages and pictures by their path in the repository.
+    Returns:
+        Content by file name, all in one folder.
+    """
+    names = {source: _file_name(source) for source in sources}
+    texts = {source: read_text(path) for source, path in sources.items()}
+    pages = [
+        read_page(source, text, names) for source, text in texts.items() if source.endswith(".md")
+    ]
+    start = next(page for page in pages if page.name == _START)
+    groups = [section for section in start.sections[1:] if section.links]
+    assets = files(__package__)
+    return {
+        **{page.name: _page(page, groups) for page in pages},
+        **{names[source]: text for source, text in texts.items() if source.endswith(".svg")},
+        "manual.css": css_variables() + (assets / "manual.css").read_text(encoding="utf-8"),
+        "manual.js": (assets / "manual.js").read_text(encoding="utf-8"),
+        "search-index.js": _search_index(pages),
+    }
+
+
+def _file_name(source: str) -> str:
+    """Name a page in the site, where all lie in one folder.
+
+    >>> _file_name("docs/adr/README.md"), _file_name("src/gridpact/consensus/raft/PROTOCOL.md")
+    ('adr-readme.html', 'raft-protocol.html')
+    """
+    short = source.removeprefix("docs/").removeprefix("src/gridpact/consensus/")
+    return short.replace("/", "-").lower().replace(".md", ".html")
+
+
+def _page(page: Page, groups: Sequence[Section]) -> str:
+    title = page.sections[0].title
+    head = joined(
+        Html('<meta charset="utf-8">'),
+        Html(f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'),
+        Html('<meta name="viewport" content="width=device-width, initial-scale=1">'),
+        Html('<meta name="color-scheme" content="light dark">'),
+        tag("title", f"{title} · gridpact"),
+        Html('<link rel="icon" href="data:,"><link rel="stylesheet" href="manual.css">'),
+        tag("script", src="manual.js", defer=True),
+    )
+    # Shown by the script, without which it would do nothing.
+    field = Html(
+        '<input type="search" id="search" placeholder="Search" aria-label="Search" hidden>'
+    )
+    parts = _contents(page), page.html, _neighbours(page, groups)
+    body = tag(
+        "body",
+        tag("a", "Skip to the text", href="#content", class_="skip"),
+        tag("header", tag("a", "gridpact manual", href=_START, class_="name"), field),
+        Html('<ol id="found" hidden></ol>'),
+        tag("main", *parts, id="content", class_=page.name == _START and "start"),
+        tag("nav", *map(partial(_group, page), groups), aria_label="All pages"),
+    )
+    return f"<!DOCTYPE html>\n{tag('html', tag('head', head), body, lang='en')}\n"
+
+
+def _contents(page: Page) -> Html:
+    """List the headings of a long page, folded."""
+    headings = [section for section in page.sections[1:] if section.level == 2]
+    if len(headings) < _CONTENTS_FROM or page.name == _START:
+        return Html()
+    rows = (tag("li", tag("a", each.title, href=f"#{each.anchor}")) for each in headings)
+    return tag("details", tag("summary", "On this page"), tag("ul", *rows), class_="contents")
+
+
+def _group(page: Page, group: Section) -> Html:
+    """Write a group of the navigation, unfolded where the page is in it."""
+    rows = (
+        tag("li", tag("a", text, href=address, aria_current=address == page.name and "page"))
+        for text, address in group.links
+    )
+    is_open = any(address == page.name for _, address in group.links)
+    return tag("details", tag("summary", group.title), tag("ul", *rows), open=is_open)
+
+
+def _neighbours(page: Page, groups: Sequence[Section]) -> Html:
+    """Link the pages before and after this one in its group."""
+    links = list(_neighbour_links(page, groups))
+    return tag("footer", *links) if links else Html()
+
+
+def _neighbour_links(page: Page, groups: Sequence[Section]) -> Iterator[Html]:
+    for group in groups:
+        addresses = [address for _, address in group.links]
+        if page.name in addresses:
+            place = addresses.index(page.name)
+            for other, rel in ((place - 1, "prev"), (place + 1, "next")):
+                if 0 <= other < len(addresses):
+                    text, address = group.links[other]
+                    yield tag("a", text, href=address, rel=rel)
+
+
+def _search_index(pages: Sequence[Page]) -> str:
+    """Write all sections as a script, since pages on a disk may read no other files."""
+    rows = [
+        (page.name, each.anchor, page.sections[0].title, each.title, " ".join(each.texts[1:]))
+        for page in pages
+        for each in page.sections
+    ]
+    return f"const sections = {msgspec.json.encode(rows).decode()};\n"

@@ -1,0 +1,71 @@
+"""Tell the market's time, and notice when a clock is set.
+
+A Raspberry Pi has no clock of its own: after a power cut it goes on from when it was stopped, until
+it has found a time server.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import NamedTuple
+
+from gridpact.apps.meter.client import Market
+from gridpact.apps.meter.registers import MS_PER_S
+
+JUMP_MS = 30_000
+"""Clocks that are corrected gradually move less between two readings."""
+
+
+def steady_ms() -> int:
+    """Return milliseconds that nobody sets, and that go on while the computer sleeps."""
+    if hasattr(time, "CLOCK_BOOTTIME"):
+        return time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 10**6
+    return time.monotonic_ns() // 10**6
+
+
+def wall_ms() -> int:
+    """Return what this computer's clock shows."""
+    return time.time_ns() // 10**6
+
+
+class Moment(NamedTuple):
+    """The time of a reading."""
+
+    now_ms: int
+    expected_ms: int
+    """What it would be, had nobody set a clock since the last reading."""
+
+    @property
+    def jumped(self) -> bool:
+        """Whether a clock was set since."""
+        return abs(self.now_ms - self.expected_ms) > JUMP_MS
+
+
+class Clock:
+    """The time that readings get: this computer's, or the market's where the two differ."""
+
+    def __init__(self) -> None:
+        self.speed = 1.0
+        self._market: tuple[int, int] | None = None
+        self._last = wall_ms(), steady_ms()
+
+    def follow(self, market: Market) -> None:
+        """Compare with the market's time, which runs faster in demonstrations."""
+        now_ms = int(market.now_s * MS_PER_S)
+        differs = market.speed != 1 or abs(wall_ms() - now_ms) > JUMP_MS
+        self._market = (now_ms, steady_ms()) if differs else None
+        self.speed = market.speed
+
+    def now_ms(self) -> int:
+        """Return the present time."""
+        if self._market is None:
+            return wall_ms()
+        then_ms, since_ms = self._market
+        return then_ms + int((steady_ms() - since_ms) * self.speed)
+
+    def read(self) -> Moment:
+        """Return the time of a reading that has just come."""
+        last_ms, since_ms = self._last
+        now_ms, steady = self.now_ms(), steady_ms()
+        self._last = now_ms, steady
+        return Moment(now_ms, last_ms + int((steady - since_ms) * self.speed))

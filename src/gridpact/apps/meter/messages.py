@@ -1,0 +1,161 @@
+"""Find a meter's registers in what devices say: JSON of any shape, or a plain number.
+
+Each number has a place: the parts of its topic or address, then the keys that lead to it, such as
+`tele/meter/SENSOR/SML/E_in`. A register is named by the end of its place.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from decimal import Decimal, InvalidOperation
+from typing import Annotated, Literal, NamedTuple
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.apps.meter.registers import MILLIWH_PER_WH
+from gridpact.apps.meter.slots import Direction, Register
+from gridpact.core.errors import InputError, Problem
+
+MILLIWH = {"Wh": MILLIWH_PER_WH, "kWh": 1000 * MILLIWH_PER_WH, "MWh": 10**6 * MILLIWH_PER_WH}
+LARGEST_MILLIWH = 10**6 * MILLIWH["MWh"]
+LARGEST_BYTES = 2**20
+Place = Annotated[str, Meta(min_length=1, max_length=200)]
+
+
+class Known(NamedTuple):
+    """Names that a kind of device gives its registers."""
+
+    device: str
+    unit: str
+    taken: tuple[str, ...]
+    given: tuple[str, ...]
+
+
+KNOWN = (
+    Known("Tasmota", "kWh", ("E_in",), ("E_out",)),
+    Known("Tasmota", "kWh", ("Total_in",), ("Total_out",)),
+    Known("HomeWizard", "kWh", ("total_power_import_kwh",), ("total_power_export_kwh",)),
+    Known("HomeWizard", "kWh", ("energy_import_kwh",), ("energy_export_kwh",)),
+    Known(
+        "HomeWizard",
+        "kWh",
+        ("total_power_import_t1_kwh", "total_power_import_t2_kwh"),
+        ("total_power_export_t1_kwh", "total_power_export_t2_kwh"),
+    ),
+    Known("Shelly", "Wh", ("total_act",), ("total_act_ret",)),
+    Known("Shelly", "Wh", ("total_act_energy",), ("total_act_ret_energy",)),
+    Known("Shelly", "Wh", ("emeters/*/total",), ("emeters/*/total_returned",)),
+    Known("Shelly", "Wh", ("emeter/*/total",), ("emeter/*/total_returned",)),
+    Known(
+        "DSMR-reader",
+        "kWh",
+        ("electricity_delivered_1", "electricity_delivered_2"),
+        ("electricity_returned_1", "electricity_returned_2"),
+    ),
+    Known(
+        "ESPHome",
+        "kWh",
+        ("energy_consumed_tariff_1/state", "energy_consumed_tariff_2/state"),
+        ("energy_produced_tariff_1/state", "energy_produced_tariff_2/state"),
+    ),
+    Known("Tasmota", "kWh", ("ENERGY/Total",), ("ENERGY/ExportActive",)),
+)
+"""The first that a device's messages have is taken."""
+
+
+class Names(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Which numbers are registers; without names those of `KNOWN` devices are looked for."""
+
+    import_: list[Place] = msgspec.field(default=[], name="import")
+    export: list[Place] = []
+    unit: Literal["Wh", "kWh", "MWh"] = "kWh"
+
+
+class Finder:
+    """Finds the registers of one device in its messages."""
+
+    def __init__(self, names: Names) -> None:
+        own = Known("", names.unit, tuple(names.import_), tuple(names.export))
+        self._devices = (own,) if own.taken or own.given else KNOWN
+        self._places: dict[str, tuple[str, ...]] = {}
+
+    def find(self, message: bytes, place: Sequence[str] = ()) -> dict[Register, int]:
+        """Return the registers in a message, in thousandths of a Wh.
+
+        Args:
+            message: as it came; what is no number and no JSON has none.
+            place: where it came from, such as the parts of its topic.
+        Raises:
+            InputError: two numbers have the name of one register.
+        """
+        numbers = dict(_numbers(_parsed(message), tuple(place)))
+        for device in self._devices:
+            found = {
+                Register(direction, "/".join(at)): counted
+                for direction, names in (
+                    (Direction.IMPORT, device.taken),
+                    (Direction.EXPORT, device.given),
+                )
+                for name in names
+                for at in self._named(name, numbers)
+                if (counted := milliwh(numbers[at], MILLIWH[device.unit])) is not None
+            }
+            if found:
+                self._devices = (device,)  # a sum and its parts, in two messages, count once
+                return found
+        return {}
+
+    def _named(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
+        """Return the places that end with a name; several only where it has a `*`."""
+        parts = name.split("/")
+        places = [place for place in numbers if _ends(place, parts)]
+        if "*" not in parts:
+            for place in places:
+                if self._places.setdefault(name, place) != place:
+                    both = " and ".join("/".join(one) for one in (self._places[name], place))
+                    text = f"{name!r} is in {both}; name one with more of its place"
+                    raise InputError([Problem("[source] import, export", text)])
+        return places
+
+
+def milliwh(number: Decimal, unit_milliwh: int) -> int | None:
+    """Convert a register, or return None where no meter shows such a number."""
+    if not number.is_finite() or not 0 <= number <= LARGEST_MILLIWH:
+        return None
+    counted = int(number * unit_milliwh)
+    return counted if counted <= LARGEST_MILLIWH else None
+
+
+def _parsed(message: bytes) -> object:
+    if len(message) > LARGEST_BYTES:
+        return None
+    try:
+        return json.loads(message, parse_float=Decimal, parse_int=Decimal)
+    except (ValueError, RecursionError, InvalidOperation):
+        return None
+
+
+def _numbers(value: object, place: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Decimal]]:
+    """Walk through JSON; numbers in quotes count too, as DSMR-reader writes them."""
+    if isinstance(value, Decimal):
+        yield place, value
+    elif isinstance(value, str):
+        try:
+            yield place, Decimal(value)
+        except InvalidOperation:
+            return
+    elif isinstance(value, Mapping):
+        for key, part in value.items():
+            yield from _numbers(part, (*place, str(key)))
+    elif isinstance(value, list):
+        for number, part in enumerate(value):
+            yield from _numbers(part, (*place, str(number)))
+
+
+def _ends(place: tuple[str, ...], name: Sequence[str]) -> bool:
+    end = place[-len(name) :]
+    return len(end) == len(name) and all(
+        wanted in {part, "*"} for part, wanted in zip(end, name, strict=True)
+    )

@@ -1,0 +1,117 @@
+"""Place orders in a live market within limits that the member has set, from the forecast.
+
+An order is kept before it is sent. When the answer is lost, the member's nonce tells whether it
+arrived, so that none is placed twice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.apps.meter.client import Server
+from gridpact.apps.meter.signed_readings import Signer
+from gridpact.apps.meter.slots import SlotEnergy
+from gridpact.apps.meter.store import Kept, KeptOrder
+from gridpact.core.model import FeePayer, Phase, Side, SlotState, SlotTariff, Verdict
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
+
+Cents = Annotated[float, Meta(ge=0, le=200)]
+_MICRO_PER_CENT = 10_000
+
+
+class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The table `[orders]`: prices of energy, in cents per kWh, before network fees."""
+
+    key: str
+    """File with the member's own key: who has it can sign for the member."""
+    passphrase_file: str = ""
+    sell_above: Cents | None = None
+    buy_below: Cents | None = None
+
+    def unlock(self, folder: Path) -> SigningKey:
+        """Read the member's key; raises like `unlock_with`."""
+        passphrase = folder / self.passphrase_file if self.passphrase_file else None
+        return unlock_with(folder / self.key, passphrase_file=passphrase)
+
+
+class Wish(NamedTuple):
+    """An order before it is signed."""
+
+    side: Side
+    price_micro_per_kwh: int
+    energy_wh: int
+
+
+def wish(limits: StandingLimits, expected: SlotEnergy, tariff: SlotTariff) -> Wish | None:
+    """Decide what to order in a slot; None where the limits allow nothing or nothing is needed.
+
+    The limit itself is quoted, moved to the nearest price that the market takes: it never takes an
+    offer below what the grid pays, nor a bid above what the grid asks.
+    """
+    net_wh = expected.export_wh - expected.import_wh
+    lowest, highest = price_limits(FeePayer.BUYER, tariff)
+    lowest = max(0, lowest)
+    if net_wh > 0 and limits.sell_above is not None:
+        price = max(round(limits.sell_above * _MICRO_PER_CENT), lowest)
+        return Wish(Side.OFFER, price, net_wh) if price <= highest else None
+    if net_wh < 0 and limits.buy_below is not None:
+        price = min(round(limits.buy_below * _MICRO_PER_CENT), highest)
+        return Wish(Side.BID, price, -net_wh) if price >= lowest else None
+    return None
+
+
+async def place_orders(
+    kept: Kept,
+    server: Server,
+    signer: Signer,
+    limits: StandingLimits,
+    expected: Sequence[SlotEnergy],
+    now_ms: int,
+) -> list[Verdict]:
+    """Send an order for each open slot that has none yet.
+
+    Raises:
+        ServerError: there was no answer; what is unclear is cleared up the next time.
+        InputError: as `Signer.last_nonce`.
+    """
+    nonce = await signer.last_nonce(server)
+    kept.clear_up_orders(nonce)
+    ordered = kept.ordered()
+    left = [slot for slot in expected if slot.start_s not in ordered]
+    market = signer.market.market
+    states = await server.values(SlotState, [slot_key(market, slot.start_s) for slot in left])
+    new = [
+        KeptOrder(slot.start_s, found.side, found.price_micro_per_kwh, found.energy_wh)
+        for slot, state in zip(left, states, strict=True)
+        if state is not None
+        and state.phase is Phase.OPEN
+        and (found := wish(limits, slot, state.tariff)) is not None
+    ]
+    if not new:
+        return []
+    numbered = [order._replace(nonce=number) for number, order in enumerate(new, nonce + 1)]
+    kept.keep_orders(numbered)
+    verdicts = await server.submit(list(_signed(signer, numbered, now_ms)))
+    kept.answer_orders(
+        (order.start_s, verdict.name.lower())
+        for order, verdict in zip(numbered, verdicts, strict=True)
+    )
+    return verdicts
+
+
+def _signed(
+    signer: Signer, orders: Iterable[KeptOrder], now_ms: int
+) -> Iterable[tuple[bytes, bytes]]:
+    for order in orders:
+        price = order.price_micro_per_kwh
+        payload = OrderPayload(Side(order.side), price, order.energy_wh, price, now_ms)
+        body = PlaceOrder(signer.market.market, order.start_s)
+        yield signer.sign(order.nonce, Kind.ORDER, body, payload)

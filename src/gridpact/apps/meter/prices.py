@@ -1,0 +1,79 @@
+"""What energy costs in a slot: by the market's public values, or by the home's own settings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, NamedTuple
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.core.model import SharedEnergy, SlotState
+from gridpact.ledger.rules.keys import shared_key, slot_key
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.apps.meter.client import Market, Server
+
+Cents = Annotated[float, Meta(ge=-100, le=200)]
+"""Per kWh."""
+
+
+class OwnPrices(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The table `[prices]`: for slots of which the market says nothing."""
+
+    retail: Cents = 0.0
+    """What your supplier charges, with taxes and fees."""
+    feed_in: Cents = 0.0
+    """What you get for what you feed in."""
+
+    def of_slot(self, start_s: int) -> SlotPrice:
+        """Return what holds where nothing is shared."""
+        return SlotPrice(start_s, round(self.retail * 10_000), round(self.feed_in * 10_000))
+
+
+class SlotPrice(NamedTuple):
+    """Prices of a slot in micro-currency per kWh, and what members shared in it."""
+
+    start_s: int
+    retail: int
+    feed_in: int
+    network_fee: int = 0
+    shared_price: int = 0
+    need_wh: int = 0
+    surplus_wh: int = 0
+    shared_wh: int = 0
+
+    def shared_import(self, import_wh: int) -> float:
+        """Return the part of what a meter took that came from members."""
+        return import_wh * self.shared_wh / self.need_wh if self.need_wh else 0.0
+
+    def shared_export(self, export_wh: int) -> float:
+        """Return the part of what a meter gave that went to members."""
+        return export_wh * self.shared_wh / self.surplus_wh if self.surplus_wh else 0.0
+
+
+async def market_prices(server: Server, market: Market, starts: Sequence[int]) -> list[SlotPrice]:
+    """Ask for the prices of settled slots; those that the market does not tell are left out."""
+    states = await server.values(SlotState, [slot_key(market.market, one) for one in starts])
+    keys = [shared_key(market.market, one) for one in starts]
+    shares = await server.values(SharedEnergy, keys)
+    found = []
+    for start_s, state, shared in zip(starts, states, shares, strict=True):
+        if state is not None and shared is not None:
+            # Money is nano, energy Wh: their quotient is micro-currency per kWh.
+            price = shared.turnover_nano // shared.shared_wh if shared.shared_wh else 0
+            tariff = state.tariff
+            found.append(
+                SlotPrice(
+                    start_s,
+                    tariff.retail_micro_per_kwh,
+                    tariff.feed_in_micro_per_kwh,
+                    tariff.network_fee_micro_per_kwh,
+                    price,
+                    shared.need_wh,
+                    shared.surplus_wh,
+                    shared.shared_wh,
+                )
+            )
+    return found

@@ -1,0 +1,162 @@
+"""Read `meter.toml`, and the `device.toml` that a community gives to a member."""
+
+from __future__ import annotations
+
+import re
+import stat
+import tomllib
+from pathlib import Path
+from typing import Annotated, Any, TypeVar
+from zoneinfo import ZoneInfo
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.apps.meter.broker import Broker
+from gridpact.apps.meter.orders import StandingLimits
+from gridpact.apps.meter.prices import OwnPrices
+from gridpact.apps.meter.registers import Limits
+from gridpact.apps.meter.sources import SOURCES, Source
+from gridpact.core.codec import Name
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.files import read_text
+from gridpact.node.signer.keyfile import SigningKey
+
+Settled = TypeVar("Settled", bound=msgspec.Struct)
+_AT = re.compile(r" - at `\$\.?([^`]*)`")
+_UNKNOWN = re.compile(r"unknown field `([^`]*)`")
+_FORMS = {
+    "currency": "three capital letters, such as EUR",
+    "device": "a name as the community gave it",
+    "key": "the hexadecimal digits that you were given, all of them",
+    "owner": "a name as the community gave it",
+    "parity": "N or E",
+    "server": "an address that begins with https://",
+    "unit": "Wh, kWh or MWh",
+    "url": "an address that begins with http:// or https://",
+}
+"""What belongs in a key, where the checker would show a pattern."""
+
+
+class Device(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What a device needs to sign for its owner."""
+
+    server: Annotated[str, Meta(pattern=r"^https?://[^\s/]+")]
+    owner: Name
+    device: Name
+    key: Annotated[str, Meta(pattern=r"^[0-9a-fA-F]{64}\Z")]
+    """Seed of its Ed25519 key."""
+
+    def __repr__(self) -> str:
+        return f"Device({self.device} of {self.owner} at {self.server})"
+
+
+class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Contents of `meter.toml`."""
+
+    source: dict[str, Any]
+    mqtt: Broker = Broker()
+    prices: OwnPrices = OwnPrices()
+    orders: StandingLimits | None = None
+    device: str = ""
+    """File from the community; without it readings are only kept."""
+    keep: str = "meter.sqlite"
+    """File for the energy of each slot."""
+    time_zone: str = "Europe/Vienna"
+    slot_minutes: Annotated[int, Meta(ge=1, le=60)] = 15
+    currency: Annotated[str, Meta(pattern="^[A-Z]{3}$")] = "EUR"
+    surplus_w: Annotated[float, Meta(gt=0, le=10**6)] = 1500
+    """So much has to be fed in before there is a surplus to switch something on by."""
+    highest_kw: Annotated[float, Meta(gt=0, le=100_000)] = 100
+    """More than the connection can carry: a register that rises faster is not believed."""
+
+
+class Meter(msgspec.Struct, frozen=True):
+    """All that a run needs to know."""
+
+    settings: Settings
+    source: Source
+    zone: ZoneInfo
+    device: Device | None
+    keep: Path
+    limits: Limits
+    member_key: SigningKey | None
+    """To place orders with."""
+
+
+def read_meter(path: Path, *, signing: bool = False) -> Meter:
+    """Read the settings, with the files that they name.
+
+    Args:
+        path: of the settings.
+        signing: whether to unlock the member's key, which placing orders needs.
+    Raises:
+        InputError: all that is wrong with them.
+    """
+    settings = _settled(_table(path), Settings, path.name)
+    problems = []
+    try:
+        zone = ZoneInfo(settings.time_zone)
+    except (KeyError, ValueError, OSError):  # by kind of nonsense
+        zone = None
+    if zone is None:
+        text = f"{settings.time_zone!r} is no time zone; write one such as Europe/Vienna"
+        problems.append(Problem(f"{path.name} time_zone", text))
+    if 60 % settings.slot_minutes:
+        text = f"{settings.slot_minutes} minutes do not fill an hour; write 15, or 5, 10, 30, 60"
+        problems.append(Problem(f"{path.name} slot_minutes", text))
+    try:
+        source = _source(settings.source, path.name)
+        device = read_device(path.parent / settings.device) if settings.device else None
+    except InputError as error:
+        raise InputError([*problems, *error.problems]) from error
+    if zone is None or problems:
+        raise InputError(problems)
+    limits = Limits(settings.slot_minutes * 60, int(settings.highest_kw * 1000))
+    key = settings.orders.unlock(path.parent) if settings.orders and signing else None
+    return Meter(settings, source, zone, device, path.parent / settings.keep, limits, key)
+
+
+def read_device(path: Path) -> Device:
+    """Read what the community gave; only its owner may read the file, as a key is in it."""
+    device = _settled(_table(path), Device, path.name)
+    if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+        text = f"others can read the key in it; say: chmod 600 {path}"
+        raise InputError([Problem(path.name, text)])
+    return device
+
+
+def _source(table: dict[str, Any], file: str) -> Source:
+    kind = table.get("kind", "mqtt")
+    if kind not in SOURCES:
+        text = f"{kind!r} is none of {', '.join(SOURCES)}{closest(str(kind), SOURCES)}"
+        raise InputError([Problem(f"{file} [source] kind", text)])
+    rest = {key: value for key, value in table.items() if key != "kind"}
+    found: Source = _settled(rest, SOURCES[kind], f"{file} [source]")
+    return found
+
+
+def _table(path: Path) -> dict[str, Any]:
+    try:
+        return tomllib.loads(read_text(path))
+    except (ValueError, RecursionError) as error:
+        text = f"is not TOML: {error}; correct that line"
+        raise InputError([Problem(path.name, text)]) from error
+
+
+def _settled(table: dict[str, Any], kind: type[Settled], where: str) -> Settled:
+    """Convert a table; the error names the key as it stands in the file."""
+    try:
+        return msgspec.convert(table, kind)
+    except msgspec.ValidationError as error:
+        text, place = str(error), ""
+        if at := _AT.search(text):
+            inner, _, place = at[1].rpartition(".")
+            where, text = f"{where}{f' [{inner}]' * bool(inner)} {place}", _AT.sub("", text)
+        if unknown := _UNKNOWN.search(text):
+            names = [] if place else [field.encode_name for field in msgspec.structs.fields(kind)]
+            text = f"has no key {unknown[1]!r}{closest(unknown[1], names)}"
+        elif place in _FORMS and ("regex" in text or "enum" in text):
+            text = f"has to be {_FORMS[place]}"
+        text = f"{text}; `gridpact meter init` writes an example"
+        raise InputError([Problem(where, text)]) from error

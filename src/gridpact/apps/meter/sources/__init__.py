@@ -1,0 +1,21 @@
+"""Where readings come from: a module for each kind, all with the interface `Source`.
+
+A new kind is a class with its settings as fields and the method `readings`, added to `SOURCES`.
+Packages that only one kind needs are imported when it is used.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from gridpact.apps.meter.sources.file import File
+from gridpact.apps.meter.sources.http import Http
+from gridpact.apps.meter.sources.mbus import MBus
+from gridpact.apps.meter.sources.mqtt import Mqtt
+from gridpact.apps.meter.sources.p1 import P1
+from gridpact.apps.meter.sources.source import Source, SourceError
+
+__all__ = ["SOURCES", "Source", "SourceError"]
+
+SOURCES: dict[str, type[Any]] = {"mqtt": Mqtt, "http": Http, "p1": P1, "mbus": MBus, "file": File}
+"""Classes by the name that `kind` has in the settings."""

@@ -1,0 +1,62 @@
+"""A file that grows by a line for each reading, as other programs write it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+from collections.abc import AsyncIterator, Mapping
+from pathlib import Path
+from typing import Annotated, BinaryIO
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.apps.meter.broker import Broker
+from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.slots import Register
+from gridpact.apps.meter.sources.source import SourceError
+
+_SEPARATOR = re.compile(r"[;,\t ]+")
+
+
+class File(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Lines of JSON, or numbers in columns that are named `1`, `2` and so on."""
+
+    path: str
+    every_s: Annotated[float, Meta(ge=0.01, le=60)] = 1
+
+    async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
+        """Yield what lines say that are written from now on; see `Source.readings`."""
+        finder, path = Finder(self), Path(self.path)
+        try:
+            with _at_its_end(path) as file:
+                rest = b""
+                while True:
+                    *lines, rest = (rest + file.read()).split(b"\n")
+                    for line in lines:
+                        yield finder.find(_as_json(line))
+                    await asyncio.sleep(self.every_s)
+                    if _replaced(file, path):
+                        raise SourceError(f"{path} was replaced")
+        except OSError as error:
+            raise SourceError(f"{path} cannot be read: {error.strerror}") from error
+
+
+def _at_its_end(path: Path) -> BinaryIO:
+    file = path.open("rb")
+    file.seek(0, 2)
+    return file
+
+
+def _as_json(line: bytes) -> bytes:
+    if line.lstrip().startswith(b"{"):
+        return line
+    columns = _SEPARATOR.split(line.decode("utf-8", "replace").strip())
+    return msgspec.json.encode({str(number): text for number, text in enumerate(columns, 1)})
+
+
+def _replaced(file: BinaryIO, path: Path) -> bool:
+    """Whether the name now belongs to another file, or the file was emptied."""
+    now = path.stat()
+    return now.st_size < file.tell() or now.st_ino != os.fstat(file.fileno()).st_ino

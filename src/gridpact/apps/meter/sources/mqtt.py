@@ -1,0 +1,40 @@
+"""A meter that publishes by MQTT: Tasmota, Shelly, DSMR-reader, ESPHome, Home Assistant, others."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Mapping
+from typing import Annotated
+
+from msgspec import Meta
+
+from gridpact.apps.meter.broker import Broker
+from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.slots import Register
+from gridpact.apps.meter.sources.source import SourceError
+
+Topic = Annotated[str, Meta(min_length=1, max_length=200)]
+
+
+class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Topics with JSON or with plain numbers."""
+
+    topic: Topic | list[Topic]
+    """One or several; `+` and `#` as in MQTT."""
+
+    async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
+        """See `Source.readings`."""
+        from aiomqtt import MqttError
+
+        finder = Finder(self)
+        topics = [self.topic] if isinstance(self.topic, str) else self.topic
+        try:
+            async with broker.connect() as client:
+                for topic in topics:
+                    await client.subscribe(topic, qos=1)
+                async for message in client.messages:
+                    # The broker keeps a retained message for ever: nobody knows how old it is.
+                    if message.retain or not isinstance(message.payload, bytes):
+                        continue
+                    yield finder.find(message.payload, message.topic.value.split("/"))
+        except MqttError as error:
+            raise SourceError(f"the broker {broker} does not answer: {error}") from error

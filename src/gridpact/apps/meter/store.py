@@ -1,0 +1,343 @@
+"""Keep what a meter counted in one SQLite file, which a crash leaves whole.
+
+Registers only rise, so nothing is lost between two writes: the next reading holds it all. The file
+is written when a slot ends, and once a minute besides, which spares memory cards.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from gridpact.apps.meter.prices import SlotPrice
+from gridpact.apps.meter.registers import (
+    MILLIWH_PER_WH,
+    MS_PER_S,
+    Count,
+    Edge,
+    Limits,
+    Shown,
+    begin,
+    follow,
+    rewind,
+)
+from gridpact.apps.meter.slots import Direction, Register, SlotEnergy, energy_of
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.model import Quality
+
+FORMAT = 1
+"""Of the file; `user_version` in SQLite."""
+WRITTEN_EACH_MS = 60_000
+EDGES_KEPT_S = 40 * 86_400
+"""Longer than any gap whose energy is divided."""
+GONE_S = 86_400
+"""A register that is silent for longer belonged to another device."""
+REMARKS_KEPT = 1000
+_SCHEMA = """
+CREATE TABLE registers (
+  direction TEXT, name TEXT, at_ms INTEGER, shown_milliwh INTEGER, total_milliwh INTEGER,
+  lost INTEGER, PRIMARY KEY (direction, name)
+) WITHOUT ROWID;
+CREATE TABLE edges (
+  at_s INTEGER, direction TEXT, name TEXT, total_milliwh INTEGER, estimated INTEGER, lost INTEGER,
+  PRIMARY KEY (at_s, direction, name)
+) WITHOUT ROWID;
+CREATE TABLE slots (
+  start_s INTEGER PRIMARY KEY, import_wh INTEGER, export_wh INTEGER, quality INTEGER,
+  version INTEGER, outcome TEXT
+);
+CREATE INDEX waiting ON slots (start_s) WHERE outcome IS NULL;
+CREATE TABLE remarks (number INTEGER PRIMARY KEY, at_s INTEGER, text TEXT);
+"""
+
+
+_PRICES = """
+CREATE TABLE IF NOT EXISTS prices (
+  start_s INTEGER PRIMARY KEY, retail INTEGER, feed_in INTEGER, network_fee INTEGER,
+  shared_price INTEGER, need_wh INTEGER, surplus_wh INTEGER, shared_wh INTEGER
+);
+"""
+_ORDERS = """
+CREATE TABLE IF NOT EXISTS orders (
+  start_s INTEGER PRIMARY KEY, side INTEGER, price_micro_per_kwh INTEGER, energy_wh INTEGER,
+  nonce INTEGER, outcome TEXT
+);
+"""
+
+
+class KeptSlot(NamedTuple):
+    """A slot's energy with what became of its reading."""
+
+    energy: SlotEnergy
+    version: int
+    """Of the reading; a correction has the next one."""
+    outcome: str | None
+    """What the market said in the end; None while it has not."""
+
+
+class KeptOrder(NamedTuple):
+    """An order in a live market."""
+
+    start_s: int
+    side: int
+    price_micro_per_kwh: int
+    energy_wh: int
+    nonce: int = 0
+    outcome: str | None = None
+    """What the market said; None while its answer is missing."""
+
+
+class Kept:
+    """A meter's file."""
+
+    def __init__(self, path: Path, limits: Limits) -> None:
+        """Open the file, or begin a new one.
+
+        Raises:
+            InputError: it is another kind of file, or of a later version.
+            StoreError: the disk refused.
+        """
+        self.path, self._limits = path, limits
+        try:
+            self._database = sqlite3.connect(path, isolation_level=None, timeout=10)
+            self._begin()
+        except sqlite3.DatabaseError as error:
+            text = f"cannot be used: {error}; check the disk, or name another file as `keep`"
+            raise StoreError(f"{path}: {text}") from error
+        rows = self._database.execute("SELECT * FROM registers")
+        self._counts = {
+            Register(Direction(direction), name): Count(Shown(at_ms, shown), total, bool(lost))
+            for direction, name, at_ms, shown, total, lost in rows
+        }
+        self._written_ms = 0
+
+    def _begin(self) -> None:
+        run = self._database.execute
+        run("PRAGMA journal_mode = WAL")
+        run("PRAGMA synchronous = FULL")
+        (version,) = run("PRAGMA user_version").fetchone()
+        if version == 0:
+            self._database.executescript(f"BEGIN;{_SCHEMA}PRAGMA user_version = {FORMAT};COMMIT;")
+        elif version != FORMAT:
+            text = (
+                f"has format {version}, and this program knows {FORMAT}; use the one that made it"
+            )
+            raise InputError([Problem(str(self.path), text)])
+        run(_PRICES)
+        run(_ORDERS)
+
+    def flush(self) -> None:
+        """Write what is known; only who takes readings does so."""
+        self._write((), ())
+
+    def last_s(self) -> int:
+        """Return when the last reading came that is written; 0 before the first."""
+        return max((count.last.at_ms for count in self._counts.values()), default=0) // MS_PER_S
+
+    def close(self) -> None:
+        """Close the file."""
+        self._database.close()
+
+    def take(self, at_ms: int, readings: Mapping[Register, int]) -> list[SlotEnergy]:
+        """Take what registers showed at a moment, in thousandths of a Wh.
+
+        Returns:
+            Slots whose energy is known now, or has changed.
+        """
+        edges: list[tuple[Register, Edge]] = []
+        remarks = []
+        for register, milliwh in readings.items():
+            seen, known = Shown(at_ms, milliwh), self._counts.get(register)
+            step = begin(seen, self._limits) if known is None else follow(known, seen, self._limits)
+            self._counts[register] = step.reached
+            edges += [(register, edge) for edge in step.edges]
+            if step.remark:
+                remarks.append((at_ms // MS_PER_S, f"{register.name}: {step.remark}"))
+        if edges or remarks or abs(at_ms - self._written_ms) >= WRITTEN_EACH_MS:
+            self._written_ms = at_ms
+            return self._write(edges, remarks)
+        return []
+
+    def clock_moved(self, before_ms: int, now_ms: int) -> None:
+        """Divide anew what was counted while the clock was wrong.
+
+        Args:
+            before_ms: what it showed until now.
+            now_ms: what it shows at the same moment.
+        """
+        last_s = min(before_ms, now_ms) // MS_PER_S
+        counted = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
+        columns = "max(at_s), total_milliwh, estimated, lost"
+        for register, count in self._counts.items():
+            row = self._database.execute(counted(columns), (*register, last_s)).fetchone()
+            if row[0] is not None:
+                self._counts[register] = rewind(count, Edge(row[0], row[1], bool(row[2]), False))
+            elif now_ms < count.last.at_ms:
+                self._counts[register] = count._replace(last=Shown(now_ms, count.last.milliwh))
+        seconds = abs(now_ms - before_ms) // MS_PER_S
+        way = "ahead" if now_ms > before_ms else "back"
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.execute("DELETE FROM edges WHERE at_s > ?", (last_s,))
+            self._database.execute(
+                "DELETE FROM slots WHERE start_s + ? > ? AND outcome IS NULL",
+                (self._limits.length_s, last_s),
+            )
+            text = f"the clock moved {seconds} s {way}; energy since the last slot is divided anew"
+            self._remark([(now_ms // MS_PER_S, text)])
+
+    def waiting(self, most: int) -> list[KeptSlot]:
+        """Return the oldest slots whose readings the market has not answered."""
+        return self._slots(
+            "SELECT * FROM slots WHERE outcome IS NULL ORDER BY start_s LIMIT ?", most
+        )
+
+    def since(self, start_s: int) -> list[KeptSlot]:
+        """Return all slots from a moment on."""
+        return self._slots("SELECT * FROM slots WHERE start_s >= ? ORDER BY start_s", start_s)
+
+    def answered(self, outcomes: Iterable[tuple[KeptSlot, str]]) -> None:
+        """Note what the market said; a slot that changed meanwhile goes on waiting."""
+        rows = [(outcome, slot.energy.start_s, slot.version) for slot, outcome in outcomes]
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.executemany(
+                "UPDATE slots SET outcome = ? WHERE start_s = ? AND version = ?", rows
+            )
+
+    def count_waiting(self) -> int:
+        """Count slots whose readings the market has not answered."""
+        query = "SELECT count(*) FROM slots WHERE outcome IS NULL"
+        return int(self._database.execute(query).fetchone()[0])
+
+    def keep_prices(self, prices: Iterable[SlotPrice]) -> None:
+        """Keep what the market said about slots, in place of what it said before."""
+        query = "INSERT OR REPLACE INTO prices VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.executemany(query, prices)
+
+    def prices(self, since_s: int) -> list[SlotPrice]:
+        """Return what the market said about slots from a moment on."""
+        query = "SELECT * FROM prices WHERE start_s >= ? ORDER BY start_s"
+        return [SlotPrice(*row) for row in self._database.execute(query, (since_s,))]
+
+    def ordered(self) -> dict[int, KeptOrder]:
+        """Return orders by the start of their slot."""
+        rows = self._database.execute("SELECT * FROM orders ORDER BY start_s")
+        return {row[0]: KeptOrder(*row) for row in rows}
+
+    def keep_orders(self, orders: Iterable[KeptOrder]) -> None:
+        """Keep orders that are about to be sent."""
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            query = "INSERT OR REPLACE INTO orders VALUES (?, ?, ?, ?, ?, ?)"
+            self._database.executemany(query, orders)
+
+    def answer_orders(self, outcomes: Iterable[tuple[int, str]]) -> None:
+        """Note what the market said about orders, by the start of their slot."""
+        rows = [(outcome, start_s) for start_s, outcome in outcomes]
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.executemany("UPDATE orders SET outcome = ? WHERE start_s = ?", rows)
+
+    def clear_up_orders(self, last_nonce: int) -> None:
+        """Forget orders without an answer that never arrived: their nonce is still free."""
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.execute(
+                "DELETE FROM orders WHERE outcome IS NULL AND nonce > ?", (last_nonce,)
+            )
+            self._database.execute(
+                "UPDATE orders SET outcome = 'sent' WHERE outcome IS NULL AND nonce <= ?",
+                (last_nonce,),
+            )
+
+    def remarks(self, since_s: int) -> list[tuple[int, str]]:
+        """Return what was noticed from a moment on, the latest first."""
+        found = self._database.execute(
+            "SELECT at_s, text FROM remarks WHERE at_s >= ? ORDER BY number DESC", (since_s,)
+        )
+        return list(found)
+
+    def totals(self) -> dict[Direction, float]:
+        """Return all that was counted each way, in Wh; it never falls."""
+        sums: dict[Direction, float] = {}
+        for register, count in self._counts.items():
+            total_wh = count.total_milliwh / MILLIWH_PER_WH
+            sums[register.direction] = sums.get(register.direction, 0.0) + total_wh
+        return sums
+
+    def _slots(self, query: str, value: int) -> list[KeptSlot]:
+        rows = self._database.execute(query, (value,))
+        return [
+            KeptSlot(SlotEnergy(start_s, taken, given, Quality(quality)), version, outcome)
+            for start_s, taken, given, quality, version, outcome in rows
+        ]
+
+    def _write(
+        self, edges: Sequence[tuple[Register, Edge]], remarks: Iterable[tuple[int, str]]
+    ) -> list[SlotEnergy]:
+        """Write registers, edges and the slots that they change, all or nothing."""
+        run = self._database
+        with run:
+            run.execute("BEGIN IMMEDIATE")
+            run.executemany(
+                "INSERT OR REPLACE INTO registers VALUES (?, ?, ?, ?, ?, ?)",
+                [
+                    (*name, *one.last, one.total_milliwh, one.lost)
+                    for name, one in self._counts.items()
+                ],
+            )
+            run.executemany(
+                "INSERT OR REPLACE INTO edges VALUES (?, ?, ?, ?, ?, ?)",
+                [(edge.at_s, *register, *edge[1:]) for register, edge in edges],
+            )
+            self._remark(remarks)
+            if not edges:
+                return []
+            run.execute("DELETE FROM edges WHERE at_s < ?", (edges[-1][1].at_s - EDGES_KEPT_S,))
+            length_s = self._limits.length_s
+            starts = {edge.at_s - length_s * back for _, edge in edges for back in (0, 1, 2)}
+            return [found for start_s in sorted(starts) if (found := self._settle(start_s))]
+
+    def _remark(self, remarks: Iterable[tuple[int, str]]) -> None:
+        run = self._database
+        run.executemany("INSERT INTO remarks (at_s, text) VALUES (?, ?)", remarks)
+        run.execute(
+            "DELETE FROM remarks WHERE number <= (SELECT max(number) FROM remarks) - ?",
+            (REMARKS_KEPT,),
+        )
+
+    def _settle(self, start_s: int) -> SlotEnergy | None:
+        """Compute a slot from its edges; None where that tells nothing new."""
+        end_s = start_s + self._limits.length_s
+        before, after = self._edges(start_s), self._edges(end_s)
+        newest_ms = max(count.last.at_ms for count in self._counts.values())
+        if before.keys() - after.keys() and newest_ms < (end_s + self._limits.length_s) * MS_PER_S:
+            return None  # a register may still be heard
+        gone_ms = (end_s - GONE_S) * MS_PER_S
+        silent = any(
+            register not in after and count.last.at_ms > gone_ms
+            for register, count in self._counts.items()
+        )
+        energy = energy_of(start_s, before, after, silent=silent)
+        if energy is None:
+            return None
+        known = self._slots("SELECT * FROM slots WHERE start_s = ?", start_s)
+        if known and known[0].energy[:3] == energy[:3]:
+            return None
+        version = known[0].version + 1 if known else 1
+        self._database.execute(
+            "INSERT OR REPLACE INTO slots VALUES (?, ?, ?, ?, ?, NULL)", (*energy, version)
+        )
+        return energy
+
+    def _edges(self, at_s: int) -> dict[Register, Edge]:
+        rows = self._database.execute("SELECT * FROM edges WHERE at_s = ?", (at_s,))
+        return {
+            Register(Direction(direction), name): Edge(at_s, total, bool(estimated), bool(lost))
+            for _, direction, name, total, estimated, lost in rows
+        }

@@ -1,0 +1,64 @@
+"""The page on which people see how they sign in, and end their sessions."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from litestar import Request, Response, get, post
+from litestar.response import Redirect
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.auth import signed_out
+from gridpact.apps.web.layout import ACCOUNT, form, page
+from gridpact.apps.web.passkeys.button import passkey_button
+from gridpact.apps.web.passkeys.store import passkeys_of
+from gridpact.apps.web.request_context import Visit, only, visit_of
+from gridpact.apps.web.site import Part
+from gridpact.core.text.markup import Html, tag
+
+GUARDS = [only(*Role)]
+
+
+@get(ACCOUNT, guards=GUARDS)
+async def show_account(request: Request[Any, Any, Any]) -> Response[Any]:
+    """Say with which name somebody signs in, and offer to sign out everywhere."""
+    visit = visit_of(request)
+    words, name = visit.words, visit.account.name if visit.account else ""
+    return page(
+        visit,
+        words("account.title"),
+        tag("p", words("account.name", name)),
+        passkey_button(
+            words,
+            words("passkey.add"),
+            f"{ACCOUNT}/passkey",
+            tag("h2", words("passkey.title")),
+            tag("p", words("passkey.what")),
+        ),
+        _passkeys(visit),
+        tag("h2", words("account.lost")),
+        tag("p", words("account.ends")),
+        form(f"{ACCOUNT}/sign-out", words("account.everywhere")),
+    )
+
+
+def _passkeys(visit: Visit) -> Html:
+    """Say how many passkeys there are, and offer to remove them."""
+    accounts, account = visit.site.accounts, visit.account
+    known = passkeys_of(accounts.file, account.id) if account else []
+    if not known:
+        return Html()
+    removal = form(f"{ACCOUNT}/passkey/remove", visit.words("passkey.remove"), class_="plain")
+    return tag("p", visit.words("passkey.known", len(known)), " ", removal)
+
+
+@post(f"{ACCOUNT}/sign-out", guards=GUARDS)
+async def sign_out_everywhere(request: Request[Any, Any, Any]) -> Redirect:
+    """End all sessions of who is signed in."""
+    visit = visit_of(request)
+    if visit.account is not None:
+        visit.site.accounts.end_sessions(visit.account)
+    return signed_out(request)
+
+
+ACCOUNT_PAGE = Part([show_account, sign_out_everywhere])

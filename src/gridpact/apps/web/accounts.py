@@ -1,0 +1,230 @@
+"""Who may sign in: `accounts.sqlite` with people, invitations and sessions.
+
+Tokens are kept as hashes only, so that a copy of the file opens no session. Passwords are hashed
+with argon2id.
+"""
+
+from __future__ import annotations
+
+import secrets
+import sqlite3
+from enum import StrEnum
+from functools import cache
+from threading import Lock
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from nacl.exceptions import InvalidkeyError
+from nacl.pwhash import argon2id
+
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+FILE = "accounts.sqlite"
+DAY_S = 86_400
+INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * DAY_S, 30 * DAY_S, 365 * DAY_S
+"""How long an invitation and a session hold, and how long a browser is known."""
+PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
+PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
+_SCHEMA = """
+CREATE TABLE IF NOT EXISTS accounts (
+  id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE COLLATE NOCASE, role TEXT NOT NULL,
+  member TEXT NOT NULL, password BLOB NOT NULL) STRICT;
+CREATE TABLE IF NOT EXISTS tokens (
+  hash BLOB PRIMARY KEY, account INTEGER NOT NULL REFERENCES accounts (id) ON DELETE CASCADE,
+  use TEXT NOT NULL, until_s INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS passkeys (
+  id BLOB PRIMARY KEY, account INTEGER NOT NULL REFERENCES accounts (id) ON DELETE CASCADE,
+  public_key BLOB NOT NULL, uses INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+"""
+
+
+_SELECT = "SELECT id, name, role, member, password FROM accounts"
+
+
+class Role(StrEnum):
+    """What an account may do."""
+
+    MEMBER = "member"
+    OPERATOR = "operator"
+    AUDITOR = "auditor"
+
+
+class Account(NamedTuple):
+    """A person who may sign in."""
+
+    id: int
+    name: str
+    """E-mail address, or name where there is none."""
+    role: Role
+    member: str
+    """Number on the ledger, such as `m1`; empty for who is no member."""
+
+
+class Accounts:
+    """The accounts of one server. Its methods may be called from any thread."""
+
+    def __init__(self, path: Path) -> None:
+        """Open the file, or make it; only its owner may read it."""
+        path.touch(OWNER_ONLY)
+        self.file = path
+        self._db = sqlite3.connect(path, check_same_thread=False)
+        self._db.executescript(f"PRAGMA foreign_keys = ON; {_SCHEMA}")
+        self._lock = Lock()
+
+    def close(self) -> None:
+        """Close the file."""
+        self._db.close()
+
+    def everyone(self) -> list[Account]:
+        """Return all accounts by name."""
+        return [_account(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
+
+    def invite(self, name: str, role: Role, member: str, now_s: int) -> str:
+        """Make an account, or let its owner choose another password; return the link's token.
+
+        An older invitation of the account no longer holds.
+        """
+        with self._lock, self._db:
+            self._db.execute(
+                "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
+                "ON CONFLICT (name) DO UPDATE SET role = excluded.role, member = excluded.member",
+                (name, role, member),
+            )
+            (account,) = self._db.execute("SELECT id FROM accounts WHERE name = ?", (name,))
+            self._db.execute("DELETE FROM tokens WHERE account = ? AND use = 'invitation'", account)
+            return self._token(account[0], "invitation", now_s + INVITED_S)
+
+    def guest(self, name: str, role: Role, member: str) -> Account:
+        """Return an account without a password, as demonstrations have them.
+
+        Raises:
+            InputError: it has one, so that only its owner may use it.
+        """
+        with self._lock, self._db:
+            self._db.execute(
+                "INSERT INTO accounts (name, role, member, password) VALUES (?, ?, ?, x'') "
+                "ON CONFLICT (name) DO NOTHING",
+                (name, role, member),
+            )
+        found = self._all(f"{_SELECT} WHERE name = ?", (name,))[0]
+        if found[-1]:
+            raise InputError([Problem(name, "has a password; sign in with it")])
+        return _account(found)
+
+    def invited(self, token: str, now_s: int) -> Account | None:
+        """Return whom an invitation is for, while it holds."""
+        return self._holder(token, "invitation", now_s)
+
+    def accept(self, token: str, password: str, now_s: int) -> Account | None:
+        """Set the password of who was invited, and end all other ways in: sessions, passkeys.
+
+        Raises:
+            InputError: the password is too short or too long.
+        """
+        check_password(password)
+        hashed = argon2id.str(password.encode())
+        account = self.invited(token, now_s)
+        if account is not None:
+            with self._lock, self._db:
+                self._db.execute(
+                    "UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id)
+                )
+                self._db.execute("DELETE FROM tokens WHERE account = ?", (account.id,))
+                self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
+        return account
+
+    def with_password(self, name: str, password: str) -> Account | None:
+        """Return the account that a name and a password belong to.
+
+        It takes as long for a name that nobody has, so that nobody learns who is a member.
+        """
+        rows = self._all(f"{_SELECT} WHERE name = ?", (name.strip(),))
+        hashed = rows[0][-1] if rows and rows[0][-1] else _nobodys_password()
+        try:
+            argon2id.verify(hashed, password.encode()[:PASSWORD_BYTES_MAX])
+        except InvalidkeyError:
+            return None
+        return _account(rows[0])
+
+    def begin_session(self, account: Account, now_s: int) -> str:
+        """Return the token of a new session."""
+        with self._lock, self._db:
+            self._db.execute("DELETE FROM tokens WHERE until_s < ?", (now_s,))
+            return self._token(account.id, "session", now_s + SIGNED_IN_S)
+
+    def session(self, token: str, now_s: int) -> Account | None:
+        """Return whose session a token is, while it holds."""
+        return self._holder(token, "session", now_s)
+
+    def end_session(self, token: str) -> None:
+        """Sign out."""
+        with self._lock, self._db:
+            self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),))
+
+    def end_sessions(self, account: Account) -> None:
+        """Sign out everywhere, and forget all browsers; an invitation stays."""
+        with self._lock, self._db:
+            self._db.execute(
+                "DELETE FROM tokens WHERE account = ? AND use != 'invitation'", (account.id,)
+            )
+
+    def remember_browser(self, account: Account, now_s: int) -> str:
+        """Return a token for a browser in which somebody has signed in."""
+        with self._lock, self._db:
+            return self._token(account.id, "browser", now_s + KNOWN_S)
+
+    def knows_browser(self, token: str, name: str, now_s: int) -> bool:
+        """Tell whether the owner of a name has signed in with a browser."""
+        account = self._holder(token, "browser", now_s)
+        return account is not None and account.name.casefold() == name.strip().casefold()
+
+    def remove_member(self, member: str) -> None:
+        """Delete a member's accounts with their sessions."""
+        with self._lock, self._db:
+            self._db.execute("DELETE FROM accounts WHERE member = ?", (member,))
+
+    def _token(self, account: int, use: str, until_s: int) -> str:
+        token = secrets.token_urlsafe(32)
+        row = (_hash(token), account, use, until_s)
+        self._db.execute("INSERT INTO tokens VALUES (?, ?, ?, ?)", row)
+        return token
+
+    def _holder(self, token: str, use: str, now_s: int) -> Account | None:
+        rows = self._all(
+            f"{_SELECT} JOIN tokens ON account = id WHERE hash = ? AND use = ? AND until_s >= ?",
+            (_hash(token), use, now_s),
+        )
+        return _account(rows[0]) if rows else None
+
+    def _all(self, query: str, values: tuple[object, ...]) -> list[tuple[Any, ...]]:
+        with self._lock:
+            return self._db.execute(query, values).fetchall()
+
+
+def check_password(password: str) -> None:
+    """Refuse passwords that are quickly guessed, or so long that hashing them takes long.
+
+    Raises:
+        InputError: it is one of these.
+    """
+    if not PASSWORD_LETTERS <= len(password) <= PASSWORD_LETTERS_MAX:
+        text = f"has {len(password)} letters; choose {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"
+        raise InputError([Problem("password", text)])
+
+
+def _account(row: tuple[Any, ...]) -> Account:
+    number, name, role, member, _ = row
+    return Account(number, name, Role(role), member)
+
+
+@cache
+def _nobodys_password() -> bytes:
+    return argon2id.str(secrets.token_bytes(32))
+
+
+def _hash(token: str) -> bytes:
+    return sha256(token.encode(errors="replace"))

@@ -1,0 +1,136 @@
+"""Hand in signed transactions, and read what everybody may know of the ledger."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Annotated
+
+import msgspec
+from litestar import get, post
+from litestar.params import JSONBody
+
+from gridpact.apps.web.api.problems import RESPONSES
+from gridpact.apps.web.site import Part
+from gridpact.core.codec import encode, sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Privacy
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from gridpact.node import EnginePort
+
+AT_ONCE = 500
+Key = Annotated[str, msgspec.Meta(max_length=200)]
+Base64 = Annotated[
+    bytes, msgspec.Meta(extra_json_schema={"extra": {"format": "byte"}})  # Litestar has no word
+]
+PUBLIC = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.PUBLIC}
+
+
+class Market(msgspec.Struct, frozen=True):
+    """What a device needs to know of a market before it signs anything."""
+
+    name: str
+    market: str
+    """Id on the ledger."""
+    genesis: str
+    """Name of the chain, hexadecimal; signatures hold for this one only."""
+    currency: str
+    slot_length_s: int
+    now_s: int
+    """The market's time, seconds UTC."""
+    speed: int
+    """Seconds that pass in the market in a real second."""
+
+
+class Keys(msgspec.Struct, forbid_unknown_fields=True):
+    """Entries of the state to read, such as `party/h0-a-008`."""
+
+    keys: Annotated[
+        list[Annotated[str, msgspec.Meta(max_length=200)]], msgspec.Meta(max_length=AT_ONCE)
+    ]
+
+
+class Values(msgspec.Struct):
+    """Canonical MessagePack of each entry, null where there is none."""
+
+    values: list[Base64 | None]
+
+
+class Sent(msgspec.Struct, forbid_unknown_fields=True):
+    """A signed transaction."""
+
+    envelope: Base64
+    payload: Base64 = b""
+    """Sealed; empty for kinds without one."""
+
+
+class Transactions(msgspec.Struct, forbid_unknown_fields=True):
+    """Transactions, those of one sender in the order of their nonces."""
+
+    transactions: Annotated[list[Sent], msgspec.Meta(max_length=AT_ONCE)]
+
+
+class Outcome(msgspec.Struct):
+    """What became of a transaction."""
+
+    id: str
+    verdict: str
+    """`accepted`, or why it was refused."""
+
+
+class Outcomes(msgspec.Struct):
+    """What became of each transaction, in the order in which they came."""
+
+    outcomes: list[Outcome]
+
+
+def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort]) -> Part:
+    """Make the addresses for devices and other programs."""
+
+    @get("/api/market", include_in_schema=True)
+    async def market() -> Market:
+        """Describe the market."""
+        return describe()
+
+    @post("/api/ledger/values", status_code=200, include_in_schema=True, responses=RESPONSES)
+    async def values(data: JSONBody[Keys]) -> Values:
+        """Read what everybody may know."""
+        _require_public(data.keys)
+        found = await engine().values(data.keys)
+        return Values([None if value is None else encode(value) for value in found])
+
+    @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
+    async def transactions(data: JSONBody[Transactions]) -> Outcomes:
+        """Hand in signed transactions, and wait until each is durable or refused."""
+        return Outcomes(await _submitted(engine(), data.transactions))
+
+    return Part([market, values, transactions])
+
+
+def _require_public(keys: Sequence[str]) -> None:
+    """Refuse keys of what only some may know; InputError names them."""
+    problems = [
+        Problem(f"keys[{place}]", f"{key!r} is not public; allowed: {', '.join(sorted(PUBLIC))}")
+        for place, key in enumerate(keys)
+        if key.partition("/")[0] not in PUBLIC
+    ]
+    if problems:
+        raise InputError(problems)
+
+
+async def _submitted(engine: EnginePort, sent: Sequence[Sent]) -> list[Outcome]:
+    taken = await asyncio.gather(*(engine.submit(one.envelope, one.payload) for one in sent))
+    ids = [sha256(one.envelope) for one in sent]
+    waiting = [id_ for id_, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
+    receipts = dict(zip(waiting, await engine.receipts(waiting), strict=True))
+    verdicts = (
+        Verdict(receipts[id_].verdict) if id_ in receipts else verdict
+        for id_, verdict in zip(ids, taken, strict=True)
+    )
+    return [
+        Outcome(id_.hex(), verdict.name.lower()) for id_, verdict in zip(ids, verdicts, strict=True)
+    ]

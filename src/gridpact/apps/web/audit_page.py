@@ -1,0 +1,165 @@
+"""The page on which auditors replay a ledger, and take it along."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from litestar import Request, Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.response import Redirect, Stream
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.community.ledger_file import packed, parts
+from gridpact.apps.web.community.replays import Replays
+from gridpact.apps.web.layout import form, page
+from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.site import Link, Part
+from gridpact.community.office import LEDGER
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.node.storage.store import LedgerStore
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+    from datetime import tzinfo
+    from pathlib import Path
+
+    from gridpact.apps.web.community.replays import Finding
+    from gridpact.apps.web.words import Words
+    from gridpact.node.storage.tables import Base
+
+PATH = "/record"
+ROLES = (Role.AUDITOR, Role.OPERATOR)
+WAIT_S = 1.0
+"""Before a page says that a replay goes on: most have ended then."""
+VIOLATIONS_SHOWN = 10
+"""The first wrong blocks matter: later ones build on them."""
+
+
+class ToCheck(NamedTuple):
+    """What the page says of a ledger."""
+
+    codes: Html
+    """To compare with those that others have."""
+    size: str
+    """How much there is to check."""
+    zone: tzinfo | None
+    """Of times on the page; None: that of this machine."""
+
+
+class _Last(NamedTuple):
+    """The last block."""
+
+    height: int
+    record: str
+    """Hash of its record, hexadecimal."""
+    base: Base | None
+    """Where a replay can begin, if not at the first block."""
+
+
+def record_pages(folder: Path, describe: Callable[[Words, int], Awaitable[ToCheck]]) -> Part:
+    """Make the page for auditors, which the office sees too.
+
+    Args:
+        folder: has the ledger in it, and keeps what the last replay found.
+        describe: what the page says, given the number of blocks.
+    """
+    replays, guards = Replays(folder), [only(*ROLES)]
+
+    @get(PATH, guards=guards)
+    async def show_record(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show what to compare, and what the last replay found."""
+        visit, last = visit_of(request), await sync_to_thread(_last, folder / LEDGER)
+        to_check = await describe(visit.words, last.height)
+        if replays.is_running:
+            await sync_to_thread(replays.wait, WAIT_S)
+        found = page(
+            visit,
+            visit.words("record.title"),
+            to_check.codes,
+            _replay(visit.words, to_check, last.base, replays),
+            _download(visit.words, last),
+        )
+        if replays.is_running:
+            found.headers["refresh"] = "1"
+        return found
+
+    @post(f"{PATH}/replay", guards=guards)
+    async def replay(request: Request[Any, Any, Any]) -> Redirect:
+        """Begin to replay everything."""
+        replays.begin(visit_of(request).site.now_s)
+        return Redirect(PATH, status_code=303)
+
+    @get(f"{PATH}/ledger.zip", guards=guards, media_type="application/zip")
+    async def send_ledger() -> Stream:
+        """Send the whole ledger in one file."""
+        file = await sync_to_thread(packed, folder / LEDGER, LEDGER)
+        headers = {"content-disposition": 'attachment; filename="ledger.zip"'}
+        return Stream(parts(file), media_type="application/zip", headers=headers)
+
+    link = Link(PATH, "record.link", frozenset(ROLES))
+    return Part([show_record, replay, send_ledger], [link])
+
+
+def _last(ledger: Path) -> _Last:
+    with closing(LedgerStore.open(ledger, writable=False)) as store:
+        height = store.height()
+        record = record_hash(store.record(height)).hex() if height else ""
+        return _Last(height, record, store.base())
+
+
+def _replay(words: Words, to_check: ToCheck, base: Base | None, replays: Replays) -> Html:
+    """Offer to replay what can be, or say how far that is; the last result stays."""
+    what = tag("p", _what(words, base), " ", to_check.size)
+    said = [tag("h2", words("record.replay")), what]
+    if replays.last is not None:
+        said.append(_finding(words, to_check.zone, replays.last))
+    if replays.is_running:
+        done, total = replays.progress
+        size = {"value": f"{done}", "max": f"{total}"} if total else {}
+        bar = tag("progress", aria_label=words("record.running"), **size)
+        said.append(tag("p", words("record.running"), bar, role="status"))
+    else:
+        said.append(form(f"{PATH}/replay", words("record.begin")))
+    return tag("section", *said)
+
+
+def _what(words: Words, base: Base | None) -> str:
+    """Say what a replay checks, and from which block on."""
+    if base is None:
+        return words("record.what")
+    before = "not_here" if base.first > base.height else "removed"
+    return f"{words('record.what_from', base.height + 1)} {words(f'record.{before}')}"
+
+
+def _finding(words: Words, zone: tzinfo | None, found: Finding) -> Html:
+    ended = datetime.fromtimestamp(found.ended_s, zone)
+    when = f"{words.writing.day(ended.date())}, {ended:%H:%M}"
+    if not found.violations:
+        values = when, found.blocks, found.transactions
+        text = words("record.good", *values)
+        if found.base:
+            text = words("record.good_from", *values, found.base + 1)
+        return joined(tag("p", text, class_="good"), tag("p", tag("code", found.record)))
+    return tag(
+        "div",
+        tag("p", words("record.bad", when, len(found.violations))),
+        tag("ul", *(tag("li", each) for each in found.violations[:VIOLATIONS_SHOWN]), lang="en"),
+        class_="problem",
+        role="alert",
+    )
+
+
+def _download(words: Words, last: _Last) -> Html:
+    """Offer the ledger, and say what is in it and how it is checked."""
+    command = f"gridpact audit {LEDGER}" + f" --root {last.record}" * bool(last.record)
+    return tag(
+        "section",
+        tag("h2", words("record.elsewhere")),
+        tag("p", words("record.personal")),
+        tag("p", tag("a", words("record.download"), href=f"{PATH}/ledger.zip", download=True)),
+        tag("p", words("record.command")),
+        tag("p", tag("code", command)),
+    )

@@ -1,0 +1,189 @@
+"""What pages cost: a community's members sign in and look at their energy, several at a time."""
+
+from __future__ import annotations
+
+import re
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from datetime import date, timedelta
+from http.client import HTTPConnection
+from pathlib import Path
+from subprocess import DEVNULL, Popen
+from typing import TYPE_CHECKING
+from urllib.parse import urlencode
+
+import numpy as np
+
+from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.registration import apply_update, update_of
+from gridpact.community.office import INTERVAL_S, KEY, Office, create
+from gridpact.community.readings.importer import day_energies, reports
+from gridpact.community.readings.series import FED_IN, TAKEN, Readings
+from gridpact.community.readings.settlement import settling
+from gridpact.community.settings import example
+from gridpact.core.errors import invariant
+from gridpact.energy.tables.calendar import midnight_s, parse_zone
+from gridpact.lab.benches.day import Figures
+from gridpact.markets.sharing.rules import SharingKey
+from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import unlock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+MEMBERS, VISITS, CONNECTIONS = 1000, 20, 8
+"""Members, pages that each looks at in a day, and how many are asked for at the same time."""
+WITH_PASSWORD = 80
+"""Members who choose a password and are signed in, which is slow on purpose; others are already."""
+FIRST_DAY = date(2025, 1, 1)
+SLOTS = 96
+HOST = "127.0.0.1"
+PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
+START_S = 60.0
+
+
+def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> dict[str, Figures]:
+    """Serve a community whose members sign in, and look at their pages as often as in a day.
+
+    Args:
+        days: that are settled; up to 90 stay in memory.
+        members: a quarter of them feed in, the others take.
+        visits: pages that each member looks at.
+    Returns:
+        requests a second of several connections and the milliseconds they took; the median of one
+        connection alone; the server's memory with the first page, after the last one, and the most
+        that it had, which is while people sign in.
+    """
+    with tempfile.TemporaryDirectory(prefix="gridpact-") as place:
+        folder = Path(place) / "community"
+        _write_community(folder, days, members)
+        links, sessions = _accounts(folder)
+        with _server(folder) as (port, process):
+            with ThreadPoolExecutor(CONNECTIONS) as pool:
+                began = time.perf_counter()
+                sessions += pool.map(lambda link: _sign_in(port, link), links)
+                signing_in_s = time.perf_counter() - began
+                _looks(port, sessions[:1])
+                memory_mb = _memory_mb(process, "VmRSS")
+                alone_ms = _looks(port, sessions[:200])
+                began = time.perf_counter()
+                parts = [sessions[part::CONNECTIONS] * visits for part in range(CONNECTIONS)]
+                looks_ms = np.concatenate(list(pool.map(lambda part: _looks(port, part), parts)))
+                seconds = time.perf_counter() - began
+            figures: Figures = {
+                "sign_ins_per_s": len(links) / signing_in_s,
+                "requests": len(looks_ms),
+                "requests_per_s": len(looks_ms) / seconds,
+                "median_ms": float(np.median(looks_ms)),
+                "p99_ms": float(np.percentile(looks_ms, 99)),
+                "median_alone_ms": float(np.median(alone_ms)),
+                "memory_before_mb": memory_mb,
+                "memory_after_mb": _memory_mb(process, "VmRSS"),
+                "peak_memory_mb": _memory_mb(process, "VmHWM"),
+            }
+    return {f"{members} members x {days} days": figures}
+
+
+def _write_community(folder: Path, days: int, members: int) -> None:
+    """Make a community as its commands do, but for files of meters."""
+    create(folder, example("Village", "UTC", "en"), SharingKey.DYNAMIC, None)
+    office, key = Office.open(folder), unlock(folder / KEY)
+    points = [f"AT{number:031}" for number in range(members)]
+    ways = [("consumption", "generation")[number % 4 == 0] for number in range(members)]
+    table = folder.with_name("members.csv")
+    rows = (f"Home {point[2:]};{point};{way}" for point, way in zip(points, ways, strict=True))
+    table.write_text("\n".join(["name;metering point;direction", *rows]), "utf-8")
+    apply_update(office, update_of(office, table), key)
+    people = read_people(folder)
+    energies = day_energies(office, people, _readings(points, days), estimates=False)
+    settlements = settling(office, people, {day for _, day in energies}, energies)
+    office.write([*reports(energies), *settlements.tasks], key)
+
+
+def _accounts(folder: Path) -> tuple[list[str], list[str]]:
+    """Return the links with which some members choose a password, and cookies of the others."""
+    people, now_s = read_people(folder), int(time.time())
+    with closing(Accounts(folder / FILE)) as accounts:
+        links = [
+            accounts.invite(one.id, Role.MEMBER, one.id, now_s) for one in people[:WITH_PASSWORD]
+        ]
+        others = [accounts.guest(one.id, Role.MEMBER, one.id) for one in people[WITH_PASSWORD:]]
+        return links, [f"session={accounts.begin_session(one, now_s)}" for one in others]
+
+
+def _readings(points: Sequence[str], days: int) -> Readings:
+    """Make up what meters saw: up to 1.2 kW, another power in each interval."""
+    slots = days * SLOTS
+    wh = np.zeros((4, len(points), slots), dtype=np.int64)
+    seen_wh = np.random.default_rng(1).integers(0, 300, wh.shape[1:])
+    wh[FED_IN, ::4], wh[TAKEN] = seen_wh[::4], seen_wh
+    wh[TAKEN, ::4] = 0
+    return Readings(
+        points,
+        [FIRST_DAY + timedelta(days=day) for day in range(days)],
+        range(0, slots, SLOTS),
+        midnight_s(FIRST_DAY, parse_zone("UTC")) + INTERVAL_S * np.arange(slots),
+        wh,
+        np.zeros(wh.shape[1:], dtype=np.bool_),
+    )
+
+
+@contextmanager
+def _server(folder: Path) -> Iterator[tuple[int, int]]:
+    """Run `gridpact serve`; give its port and the number of its process."""
+    (port,) = free_ports(HOST, 1)
+    command = [sys.executable, "-m", "gridpact", "serve", str(folder), "--port", str(port)]
+    with Popen(command, stdin=DEVNULL, stdout=DEVNULL) as server:  # noqa: S603
+        try:
+            deadline_s = time.monotonic() + START_S
+            while not _answers(port):
+                invariant(server.poll() is None, "the server ended")
+                invariant(time.monotonic() < deadline_s, "the server does not answer")
+                time.sleep(0.1)
+            yield port, server.pid
+        finally:
+            server.terminate()
+
+
+def _answers(port: int) -> bool:
+    try:
+        with closing(HTTPConnection(HOST, port, timeout=START_S)) as connection:
+            connection.request("GET", "/")
+            return connection.getresponse().status == 200
+    except ConnectionError:
+        return False
+
+
+def _sign_in(port: int, link: str) -> str:
+    """Choose a password, as who was invited does; return the cookie of the session."""
+    with closing(HTTPConnection(HOST, port)) as connection:
+        form = urlencode({"password": PASSWORD})
+        kind = {"content-type": "application/x-www-form-urlencoded"}
+        connection.request("POST", f"/invitation/{link}", form, kind)
+        cookies = connection.getresponse().headers.get_all("set-cookie", [])
+    return next(one.partition(";")[0] for one in cookies if one.startswith("session="))
+
+
+def _looks(port: int, sessions: Sequence[str]) -> list[float]:
+    """Ask for members' pages one after the other; return how many milliseconds each took."""
+    spent_ms = []
+    with closing(HTTPConnection(HOST, port)) as connection:
+        for cookie in sessions:
+            began = time.perf_counter()
+            connection.request("GET", "/me", headers={"cookie": cookie})
+            answer = connection.getresponse()
+            page = answer.read()
+            spent_ms.append(1000 * (time.perf_counter() - began))
+            invariant(answer.status == 200 and b"Home " in page, "a member did not get its page")
+    return spent_ms
+
+
+def _memory_mb(process: int, field: str) -> int:
+    """Return what Linux says of a process, such as VmRSS, the memory that it has now."""
+    status = Path(f"/proc/{process}/status").read_text("utf-8")
+    found = re.search(rf"^{field}:\s+(\d+) kB", status, re.MULTILINE)
+    return int(found[1]) // 1024 if found else 0

@@ -1,0 +1,92 @@
+"""Puts the page together: one HTML file, whose policy allows its own script and nothing else."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import re
+from importlib.resources import files
+
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.page.palette import css_variables
+
+HOME = files(__package__)
+ON_DISK, SERVED = "page.js", "served.js"
+"""The modules that begin everything. Only the second one opens a connection."""
+
+_IMPORT = re.compile(r'^import (\{.*?\}) from "\./([\w-]+\.js)";\n', re.MULTILINE | re.DOTALL)
+_EXPORT = re.compile(r"^export ((?:async )?(?:function|const|class) (\w+))", re.MULTILINE)
+
+
+def checker_page(documents: str = "", back: str = "") -> str:
+    """Return the page on which members check invoices, credit notes and saved proofs.
+
+    Args:
+        documents: address of the PDFs on the server that shows the page, such as `documents/`. Then
+            `?document=2026-0017` chooses `documents/2026-0017.pdf`. A page for the disk has none,
+            and may connect to nothing.
+        back: address of the page from which members come.
+    """
+    script = "\n" + _script(SERVED if documents else ON_DISK)
+    style = "\n" + css_variables() + _read("page.css")
+    connections = "'self'" if documents else "'none'"
+    policy = (
+        f"default-src 'none'; script-src '{_hash(script)}'; style-src '{_hash(style)}'; "
+        f"connect-src {connections}; base-uri 'none'; form-action 'none'"
+    )
+    head = joined(
+        Html('<meta charset="utf-8">'),
+        Html(f'<meta http-equiv="Content-Security-Policy" content="{policy}">'),
+        Html('<meta name="viewport" content="width=device-width, initial-scale=1">'),
+        Html('<meta name="color-scheme" content="light dark">'),
+        tag("title", "gridpact"),
+        tag("style", Html(style)),
+    )
+    body = joined(
+        tag("nav", tag("a", href=back, data_say="back")) if back else Html(),
+        Html("\n" + _read("page.html")),
+        tag("script", _words(), id="words", type="application/json"),
+        tag("script", Html(script), type="module"),
+    )
+    page = tag("html", tag("head", head), tag("body", body, data_documents=documents), lang="en")
+    return f"<!DOCTYPE html>\n{page}\n"
+
+
+def _script(name: str) -> str:
+    """Join a module and all that it imports, each once and with names of its own."""
+    order: list[str] = []
+
+    def add(module: str) -> None:
+        for _, other in _IMPORT.findall(_read(f"scripts/{module}")):
+            add(other)
+        if module not in order:
+            order.append(module)
+
+    add(name)
+    return "const modules = {};\n" + "".join(map(_enclosed, order))
+
+
+def _enclosed(module: str) -> str:
+    """Write a module as a function that returns what it exports: one file has no others."""
+    source = _read(f"scripts/{module}")
+    exported = ", ".join(name for _, name in _EXPORT.findall(source))
+    source = _EXPORT.sub(r"\1", _IMPORT.sub(r'const \1 = modules["\2"];' + "\n", source))
+    return f'modules["{module}"] = (() => {{\n{source}return {{ {exported} }};\n}})();\n'
+
+
+def _words() -> Html:
+    """Return the words of all languages; `<` cannot end the element early."""
+    names = sorted(path.name for path in (HOME / "words").iterdir() if path.name.endswith(".json"))
+    words = {name.removesuffix(".json"): json.loads(_read(f"words/{name}")) for name in names}
+    text = json.dumps(words, ensure_ascii=False, separators=(",", ":"))
+    return Html(text.replace("<", "\\u003c"))
+
+
+def _read(name: str) -> str:
+    return HOME.joinpath(name).read_text(encoding="utf-8")
+
+
+def _hash(text: str) -> str:
+    """Name what may run, or style the page, as content security policies do."""
+    return f"sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}"

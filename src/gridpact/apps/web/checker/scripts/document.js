@@ -1,0 +1,117 @@
+// What a document says, next to what its proof has: `gridpact.apps.cli.proofs.invoice_text` in a browser.
+
+import { must } from "./refusal.js";
+
+const INVOICES = ["380", "381"], CANCELLATIONS = ["381", "261"];
+const PURCHASE = 1n, SALE = 2n;
+const NANO_PER_CENT = 10n ** 7n;
+
+function readable(holds, what) {
+  must(holds, "unreadable", `the invoice data cannot be read: ${what}`);
+}
+
+function parsed(xml) {
+  // Bytes that are no UTF-8 become a character that no amount has.
+  const text = new TextDecoder().decode(xml);
+  const tree = new DOMParser().parseFromString(text, "application/xml");
+  readable(!tree.querySelector("parsererror"), "not XML");
+  readable(!tree.doctype, "a document type");
+  return tree;
+}
+
+/** Find the first element below `element` that has these names, one below the other. */
+function first(element, [name, ...names]) {
+  for (const found of element.getElementsByTagNameNS("*", name)) {
+    const inner = names.length ? first(found, names) : found;
+    if (inner) return inner;
+  }
+  return null;
+}
+
+/** Return the text that an element begins with; a comment is none. */
+function say(element, path) {
+  const start = first(element, path.split("/"))?.firstChild;
+  return start instanceof Text ? start.data : "";
+}
+
+function nano(text) {
+  const parts = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?$/.exec(text);
+  readable(parts, `'${text}' is no amount`);
+  const [, sign, units, fraction = ""] = parts;
+  return BigInt(`${sign}${units}${fraction.padEnd(9, "0")}`);
+}
+
+/** Add up the rows by what they are for. */
+function partsOf(rows, firstDay) {
+  const parts = { energy: 0n, corrections: 0n, fee: 0n };
+  for (const row of rows) {
+    const start = say(row, "BillingSpecifiedPeriod/DateTimeString");
+    const quantity = first(row, ["BilledQuantity"]);
+    const energy = start && start < firstDay ? "corrections" : "energy";
+    const part = quantity?.getAttribute("unitCode") === "KWH" ? energy : "fee";
+    parts[part] += nano(say(row, "LineTotalAmount"));
+  }
+  return parts;
+}
+
+const dayOf = (line) =>
+  new Date(1000 * Number(line.start)).toISOString().slice(0, 10).replaceAll("-", "");
+
+/** The first day of a billing period: `2026-11`, `2026-q4`, `2026`. */
+function beginning(period) {
+  const [, year, quarter, number = "1"] = /^(\d{4})(?:-(q?)(\d\d?))?$/.exec(period) ?? [];
+  const month = quarter ? 3 * number - 2 : number;
+  return `${year}${String(month).padStart(2, "0")}01`;
+}
+
+const inEuros = (amount) => (Number(amount) / 1e9).toFixed(2);
+
+/**
+ * Compare a document with its proved bill.
+ *
+ * @param {Uint8Array} xml the invoice that is in the PDF
+ * @param proved what `billOf` returned
+ * @returns its facts; `parts` as the document has them, `proved` as the ledger has them, and
+ *   `open`: what of `proved` is not as in `parts`; `lines`: those of the bill that it is about
+ */
+export function documentOf(xml, proved) {
+  const tree = parsed(xml);
+  const type = say(tree, "ExchangedDocument/TypeCode");
+  const number = say(tree, "ExchangedDocument/ID");
+  const old = say(tree, "InvoiceReferencedDocument/IssuerAssignedID");
+  const period = "ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod";
+  const firstDay = say(tree, `${period}/DateTimeString`);
+  const rows = [...tree.getElementsByTagNameNS("*", "IncludedSupplyChainTradeLineItem")];
+  const parts = partsOf(rows, firstDay);
+  parts.vat = nano(say(tree, "TaxTotalAmount") || "0");
+  const total = nano(say(tree, "GrandTotalAmount"));
+  const sum = Object.values(parts).reduce((before, amount) => before + amount, 0n);
+  must(sum === total, "other-total",
+    `the parts of ${number} are ${inEuros(sum)} EUR, its total is ${inEuros(total)} EUR`);
+  must(firstDay === beginning(proved.period), "other-period",
+    `${number} begins on ${firstDay}, its proof is of ${proved.period}`);
+
+  const isInvoice = INVOICES.includes(type);
+  const shown = { energy: 0n, corrections: 0n };
+  const lines = proved.lines.filter((line) => line.kind === (isInvoice ? PURCHASE : SALE));
+  for (const line of lines) {
+    const part = dayOf(line) < firstDay ? "corrections" : "energy";
+    shown[part] += isInvoice ? -line.amount : line.amount;
+  }
+  const cents = BigInt(rows.length) * NANO_PER_CENT; // each row is rounded
+  const open = {};
+  for (const [part, amount] of Object.entries(shown)) {
+    const other = parts[part] - amount;
+    if (other >= cents || -other >= cents) open[part] = other;
+  }
+  must(!("energy" in open) || old, "other-energy",
+    `the energy on ${number} is ${inEuros(parts.energy)} EUR, ` +
+      `that on the ledger ${inEuros(shown.energy)} EUR`,
+    { here: parts.energy, there: shown.energy });
+  return {
+    number, isInvoice, old, firstDay, total, parts, proved: shown, open, lines,
+    name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
+    cancels: CANCELLATIONS.includes(type),
+    lastDay: say(tree, `${period}/EndDateTime/DateTimeString`),
+  };
+}

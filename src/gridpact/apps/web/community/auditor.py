@@ -1,0 +1,55 @@
+"""The page for who checks a community: codes to compare, a replay, the ledger to take along."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.audit_page import ToCheck, record_pages
+from gridpact.community.office import MARKET
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.community.source import Copy, Source
+    from gridpact.apps.web.site import Part
+    from gridpact.apps.web.words import Words
+    from gridpact.community.office import Office
+
+
+def auditor_pages(source: Source) -> Part:
+    """Make the page for auditors, which the office sees too."""
+
+    async def describe(words: Words, blocks: int) -> ToCheck:
+        copy = await source.copy()
+        size = _size(words, copy.office, blocks)
+        return ToCheck(_codes(words, copy), size, copy.office.settings.zone)
+
+    return record_pages(source.folder, describe)
+
+
+def _codes(words: Words, copy: Copy) -> Html:
+    """List the code that the documents of each billing period have in common."""
+    found = {  # with the days on the documents: the settings may have other periods by now
+        (one.first_day, one.last_day, one.check_code)
+        for issued in copy.documents.values()
+        for _, papers in issued
+        for one in papers.documents
+        if one.check_code
+    }
+    rows = [
+        tag("li", tag("span", words.writing.period(first, last)), tag("code", code))
+        for first, last, code in sorted(found, reverse=True)
+    ]
+    listed = tag("ul", *rows, class_="codes") if rows else tag("p", words("record.no_codes"))
+    return tag(
+        "section", tag("h2", words("record.codes")), tag("p", words("record.compare")), listed
+    )
+
+
+def _size(words: Words, office: Office, blocks: int) -> str:
+    """Say how much there is to check."""
+    prefix = f"day/{MARKET}/"
+    days = [key.removeprefix(prefix) for key in office.entries if key.startswith(prefix)]
+    if not days:
+        return words("record.blocks", blocks)
+    return words("record.since", blocks, words.writing.day(date.fromisoformat(min(days))))

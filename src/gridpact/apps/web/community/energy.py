@@ -1,0 +1,117 @@
+"""A member's energy of one day by interval, and what it gained by sharing it."""
+
+from __future__ import annotations
+
+from array import array
+from functools import lru_cache, partial
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.day_chart import DayCurve
+from gridpact.community.office import MARKET
+from gridpact.community.settings import micro_per_kwh
+from gridpact.core.model import LineKind, Verdict
+from gridpact.core.units import money_nano
+from gridpact.markets.sharing.days.settlement import Registers, split_intervals
+from gridpact.markets.sharing.days.types import (
+    CommunityDay,
+    DayEnergy,
+    MemberDay,
+    Membership,
+    day_key,
+    energy_key,
+    member_day_key,
+)
+from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingRules
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from datetime import date
+
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+    from gridpact.core.model import BillLine
+
+DAYS_KEPT = 31
+"""Splits in memory, as many members save a month's energy: 3 MB a day for 1,000 metering points."""
+
+
+class Energies:
+    """Energy of members on settled days. The split of a day among all is kept for the next one."""
+
+    def __init__(self, office: Office) -> None:
+        self._office = office
+        self._open_days = office.open_days()
+        # Not a method, which would keep all of an office in memory after the files have changed.
+        self._split = lru_cache(DAYS_KEPT)(partial(_split, office))
+
+    def days_of(self, member: str) -> list[date]:
+        """Return the settled days on which a member took part, if its readings are still there."""
+        return [
+            day
+            for day in self._open_days
+            if member_day_key(member, MARKET, day.isoformat()) in self._office.entries
+        ]
+
+    def curve(self, member: str, day: date) -> DayCurve | None:
+        """Return a member's energy of a settled day by interval; None without readings."""
+        own = self._office.value(energy_key(member, MARKET, day.isoformat()), DayEnergy)
+        found = self._split(day) if own is not None else {}
+        points = [one for one in own.points if one.point in found] if own else []
+        if not points:
+            return None
+        registers = (found[one.point] for one in points)
+        sums = Registers(
+            *([sum(wh) for wh in zip(*each, strict=True)] for each in zip(*registers, strict=True))
+        )
+        estimated = sorted({place for one in points for place in one.estimated})
+        return DayCurve(
+            sums.taken_wh, sums.allocated_wh, sums.given_wh, sums.sold_wh, tuple(estimated)
+        )
+
+
+def _split(office: Office, day: date) -> dict[str, tuple[array[int], ...]]:
+    """Split a settled day among all metering points; return their registers as small as can be."""
+    settled = office.value(day_key(MARKET, day.isoformat()), CommunityDay)
+    if settled is None:
+        return {}
+    end = f"/{MARKET}/{day}"
+    seen = {
+        one.point: one
+        for key, entry in office.entries.items()
+        if key.endswith(end) and isinstance(entry.value, DayEnergy)
+        for one in entry.value.points
+    }
+    found = split_intervals(_rules(office), day.isoformat(), seen, stated=bool(settled.stated))
+    if isinstance(found, Verdict):
+        return {}
+    return {point: tuple(array("q", wh) for wh in four) for point, four in found.items()}
+
+
+def _rules(office: Office) -> SharingRules:
+    terms = [one.value for one in office.entries.values() if isinstance(one.value, Membership)]
+    return SharingRules(
+        KEYS[office.sharing_key],
+        MIDDLE,
+        [one for member in terms for one in member.participations],
+        [one for member in terms for one in member.shares],
+    )
+
+
+def gain_nano(lines: Sequence[BillLine], settings: Settings) -> int:
+    """Return how much less a member paid, or more it got, than without the community."""
+    prices = settings.prices
+    retail = micro_per_kwh(prices.retail) - micro_per_kwh(prices.network_fee)
+    feed_in = micro_per_kwh(prices.feed_in)
+    gain = 0
+    for line in lines:
+        if line.kind in {LineKind.PURCHASE, LineKind.SALE}:
+            sign = -1 if line.correction < 0 else 1
+            elsewhere = -retail if line.kind == LineKind.PURCHASE else feed_in
+            gain += line.amount_nano - sign * money_nano(elsewhere, line.energy_wh)
+    return gain
+
+
+def lines_of_day(office: Office, member: str, day: date) -> Sequence[BillLine]:
+    """Return what a settled day came to for a member."""
+    found = office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)
+    return found.lines if found is not None else []

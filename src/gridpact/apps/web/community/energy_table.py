@@ -1,0 +1,72 @@
+"""Let a member save its own energy of a month as a table that spreadsheets open."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.site import Part
+from gridpact.community.preview_pages import csv_bytes
+from gridpact.energy.tables.calendar import midnight_s
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.community.source import Copy, Source
+    from gridpact.apps.web.words import Words
+
+WH_DIGITS = 3
+"""Of a number of kWh."""
+
+
+def energy_table_page(source: Source) -> Part:
+    """Make the address of the table: `/me/energy/2026-06.csv`."""
+
+    @get("/me/energy/{name:str}", guards=[only(Role.MEMBER)], media_type="text/csv")
+    async def send_energy(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
+        """Send each interval of a month, as it was billed."""
+        visit, copy = visit_of(request), await source.copy()
+        member = visit.account.member if visit.account else ""
+        month = name.removesuffix(".csv")
+        rows = await sync_to_thread(_rows, copy, member, month, visit.words)
+        if not rows:
+            raise NotFoundException
+        heading = [visit.words(f"energy_table.{column}") for column in COLUMNS]
+        separator = ";" if visit.words.language == "de" else ","
+        headers = {"content-disposition": f'attachment; filename="{month}.csv"'}
+        data = csv_bytes([heading, *rows], separator)
+        return Response(data, media_type="text/csv", headers=headers)
+
+    return Part([send_energy])
+
+
+COLUMNS = ("begins", "taken", "from_community", "given", "to_community", "estimated")
+
+
+def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
+    """Return the intervals of a month's settled days: local time, energies, kWh, no reading."""
+    rows, zone = [], copy.office.settings.zone
+    for day in copy.energies.days_of(member):
+        found = copy.energies.curve(member, day) if day.isoformat()[:7] == month else None
+        if found is None:
+            continue
+        start_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
+        energies = (found.taken, found.from_community, found.given, found.to_community)
+        length_s = (end_s - start_s) // len(found.taken)
+        for number, each in enumerate(zip(*energies, strict=True)):
+            begins = datetime.fromtimestamp(start_s + number * length_s, zone)
+            estimated = words("energy_table.yes") if number in found.estimated else ""
+            energy = (_kwh(wh, words) for wh in each)
+            rows.append([f"{begins:%Y-%m-%d %H:%M}", *energy, estimated])
+    return rows
+
+
+def _kwh(energy_wh: int, words: Words) -> str:
+    """Write a number as the reader's spreadsheet expects it."""
+    text = f"{energy_wh / 10**WH_DIGITS:.{WH_DIGITS}f}"
+    return text.replace(".", ",") if words.language == "de" else text

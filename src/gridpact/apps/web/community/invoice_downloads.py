@@ -1,0 +1,58 @@
+"""Send documents to those whom they are for, and the page that checks them to everybody."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import MediaType, Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.checker import checker_page
+from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.site import Part
+from gridpact.community.periods.issue_log import DOCUMENTS
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.community.source import Source
+
+
+def document_pages(source: Source) -> Part:
+    """Make the addresses of documents."""
+
+    @get(
+        "/documents/{name:str}",
+        guards=[only(Role.MEMBER, Role.OPERATOR)],
+        media_type="application/pdf",
+    )
+    async def send_document(
+        request: Request[Any, Any, Any], name: FromPath[str]
+    ) -> Response[bytes]:
+        """Send an invoice or a credit note to its member or to the office."""
+        copy, account = await source.copy(), visit_of(request).account
+        number = name.removesuffix(".pdf")
+        for member, issued in copy.documents.items():
+            for period, papers in issued:
+                mine = account is not None and account.member == member
+                if any(one.number == number for one in papers.documents) and (
+                    mine or (account is not None and account.role is Role.OPERATOR)
+                ):
+                    path = source.folder / DOCUMENTS / period / f"{number}.pdf"
+                    data = await sync_to_thread(path.read_bytes)
+                    headers = {"content-disposition": f'inline; filename="{number}.pdf"'}
+                    return Response(data, media_type="application/pdf", headers=headers)
+        raise NotFoundException  # also of others' documents, so that numbers tell nothing
+
+    return Part([send_document, check_document])
+
+
+@get("/check", media_type=MediaType.HTML)
+async def check_document(request: Request[Any, Any, Any]) -> Response[str]:
+    """Send the page that checks documents; `?document=2026-0017` has one chosen already."""
+    # The page has a policy of its own in it, for a script that is not a file of this server.
+    headers = {"content-security-policy": "frame-ancestors 'none'"}
+    account = visit_of(request).account
+    back = "/me" if account is not None and account.role is Role.MEMBER else "/"
+    return Response(checker_page("documents/", back), media_type=MediaType.HTML, headers=headers)

@@ -1,0 +1,94 @@
+"""A member's invoices and credit notes, each with how far it is paid."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.words import Words
+    from gridpact.community.invoicing import Document
+    from gridpact.community.payments.balances import Due
+
+
+def paper_list(words: Words, copy: Copy, member: str) -> Html:
+    """List documents, the latest first, with the day up to which payments are known."""
+    papers = [paper for _, one in copy.documents.get(member, []) for paper in one.documents]
+    cancelled = {paper.cancels for paper in papers}
+    rows = (_row(words, copy, paper, cancelled) for paper in papers)
+    until = copy.booked_until
+    return tag(
+        "section",
+        tag("h2", words("papers.title")),
+        tag("ul", *rows, class_="documents") if papers else tag("p", words("papers.none")),
+        tag("p", words("papers.booked", words.writing.day(until)), class_="note")
+        if papers and until
+        else Html(),
+    )
+
+
+def _row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html:
+    writing = words.writing
+    kind = writing.say("cancellation" if paper.cancels else paper.kind)
+    if paper.number in cancelled:
+        state = words("papers.cancelled")
+    else:
+        state = ", ".join(_payments(words, copy, paper))
+    return tag(
+        "li",
+        tag("a", f"{kind} {paper.number}", href=f"/documents/{paper.number}.pdf"),
+        tag("b", writing.money(paper.owed_cents)),
+        tag("span", writing.period(paper.first_day, paper.last_day)),
+        tag("a", words("papers.check"), href=f"/check?document={paper.number}"),
+        tag("span", state, class_="state") if state else Html(),
+    )
+
+
+def _payments(words: Words, copy: Copy, paper: Document) -> Iterator[str]:
+    """Say whether a document is paid, else what is open of it and when it is due."""
+    # What is open of a cancelled document and of those in its place is shown at the last of them.
+    found = [one for one in copy.dues if one.item.documents[-1] == paper.number]
+    if not found and paper.owed_cents > 0:
+        yield words("papers.paid")
+    for due in found:
+        if due.waits_for:
+            yield words("papers.set_off", words.writing.money(abs(due.cents)))
+        else:
+            say = _gets if due.cents < 0 else _owes
+            yield say(words, copy, paper, due)
+
+
+def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
+    """Say what the member gets and, as its PDF does, by when if it is for energy delivered."""
+    writing, item = words.writing, due.item
+    money = writing.money(-due.cents)
+    if due.sent is not None:
+        return words("papers.payout", money, writing.day(due.sent))
+    # As payouts do: by name, since a document has the IBAN of its day.
+    ibans = {one.member.name: one.member.party.iban for one in copy.members}
+    if copy.booked_until is not None and not ibans.get(item.member.name, item.member.iban):
+        return words("papers.no_iban", money)
+    if paper.kind == "invoice":
+        return words("papers.back", money)
+    late = copy.booked_until is not None and item.due < copy.booked_until
+    return words("papers.gets_late" if late else "papers.gets", money, writing.day(item.due))
+
+
+def _owes(words: Words, copy: Copy, paper: Document, due: Due) -> str:
+    """Say what the member has yet to pay, and by when."""
+    day, until = due.sent or due.item.due, copy.booked_until
+    if due.sent is not None:
+        key = "collection"
+    elif until is not None and due.item.due < until and not due.item.mandate:
+        key = "late"  # a payment may have come since the bank's last file
+    elif paper.kind == "self_billed":
+        key = "to_pay"
+    else:  # the community may follow payments elsewhere
+        key = "due" if until is None else "open"
+    text = words(f"papers.{key}", words.writing.day(day))
+    is_whole = paper.kind == "invoice" and due.cents == paper.owed_cents
+    return text if is_whole else f"{words.writing.money(due.cents)} {text}"

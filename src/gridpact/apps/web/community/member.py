@@ -1,0 +1,154 @@
+"""The page on which a member sees its energy, its money and its documents."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.params import FromQuery
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.community.energy import gain_nano, lines_of_day
+from gridpact.apps.web.community.grid_co2 import grid_co2
+from gridpact.apps.web.community.invoice_list import paper_list
+from gridpact.apps.web.day_chart import DayCurve, day_chart
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import Visit, only, visit_of
+from gridpact.apps.web.site import Link, Part
+from gridpact.community.office import INTERVAL_S
+from gridpact.core.model import LineKind
+from gridpact.core.text.markup import Html, tag
+from gridpact.energy.tables.calendar import midnight_s
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.community.devices import Devices
+    from gridpact.apps.web.community.source import Copy, Source
+    from gridpact.community.membership.directory import Person
+
+NANO_PER_CENT = 10_000_000
+
+
+def member_pages(source: Source, devices: Devices) -> Part:
+    """Make the pages for members."""
+
+    @get("/me", guards=[only(Role.MEMBER)])
+    async def show_member(
+        request: Request[Any, Any, Any], day: FromQuery[date | None] = None
+    ) -> Response[Any]:
+        """Show a member's own day, money and documents."""
+        visit, copy = visit_of(request), await source.copy()
+        person = copy.people.get(visit.account.member) if visit.account else None
+        if person is None:
+            return page(visit, visit.words("member.unknown"), status=404)
+        today = _today(visit, copy, devices, person) if day is None else Html()
+        await sync_to_thread(lambda: copy.dues)  # reads all documents, once for each change
+        return _page(visit, copy, person, day, today)
+
+    return Part([show_member], [Link("/me", "member.link", frozenset({Role.MEMBER}))])
+
+
+def _page(
+    visit: Visit, copy: Copy, person: Person, wanted: date | None, today: Html
+) -> Response[Any]:
+    words, days = visit.words, copy.energies.days_of(person.id)
+    if wanted is not None and wanted not in days:
+        text = words("member.no_day", words.writing.day(wanted))
+        return page(visit, person.member.name, tag("p", text), _others(visit, days), status=404)
+    day = wanted or max(days, default=None)
+    return page(
+        visit,
+        person.member.name,
+        today,
+        _energy(visit, copy, person, day) if day else tag("p", words("member.no_days")),
+        _others(visit, days, day),
+        paper_list(words, copy, person.id),
+        _contact(visit, copy),
+    )
+
+
+def _today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
+    """Draw what the member's own device has seen today; nothing without one."""
+    words, zone = visit.words, copy.office.settings.zone
+    day = datetime.fromtimestamp(visit.site.now_s(), zone).date()
+    first_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
+    seen = {one.start_s: one for one in devices.seen(person.id, first_s)}
+    if not seen:
+        return Html()
+    taken, given = (
+        [getattr(seen.get(start_s), register, 0) for start_s in range(first_s, end_s, INTERVAL_S)]
+        for register in ("import_wh", "export_wh")
+    )
+    nothing = [0] * len(taken)
+    return tag(
+        "section",
+        tag("h2", words("member.today")),
+        tag("p", words("member.so_far", *map(words.writing.energy, (sum(taken), sum(given))))),
+        day_chart(words, DayCurve(taken, nothing, given, nothing)),
+        id="today",
+        data_live=True,
+    )
+
+
+def _energy(visit: Visit, copy: Copy, person: Person, day: date) -> Html:
+    """Say in a sentence how much came from and went to the community, and draw the day."""
+    words, writing, office = visit.words, visit.words.writing, copy.office
+    lines = lines_of_day(office, person.id, day)
+    found = copy.energies.curve(person.id, day)
+    said = []
+    for kind, key in ((LineKind.PURCHASE, "member.taken"), (LineKind.SALE, "member.given")):
+        shared_wh = sum(line.energy_wh for line in lines if line.kind == kind)
+        if found is not None:
+            whole_wh = sum(found.taken if kind == LineKind.PURCHASE else found.given)
+            if whole_wh:
+                part = f"{100 * shared_wh // whole_wh}"
+                said.append(tag("p", words(key, writing.energy(round(shared_wh, -2)), part)))
+    cents = round(gain_nano(lines, office.settings) / NANO_PER_CENT)
+    if cents > 0:
+        said.append(tag("p", words("member.gained", writing.money(cents)), class_="gain"))
+    bought_wh = sum(line.energy_wh for line in lines if line.kind == LineKind.PURCHASE)
+    return tag(
+        "section",
+        tag("h2", writing.day(day)),
+        *said,
+        day_chart(words, found) if found is not None else Html(),
+        grid_co2(words, office.settings, bought_wh),
+        tag("p", _table_link(visit, day)) if found is not None else Html(),
+    )
+
+
+def _table_link(visit: Visit, day: date) -> Html:
+    text = visit.words("energy_table.save", visit.words.writing.month(day))
+    return tag("a", text, href=f"/me/energy/{day:%Y-%m}.csv")
+
+
+def _others(visit: Visit, days: list[date], shown: date | None = None) -> Html:
+    """Link the days before and after."""
+    if shown is None or len(days) < 2:
+        return Html()
+    place, links = days.index(shown), []
+    if place:
+        links.append(_day_link(visit, days[place - 1], "member.before"))
+    if place + 1 < len(days):
+        links.append(_day_link(visit, days[place + 1], "member.after"))
+    return tag("p", *links, class_="others")
+
+
+def _day_link(visit: Visit, day: date, key: str) -> Html:
+    return tag(
+        "a", visit.words(key, visit.words.writing.day(day, year=False)), href=f"/me?day={day}"
+    )
+
+
+def _contact(visit: Visit, copy: Copy) -> Html:
+    """Say whom to ask."""
+    words, settings = visit.words, copy.office.settings
+    address = settings.sender.email
+    link = tag("a", address, href=f"mailto:{address}") if address else settings.name
+    return tag(
+        "section",
+        tag("h2", words("member.questions")),
+        tag("p", link),
+        tag("p", tag("a", words("device.title"), href="/me/device")),
+    )

@@ -1,0 +1,91 @@
+"""Cancel a document, after a question."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+from litestar.response import Redirect
+
+from gridpact.apps.web.community.office.components import bullets, button, way_back
+from gridpact.apps.web.community.office.context import today_of
+from gridpact.apps.web.community.office.drafts import PATH
+from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.payments.balances import dues
+from gridpact.community.periods.cancellation import cancel
+from gridpact.core.text.markup import Html, joined, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages that ask and cancel."""
+    source = workplace.source
+
+    @get("/documents/{number:str}/cancel")
+    async def ask_to_cancel(
+        request: Request[Any, Any, Any], number: FromPath[str]
+    ) -> Response[Any]:
+        """Ask whether a document is to be cancelled."""
+        visit, copy = visit_of(request), await source.copy()
+        words, (name, paper) = visit.words, _document(copy, number)
+        text = words(
+            "office.cancel.question", paper.member.name, words.writing.money(paper.owed_cents)
+        )
+        return page(
+            visit,
+            words("office.cancel.title", number),
+            tag("p", text),
+            tag("p", words("office.cancel.note")),
+            button(words("office.cancel.do"), f"/office/documents/{number}/cancel"),
+            way_back(words("office.cancel.keep"), f"{PATH}/{name}"),
+        )
+
+    @post("/documents/{number:str}/cancel")
+    async def cancel_document(request: Request[Any, Any, Any], number: FromPath[str]) -> Redirect:
+        """Cancel a document."""
+        visit, copy = visit_of(request), await source.copy()
+        words, today = visit.words, today_of(visit, copy)
+
+        def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            written, _ = cancel(office, number, key, today)
+            at_bank = [
+                words("office.cancel.at_bank", words.writing.money(abs(due.cents)), due.file)
+                for due in dues(office)
+                if due.sent and number in due.item.documents
+            ]
+            return joined(
+                tag("p", words("office.cancel.done", number, written.stem)),
+                bullets(at_bank, class_="problem"),
+                tag("p", words("office.cancel.next")),
+            )
+
+        name, _ = _document(copy, number)
+        title = words("office.cancel.title", number)
+        workplace.jobs.begin(title, f"{PATH}/{name}", work)
+        return to_job()
+
+    return [ask_to_cancel, cancel_document]
+
+
+def _document(copy: Copy, number: str) -> tuple[str, Document]:
+    """Return a document with its period."""
+    for issued in copy.documents.values():
+        for period, papers in issued:
+            for one in papers.documents:
+                if one.number == number:
+                    return period, one
+    raise NotFoundException

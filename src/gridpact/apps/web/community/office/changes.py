@@ -1,0 +1,40 @@
+"""Say what members get or owe once readings or terms are corrected."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.community.office.components import bullets, counted
+from gridpact.core.text.markup import Html, tag
+from gridpact.core.units import NANO_PER_CURRENCY
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.apps.web.words import Words
+    from gridpact.community.periods.corrections import Correction
+
+NANO_PER_CENT = NANO_PER_CURRENCY // 100
+
+
+def corrected(words: Words, changes: Sequence[Correction]) -> Html:
+    """List what changes; nothing without changes."""
+    if not changes:
+        return Html()
+    return tag(
+        "section", tag("h2", words("office.corrections")), bullets(_sentences(words, changes))
+    )
+
+
+def _sentences(words: Words, changes: Sequence[Correction]) -> Iterator[str]:
+    writing = words.writing
+    for one in changes:
+        key = "gets" if one.amount_nano > 0 else "owes"
+        money = writing.money(round(abs(one.amount_nano) / NANO_PER_CENT))
+        first, *others = one.days
+        days = counted(words, "days", len(one.days)) if others else writing.day(first)
+        text = words(f"office.correction.{key}", one.member, money, days)
+        if one.before_vat:
+            text += words("office.correction.before_vat")
+        where = "replaces" if one.replaces else "next"
+        yield text + words(f"office.correction.{where}", one.replaces)

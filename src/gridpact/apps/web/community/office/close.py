@@ -1,0 +1,105 @@
+"""Close billing periods, and see, download, send and cancel their documents."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.params import FromPath
+from litestar.response import Redirect
+
+from gridpact.apps.web.community.office.components import button, button_link, counted
+from gridpact.apps.web.community.office.context import today_of
+from gridpact.apps.web.community.office.drafts import PATH, drafts_of, seen
+from gridpact.apps.web.community.office.jobs import PageError
+from gridpact.apps.web.community.office.periods import TO_CLOSE, Period, State, periods_of
+from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import plan_of
+from gridpact.core.text.markup import Html, joined, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.words import Words
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages of billing periods."""
+    source = workplace.source
+
+    @get("/closing")
+    async def show_periods(request: Request[Any, Any, Any]) -> Response[Any]:
+        """List billing periods."""
+        visit, copy = visit_of(request), await source.copy()
+        words = visit.words
+        found = await sync_to_thread(lambda: list(periods_of(copy, today_of(visit, copy))))
+        listed = tag("ul", *(_period_row(words, one) for one in in_spans(found)), class_="tasks")
+        return page(
+            visit,
+            words("office.closing.title"),
+            listed if found else tag("p", words("office.readings.none")),
+        )
+
+    @post("/closing/{name:str}")
+    async def close_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
+        """Write the documents of a period, or what is left of them."""
+        visit, copy = visit_of(request), await source.copy()
+        words, today = visit.words, today_of(visit, copy)
+        period = words.writing.period(*copy.office.settings.days_of(name))
+        shown = (await request.form()).get("seen")
+
+        def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            if shown and shown != seen(drafts_of(office, name, today)):
+                raise PageError("office.drafts.meanwhile")
+            before = sum(len(one.documents) for one in plan_of(office, name))
+            pages = close(office, name, key, today, tell)
+            number = len(pages) - before or len(pages)  # none are new after an interruption
+            return tag("p", words("office.closing.closed", counted(words, "documents", number)))
+
+        address = f"{PATH}/{name}"
+        workplace.jobs.begin(words("office.closing.closing", period), address, work)
+        return to_job()
+
+    return [show_periods, close_period]
+
+
+def close_button(words: Words, period: Period) -> Html:
+    """Write the way to close a period: see first, or go on where that was interrupted."""
+    address = f"{PATH}/{period.name}"
+    if period.state is State.INTERRUPTED:
+        return button(words("office.closing.go_on"), address)
+    return button_link(words("office.closing.preview"), f"{address}/preview")
+
+
+def in_spans(periods: Iterable[Period]) -> list[Period]:
+    """Join periods in a row that wait for readings, as years may have passed without any."""
+    found: list[Period] = []
+    for one in periods:
+        if found and found[-1].state is one.state is State.WAITING:
+            found[-1] = found[-1]._replace(first_day=one.first_day)
+        else:
+            found.append(one)
+    return found
+
+
+def _period_row(words: Words, period: Period) -> Html:
+    name = words.writing.period(period.first_day, period.last_day)
+    text = joined(tag("b", name), " ", words(f"office.closing.{period.state}"))
+    if period.state in TO_CLOSE:
+        step = close_button(words, period)
+    elif period.state is State.WAITING:
+        step = button_link(words("office.readings.send"), "/office/readings")
+    elif period.state is State.ISSUED:
+        step = button_link(words("office.closing.open"), f"{PATH}/{period.name}")
+    else:
+        step = Html()
+    return tag("li", tag("p", text), step)

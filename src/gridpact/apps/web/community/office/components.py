@@ -1,0 +1,131 @@
+"""Pieces of the office's pages: buttons, numbers of things, lists, tables, errors."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
+
+from litestar import Request, Response
+
+from gridpact.apps.web.community.office.jobs import BusyError, NoKeyError, PageError
+from gridpact.apps.web.layout import form, page
+from gridpact.apps.web.reasons import reason
+from gridpact.apps.web.request_context import visit_of
+from gridpact.core.errors import InputError
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from gridpact.apps.web.words import Words
+    from gridpact.core.errors import Problem
+
+NAMES_MAX = 4
+"""Of members that a sentence names."""
+
+
+def button_link(text: str, address: str) -> Html:
+    """Write a link to the next step."""
+    return tag("a", text, href=address, class_="button")
+
+
+def button(text: str, action: str, *fields: str, quiet: bool = False) -> Html:
+    """Write a button that changes something; a quiet one where there are many."""
+    return form(action, text, *fields, class_="act quiet" if quiet else "act")
+
+
+def way_back(text: str, address: str) -> Html:
+    """Write a link to where people came from."""
+    return tag("p", tag("a", text, href=address))
+
+
+def hidden(name: str, value: str) -> Html:
+    """Write a field that people do not see."""
+    return Html(tag("input", type="hidden", name_=name, value=value).removesuffix("</input>"))
+
+
+def counted(words: Words, key: str, number: int) -> str:
+    """Write a number of things; the texts have one for 1 and one for more."""
+    return words(f"office.{key}.{'one' if number == 1 else 'more'}", number)
+
+
+def named(words: Words, names: Sequence[str]) -> str:
+    """Name some members, or say how many they are."""
+    if len(names) > NAMES_MAX:
+        return counted(words, "members_of", len(names))
+    *first, last = names
+    return words("office.and", ", ".join(first), last) if first else last
+
+
+def bullets(texts: Iterable[str], **attributes: str | bool) -> Html:
+    """Write a list; nothing without texts."""
+    rows = [tag("li", text) for text in texts]
+    return tag("ul", *rows, **attributes) if rows else Html()
+
+
+def reasons(words: Words, said: Iterable[Problem | str], **attributes: str | bool) -> Html:
+    """List what commands say too."""
+    return bullets((reason(words, one) for one in said), **attributes)
+
+
+def told(words: Words, title: str, texts: Sequence[str]) -> Html:
+    """List remarks under a title; nothing without remarks."""
+    return tag("section", tag("h2", words(title)), reasons(words, texts)) if texts else Html()
+
+
+def table(label: str, head: Sequence[str], rows: Iterable[Sequence[str]]) -> Html:
+    """Write a table that scrolls on narrow screens, with a name in each first column."""
+    body = (
+        tag("tr", tag("th", row[0], scope="row"), *(tag("td", cell) for cell in row[1:]))
+        for row in rows
+    )
+    written = tag(
+        "table",
+        tag("thead", tag("tr", *(tag("th", name, scope="col") for name in head))),
+        tag("tbody", *body),
+    )
+    return tag("div", written, class_="wide", role="region", aria_label=label, tabindex="0")
+
+
+def read_only(words: Words, folder: str) -> Html:
+    """Say how to start the server with the office's key."""
+    command = f"gridpact serve {folder} --passphrase-file FILE"
+    return tag(
+        "div",
+        tag("p", words("office.read_only")),
+        tag("p", tag("code", command)),
+        class_="problem",
+    )
+
+
+def error_text(words: Words, error: Exception) -> Html:
+    """Say why something was not done."""
+    if isinstance(error, NoKeyError):
+        return read_only(words, str(error))
+    if isinstance(error, BusyError):
+        text = words("office.busy", error)
+        return tag(
+            "div",
+            tag("p", text, class_="problem", role="alert"),
+            button_link(words("office.progress"), "/office/job"),
+        )
+    if isinstance(error, PageError):
+        text = words(error.key, *error.values)
+        return tag("p", text, class_="problem", role="alert")
+    said = error.problems if isinstance(error, InputError) else str(error).splitlines()
+    parts = tag("p", words("office.reason")), reasons(words, said)
+    return tag("div", *parts, class_="problem", role="alert")
+
+
+def explain_refusal(request: Request[Any, Any, Any], error: Exception) -> Response[Any]:
+    """Answer with a page that says what is wrong; nothing was changed."""
+    visit = visit_of(request)
+    before = urlsplit(request.headers.get("referer", "")).path  # without a host
+    back = before if before.startswith("/office/") else "/office"
+    return page(
+        visit,
+        visit.words("office.refused"),
+        error_text(visit.words, error),
+        way_back(visit.words("office.return"), back),
+        status=422,
+    )

@@ -1,0 +1,40 @@
+"""What all pages of the office use: the community's latest copy, running work, sent files."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import date, datetime
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.community.office.uploads import Uploads
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.apps.web.community.office.jobs import Jobs
+    from gridpact.apps.web.community.source import Copy, Source
+    from gridpact.apps.web.request_context import Visit
+    from gridpact.community.banking.matching import Unmatched
+
+
+@dataclass(frozen=True, slots=True)
+class Workplace:
+    """What all pages of the office use."""
+
+    source: Source
+    jobs: Jobs
+    mail_password: str = ""
+    """Of the community's e-mail account."""
+    uploads: Uploads = field(default_factory=Uploads)
+    unmatched: dict[str, Sequence[Unmatched]] = field(default_factory=dict)
+    """Rows of the last statement that fit no document, by the key of its files."""
+
+
+def now_of(visit: Visit, copy: Copy) -> datetime:
+    """Return the time by the community's clock."""
+    return datetime.fromtimestamp(visit.site.now_s(), copy.office.settings.zone)
+
+
+def today_of(visit: Visit, copy: Copy) -> date:
+    """Return the day on which something is done."""
+    return now_of(visit, copy).date()

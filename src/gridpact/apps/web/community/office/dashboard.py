@@ -1,0 +1,150 @@
+"""The office's first page: what needs attention now, a sentence and a button each."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.community.office.close import close_button
+from gridpact.apps.web.community.office.components import button_link, counted, read_only
+from gridpact.apps.web.community.office.context import now_of, today_of
+from gridpact.apps.web.community.office.health import health
+from gridpact.apps.web.community.office.payments import postponed
+from gridpact.apps.web.community.office.periods import TO_CLOSE, State, periods_of
+from gridpact.apps.web.community.office.progress import PATH as JOB
+from gridpact.apps.web.community.office.readings import missing
+from gridpact.apps.web.community.office.sender_fields import is_complete
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.payments.batches import SIGNS, files_for_bank
+from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.core.errors import InputError
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.office.periods import Period
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.request_context import Visit
+
+
+RECENT = 3
+"""Periods of which documents that were not sent are named."""
+
+
+def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the first page."""
+    known: dict[object, list[tuple[str, Html]]] = {}
+    """The latest answer: reading all documents takes a while in a large community."""
+
+    @get("/")
+    async def show_start(request: Request[Any, Any, Any]) -> Response[Any]:
+        """List what needs attention."""
+        visit, copy = visit_of(request), await workplace.source.copy()
+        words = visit.words
+        job = workplace.jobs.running
+        asked = (
+            copy.marks,
+            today_of(visit, copy),
+            words.language,
+            tuple(workplace.unmatched),
+            job.title if job else "",
+        )
+        if asked not in known:
+            tasks = await sync_to_thread(lambda: list(_tasks(workplace, visit, copy)))
+            known.clear()
+            known[asked] = tasks
+        found = known[asked]
+        rows = (tag("li", tag("p", text), step) for text, step in found)
+        return page(
+            visit,
+            words("office.title"),
+            Html() if workplace.jobs.can_write else read_only(words, copy.office.folder.name),
+            tag("ul", *rows, class_="tasks") if found else tag("p", words("office.nothing")),
+            await sync_to_thread(health, visit, copy),
+        )
+
+    return [show_start]
+
+
+def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
+    """Say what needs attention, with a way to do it."""
+    words = visit.words
+    if not is_complete(copy.office.settings.sender):
+        step = button_link(words("office.sender.enter"), "/office/settings#sender")
+        yield words("office.todo.sender"), step
+    if not copy.members:
+        step = button_link(words("office.members.change"), "/office/members")
+        yield words("office.todo.no_members"), step
+        return
+    periods = list(periods_of(copy, today_of(visit, copy)))
+    job = workplace.jobs.running
+    if job is not None:
+        yield words("office.todo.running", job.title), button_link(words("office.progress"), JOB)
+    for period in periods:
+        if period.state in TO_CLOSE and job is None:  # its closing may be what runs
+            name = words.writing.period(period.first_day, period.last_day)
+            yield words(f"office.todo.{period.state}", name), close_button(words, period)
+    for text in missing(visit, copy):
+        yield text, button_link(words("office.readings.send"), "/office/readings")
+    if not any(one.state is State.INTERRUPTED for one in periods):
+        yield from _unsent(visit, copy, periods)
+    yield from _money(workplace, visit, copy)
+    waiting = [held for one in copy.members for held in one.member.outside]
+    if number := sum(held.state in {"requested", "awaiting consent"} for held in waiting):
+        text = counted(words, "todo.consent", number)
+        yield text, button_link(words("office.members.link"), "/office/members")
+
+
+def _unsent(visit: Visit, copy: Copy, periods: Sequence[Period]) -> Iterator[tuple[str, Html]]:
+    """Name the latest periods with documents that members do not have yet."""
+    words = visit.words
+    for period in [one for one in periods if one.papers][:RECENT]:
+        letters = letters_of(copy.office, period.name)
+        papers = by_hand(copy.office, letters)
+        mailed = [one for one in letters if one not in papers]
+        name = words.writing.period(period.first_day, period.last_day)
+        for key, some in (("letters", mailed), ("papers", papers)):
+            if number := sum(len(one.documents) for one in some):
+                text = words(f"office.todo.{key}", name, counted(words, "documents", number))
+                address = f"/office/closing/{period.name}"
+                yield text, button_link(words("office.closing.open"), address)
+
+
+def _money(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
+    """Say what members have not paid, what the bank can do, and which rows fit nothing."""
+    words, today = visit.words, today_of(visit, copy)
+    to_payments = button_link(words("office.payments.link"), "/office/payments")
+    late = [
+        one
+        for one in copy.dues
+        if one.cents > 0
+        and one.item.due < today
+        and not (one.sent or one.item.mandate or one.waits_for)
+    ]
+    if late:
+        money = words.writing.money(sum(one.cents for one in late))
+        members = len({one.item.member.id for one in late})
+        key = "one" if members == 1 else "more"
+        text = words(f"office.todo.overdue.{key}", *([members] if members > 1 else []), money)
+        yield text, to_payments
+    with suppress(InputError):  # the page of payments names what the settings lack
+        batches = files_for_bank(copy.office, now_of(visit, copy)).batches
+        sums = {
+            name: sum(max(0, sign * one.cents) for one in batches) for name, sign in SIGNS.items()
+        }
+        if batches:
+            said = [
+                words(f"office.todo.bank.{name}", words.writing.money(cents))
+                for name, cents in sums.items()
+                if cents
+            ]
+            yield " ".join(said), to_payments
+    yield from postponed(workplace, words)

@@ -1,0 +1,164 @@
+"""A period's documents: to see, to download, to print, to send, to cancel."""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath, FromQuery
+from litestar.response import Redirect
+from pypdf import PdfWriter
+
+from gridpact.apps.web.community.office.close import close_button
+from gridpact.apps.web.community.office.components import (
+    way_back,
+)
+from gridpact.apps.web.community.office.context import today_of
+from gridpact.apps.web.community.office.drafts import PATH
+from gridpact.apps.web.community.office.mail import sending
+from gridpact.apps.web.community.office.periods import TO_CLOSE, Period, State, periods_of
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.request_context import Visit
+    from gridpact.apps.web.words import Words
+    from gridpact.community.invoicing import Document
+    from gridpact.community.periods.mail import Letter
+
+
+def document_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages that list a period's documents, and the files with all of them."""
+    source = workplace.source
+
+    @get("/closing/{name:str}")
+    async def show_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[Any]:
+        """List the documents of a period."""
+        visit, copy = visit_of(request), await source.copy()
+        if name not in copy.plans:  # closing it was refused
+            return Redirect(PATH, status_code=303)
+        period = await sync_to_thread(_period, visit, copy, name)
+        letters = (
+            await sync_to_thread(letters_of, copy.office, name)
+            if period.state in {State.ISSUED, State.REPLACING}
+            else []
+        )
+        return _page(visit, copy, period, letters)
+
+    @get("/closing/{name:str}/documents.zip")
+    async def send_archive(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
+        """Send all documents in one file."""
+        visit, copy = visit_of(request), await source.copy()
+        period = await sync_to_thread(_period, visit, copy, name)
+        data = await sync_to_thread(_archive, _paths(copy, period))
+        return _file(data, "application/zip", f"{name}.zip")
+
+    @get("/closing/{name:str}/print.pdf")
+    async def send_pages(
+        request: Request[Any, Any, Any], name: FromPath[str], paper: FromQuery[bool] = False
+    ) -> Response[bytes]:
+        """Send documents as one file to print: all, or those that do not go by e-mail."""
+        visit, copy = visit_of(request), await source.copy()
+        period = await sync_to_thread(_period, visit, copy, name)
+        numbers = None
+        if paper:
+            letters = await sync_to_thread(letters_of, copy.office, name)
+            papers = by_hand(copy.office, letters)
+            numbers = {document.number for one in papers for document in one.documents}
+        data = await sync_to_thread(_together, _paths(copy, period, numbers))
+        return _file(data, "application/pdf", f"{name}.pdf")
+
+    return [show_period, send_archive, send_pages]
+
+
+def _period(visit: Visit, copy: Copy, name: str) -> Period:
+    for one in periods_of(copy, today_of(visit, copy)):
+        if one.name == name and one.papers:
+            return one
+    raise NotFoundException
+
+
+def _paths(copy: Copy, period: Period, numbers: set[str] | None = None) -> list[Path]:
+    folder = copy.office.folder / DOCUMENTS / period.name
+    found = [paper.number for one in period.papers for paper in one.documents]
+    paths = [folder / f"{one}.pdf" for one in found if numbers is None or one in numbers]
+    return [path for path in paths if path.exists()]
+
+
+def _archive(paths: Sequence[Path]) -> bytes:
+    stream = io.BytesIO()
+    with zipfile.ZipFile(stream, "w") as archive:  # PDFs are compressed already
+        for path in paths:
+            archive.write(path, path.name)
+    return stream.getvalue()
+
+
+def _together(paths: Sequence[Path]) -> bytes:
+    """Put the pages of several documents one after the other."""
+    if not paths:
+        raise NotFoundException
+    stream = io.BytesIO()
+    with PdfWriter() as writer:
+        for path in paths:
+            writer.append(path, import_outline=False)
+        writer.write(stream)
+    return stream.getvalue()
+
+
+def _file(data: bytes, kind: str, name: str) -> Response[bytes]:
+    headers = {"content-disposition": f'attachment; filename="{name}"'}
+    return Response(data, media_type=kind, headers=headers)
+
+
+def _page(visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]) -> Response[Any]:
+    words, writing = visit.words, visit.words.writing
+    address = f"{PATH}/{period.name}"
+    papers = [paper for one in period.papers for paper in one.documents]
+    cancelled = {one.cancels for one in papers}
+    return page(
+        visit,
+        writing.period(period.first_day, period.last_day),
+        close_button(words, period) if period.state in TO_CLOSE else Html(),
+        sending(words, copy, letters, address),
+        tag(
+            "p",
+            tag("a", words("office.documents_print"), href=f"{address}/print.pdf"),
+            " · ",
+            tag("a", words("office.documents_zip"), href=f"{address}/documents.zip"),
+        ),
+        tag("ul", *(_row(words, one, cancelled) for one in papers), class_="documents"),
+        way_back(words("office.closing.all"), PATH),
+    )
+
+
+def _row(words: Words, paper: Document, cancelled: set[str]) -> Html:
+    """Link a document and, unless that was done, its cancellation."""
+    writing = words.writing
+    kind = writing.say("cancellation" if paper.cancels else paper.kind)
+    last = Html()
+    if paper.number in cancelled:
+        last = tag("span", words("office.cancel.cancelled"))
+    elif not paper.cancels:
+        link = f"/office/documents/{paper.number}/cancel"
+        last = tag("a", words("office.cancel.link"), href=link)
+    return tag(
+        "li",
+        tag("a", paper.member.name, href=f"/documents/{paper.number}.pdf"),
+        tag("b", writing.money(paper.owed_cents)),
+        tag("span", f"{kind} {paper.number}"),
+        last,
+    )

@@ -1,0 +1,102 @@
+"""What closing a period would issue: each document as a preview, and then the button."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.community.office.components import button, counted, hidden, way_back
+from gridpact.apps.web.community.office.context import today_of
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.invoicing import write_pdf
+from gridpact.community.periods.close import drafts
+from gridpact.core.codec import sha256
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from datetime import date
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.words import Words
+    from gridpact.community.invoicing import Document
+    from gridpact.community.office import Office
+
+PATH = "/office/closing"
+
+
+def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages that show documents before they are issued."""
+    source = workplace.source
+
+    @get("/closing/{name:str}/preview")
+    async def preview_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[Any]:
+        """List what closing a period would issue."""
+        visit, copy = visit_of(request), await source.copy()
+        words, today = visit.words, today_of(visit, copy)
+        found = await sync_to_thread(drafts_of, copy.office, name, today)
+        address = f"{PATH}/{name}"
+        rows = (_row(words, one, f"{address}/preview/{n}") for n, one in enumerate(found))
+        title = words.writing.period(*copy.office.settings.days_of(name))
+        return page(
+            visit,
+            words("office.drafts.title", title),
+            _sums(words, found),
+            tag("ul", *rows, class_="documents"),
+            tag("p", words("office.drafts.note")),
+            button(words("office.drafts.close"), address, hidden("seen", seen(found))),
+            way_back(words("office.drafts.later"), PATH),
+        )
+
+    @get("/closing/{name:str}/preview/{place:int}", media_type="application/pdf")
+    async def send_draft(
+        request: Request[Any, Any, Any], name: FromPath[str], place: FromPath[int]
+    ) -> Response[bytes]:
+        """Send one of these documents, with a note that it is a preview."""
+        visit, copy = visit_of(request), await source.copy()
+        found = await sync_to_thread(drafts_of, copy.office, name, today_of(visit, copy))
+        if not 0 <= place < len(found):
+            raise NotFoundException
+        preview = dataclasses.replace(found[place], number="", check_code="")
+        data = await sync_to_thread(write_pdf, preview)
+        return Response(data, media_type="application/pdf")
+
+    return [preview_period, send_draft]
+
+
+def drafts_of(office: Office, period: str, today: date) -> list[Document]:
+    """Return the documents that closing a period would issue."""
+    return [paper for one in drafts(office, period, today) for paper in one.documents]
+
+
+def seen(found: Sequence[Document]) -> str:
+    """Return a hash of who would owe or get how much."""
+    amounts = [(one.member.id, one.kind, one.replaces, one.due_cents) for one in found]
+    return sha256(msgspec.json.encode(amounts)).hex()
+
+
+def _sums(words: Words, found: Sequence[Document]) -> Html:
+    """Say what members would pay and get together."""
+    sums = {"invoice": 0, "self_billed": 0}
+    for one in found:
+        sums[one.kind] += one.due_cents
+    pay, get_ = map(words.writing.money, sums.values())
+    return tag("p", words("office.drafts.sums", counted(words, "documents", len(found)), pay, get_))
+
+
+def _row(words: Words, paper: Document, address: str) -> Html:
+    return tag(
+        "li",
+        tag("a", paper.member.name, href=address),
+        tag("b", words.writing.money(paper.due_cents)),
+        tag("span", words.writing.say(paper.kind)),
+    )

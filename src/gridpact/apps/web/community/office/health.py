@@ -1,0 +1,63 @@
+"""Whether all is well with the community's files: days, backup, audit, disk."""
+
+from __future__ import annotations
+
+import shutil
+from datetime import datetime, timedelta
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.audit_page import PATH as AUDIT
+from gridpact.apps.web.community.office.context import now_of
+from gridpact.apps.web.community.replays import FILE, Finding
+from gridpact.community.backup import LAST, Backup
+from gridpact.community.json_lists import read_list
+from gridpact.core.text.markup import Html, joined, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.request_context import Visit
+
+BACKUP_DAYS = 7
+"""After so many days a backup is old."""
+FREE_BYTES_MIN = 2**30
+"""A month of 300 homes takes a tenth of it."""
+
+
+def health(visit: Visit, copy: Copy) -> Html:
+    """List dates and room on the disk; what needs attention stands out."""
+    words = visit.words
+    rows = (
+        joined(tag("dt", words(f"office.health.{key}")), tag("dd", text, class_=bad and "loss"))
+        for key, text, bad in _facts(visit, copy)
+    )
+    command = f"gridpact community backup {copy.office.folder.name} /media/usb"
+    return tag(
+        "section",
+        tag("h2", words("office.health.title")),
+        tag("dl", *rows, class_="prices"),
+        tag("p", words("office.health.how"), " ", tag("code", command), class_="note"),
+    )
+
+
+def _facts(visit: Visit, copy: Copy) -> Iterator[tuple[str, str, bool]]:
+    """Return name, text, and whether it needs attention."""
+    words, folder, zone = visit.words, copy.office.folder, copy.office.settings.zone
+    writing, now = words.writing, now_of(visit, copy)
+    if settled := copy.office.open_days():
+        yield "settled", writing.day(settled[-1]), False
+    if backups := read_list(folder / LAST, Backup):
+        made = backups[-1].made.astimezone(zone)
+        yield "backup", writing.day(made.date()), now - made > timedelta(BACKUP_DAYS)
+    else:
+        yield "backup", words("office.health.no_backup"), True
+    if audits := read_list(folder / FILE, Finding):
+        day = writing.day(datetime.fromtimestamp(audits[-1].ended_s, zone).date())
+        yield "audit", tag("a", day, href=AUDIT), bool(audits[-1].violations)
+    else:
+        yield "audit", tag("a", words("office.health.audit_now"), href=AUDIT), False
+    free = shutil.disk_usage(folder).free
+    gigabytes = writing.number(Decimal(free * 10 // 10**9) / 10)
+    yield "disk", words("office.health.free", gigabytes), free < FREE_BYTES_MIN

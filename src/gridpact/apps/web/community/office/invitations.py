@@ -1,0 +1,147 @@
+"""Links with which members and auditors choose a password for these pages."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+import msgspec
+from litestar import Request, Response, post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath, URLEncodedBody
+
+from gridpact.apps.web.accounts import INVITED_S, Role
+from gridpact.apps.web.addresses import is_local
+from gridpact.apps.web.community.office.components import button, button_link
+from gridpact.apps.web.community.office.context import now_of
+from gridpact.apps.web.community.office.jobs import PageError
+from gridpact.apps.web.invitations import invite
+from gridpact.apps.web.layout import field, form, page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.apps.web.words import Words
+from gridpact.community.periods.mail import address_of, send_text
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.request_context import Visit
+    from gridpact.community.membership.directory import Person
+
+PATH = "/office/members"
+DAY_S = 86_400
+NAME_LETTERS_MAX = 200
+"""As many as the form for signing in takes."""
+
+
+class Auditor(msgspec.Struct, forbid_unknown_fields=True):
+    """Field of the form."""
+
+    name: Annotated[str, msgspec.Meta(max_length=NAME_LETTERS_MAX)]
+
+
+def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages that invite people."""
+    source = workplace.source
+
+    @post("/members/{number:str}/invitation")
+    async def invite_member(
+        request: Request[Any, Any, Any], number: FromPath[str]
+    ) -> Response[Any]:
+        """Show a link for a member, this once."""
+        visit, copy = visit_of(request), await source.copy()
+        person = _member(copy, number)
+        name, link = _link(visit, copy, person.id, Role.MEMBER)
+        return _page(visit, person.member.name, name, link, _by_mail(visit, copy, person))
+
+    @post("/members/{number:str}/letter")
+    async def invite_by_mail(
+        request: Request[Any, Any, Any], number: FromPath[str]
+    ) -> Response[Any]:
+        """Send a member its link."""
+        visit, copy = visit_of(request), await source.copy()
+        if is_local(visit.address):
+            raise PageError("office.invitation.local")
+        words, person = visit.words, _member(copy, number)
+        own = Words(copy.office.settings.language, words.country)  # that of documents
+        community, days = copy.office.settings.name, INVITED_S // DAY_S
+        name, link = _link(visit, copy, person.id, Role.MEMBER)
+        text = own("office.invitation.letter", person.member.name, link, days, name, community)
+        await sync_to_thread(
+            send_text,
+            copy.office,
+            person.member.party,
+            own("office.invitation.subject", community),
+            text,
+            workplace.mail_password,
+            now_of(visit, copy),
+        )
+        sent = words("office.invitation.sent", address_of(person.member.party))
+        title = words("office.invitation.title", person.member.name)
+        return page(visit, title, tag("p", sent), button_link(words("office.back"), PATH))
+
+    @post("/auditors")
+    async def invite_auditor(
+        request: Request[Any, Any, Any], data: URLEncodedBody[Auditor]
+    ) -> Response[Any]:
+        """Show a link for an auditor, this once."""
+        visit, copy = visit_of(request), await source.copy()
+        name, link = _link(visit, copy, data.name, Role.AUDITOR)
+        return _page(visit, name, name, link)
+
+    return [invite_member, invite_by_mail, invite_auditor]
+
+
+def auditors(visit: Visit) -> Html:
+    """Name auditors, and invite another one or let one choose a new password."""
+    words, everyone = visit.words, visit.site.accounts.everyone()
+    names = [one.name for one in everyone if one.role is Role.AUDITOR]
+    return tag(
+        "section",
+        tag("h2", words("office.auditors.title")),
+        tag("p", words("office.auditors.what")),
+        tag("p", words("office.auditors.known", ", ".join(names))) if names else Html(),
+        form(
+            "/office/auditors",
+            words("office.auditors.invite"),
+            field(words("sign_in.name"), "name", required=True, maxlength=f"{NAME_LETTERS_MAX}"),
+        ),
+    )
+
+
+def _member(copy: Copy, number: str) -> Person:
+    found = next((one for one in copy.members if one.id == number), None)
+    if found is None:
+        raise NotFoundException
+    return found
+
+
+def _link(visit: Visit, copy: Copy, name: str, role: Role) -> tuple[str, str]:
+    """Invite a person; return the name for signing in, and the link."""
+    found, path = invite(visit.site.accounts, copy.members, name, role, visit.site.now_s())
+    return found, f"{visit.address}{path}"
+
+
+def _page(visit: Visit, person: str, name: str, link: str, *more: Html) -> Response[Any]:
+    words = visit.words
+    return page(
+        visit,
+        words("office.invitation.title", person),
+        tag("p", words("office.invitation.local"), class_="problem")
+        if is_local(visit.address)
+        else Html(),
+        tag("p", words("office.invitation.copy", person, INVITED_S // DAY_S)),
+        tag("p", tag("code", link), class_="copy"),
+        tag("p", words("office.invitation.name", name)),
+        *more,
+        button_link(words("office.back"), PATH),
+    )
+
+
+def _by_mail(visit: Visit, copy: Copy, person: Person) -> Html:
+    has_mail = copy.office.settings.mail.server and address_of(person.member.party)
+    if is_local(visit.address) or not has_mail:
+        return Html()
+    return button(visit.words("office.invitation.mail"), f"{PATH}/{person.id}/letter")

@@ -1,0 +1,104 @@
+"""Send documents by e-mail, each once."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, post
+from litestar.params import FromPath, FromQuery
+from litestar.response import Redirect
+
+from gridpact.apps.web.community.office.components import bullets, button, counted
+from gridpact.apps.web.community.office.context import now_of
+from gridpact.apps.web.community.office.drafts import PATH
+from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.reasons import reason
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.periods.mail import by_hand, hand_over, letters_of, send_letters
+from gridpact.core.text.markup import Html, joined, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.apps.web.words import Words
+    from gridpact.community.office import Office
+    from gridpact.community.periods.mail import Letter
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the addresses that send a period's documents, and note what was handed over."""
+    source = workplace.source
+
+    @post("/closing/{name:str}/letters")
+    async def send_documents(
+        request: Request[Any, Any, Any], name: FromPath[str], again: FromQuery[str] = ""
+    ) -> Redirect:
+        """Send a period's documents by e-mail, each once."""
+        visit, copy = visit_of(request), await source.copy()
+        words, now = visit.words, now_of(visit, copy)
+
+        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            letters = letters_of(office, name, [again] if again else [])
+            mailed = [one for one in letters if one.documents and one.address]
+            refused, sent = [], 0
+            password = workplace.mail_password
+            for letter, wrong in (
+                send_letters(office, name, mailed, password, now) if mailed else ()
+            ):
+                if wrong:
+                    text = words("office.letters.refused", letter.name)
+                    refused.append(joined(text, " ", reason(words, wrong)))
+                sent += not wrong
+                tell(sent + len(refused), len(mailed))
+            return joined(
+                tag("p", words("office.letters.sent", counted(words, "letters.number", sent))),
+                bullets(refused, class_="problem"),
+            )
+
+        workplace.jobs.begin(words("office.letters.sending"), f"{PATH}/{name}", work)
+        return to_job()
+
+    @post("/closing/{name:str}/handed")
+    async def note_handed(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
+        """Note that members have the documents that do not go by e-mail."""
+        visit, copy = visit_of(request), await source.copy()
+        words, now = visit.words, now_of(visit, copy)
+
+        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            letters = by_hand(office, letters_of(office, name))
+            hand_over(office, name, letters, now)
+            number = sum(len(one.documents) for one in letters)
+            return tag("p", words("office.letters.noted", counted(words, "documents", number)))
+
+        workplace.jobs.begin(words("office.letters.handed"), f"{PATH}/{name}", work)
+        return to_job()
+
+    return [send_documents, note_handed]
+
+
+def sending(words: Words, copy: Copy, letters: Sequence[Letter], address: str) -> Html:
+    """Offer to send what has not gone out, and to print what cannot."""
+    parts, has_mail = [], bool(copy.office.settings.mail.server)
+    if not has_mail:
+        parts.append(tag("p", words("office.letters.no_server"), class_="note"))
+    elif mailed := sum(bool(one.documents and one.address) for one in letters):
+        text = words("office.letters.send", counted(words, "letters.number", mailed))
+        parts.append(button(text, f"{address}/letters"))
+    if papers := by_hand(copy.office, letters):
+        number = counted(words, "documents", sum(len(one.documents) for one in papers))
+        names = ", ".join(one.name for one in papers)
+        text = words("office.letters.print", names) if has_mail else ""
+        link = tag("a", words("office.letters.paper"), href=f"{address}/print.pdf?paper=true")
+        parts.append(tag("p", text or words("office.letters.waiting", number), " ", link))
+        parts.append(button(words("office.letters.handed"), f"{address}/handed", quiet=True))
+    for one in letters:
+        for number in one.unanswered:
+            parts.append(tag("p", words("office.letters.unanswered", number, one.name)))
+            again = button(words("office.letters.again"), f"{address}/letters?again={number}")
+            parts.append(again)
+    return joined(*parts) if parts else tag("p", words("office.letters.all"))

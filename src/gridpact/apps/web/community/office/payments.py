@@ -1,0 +1,205 @@
+"""Money: files for the bank, what it booked, and what is open."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+from litestar.response import Redirect
+
+from gridpact.apps.web.community.office.components import (
+    bullets,
+    button,
+    button_link,
+    counted,
+    reasons,
+    way_back,
+)
+from gridpact.apps.web.community.office.context import now_of, today_of
+from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.community.office.uploads import file_form
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.payments.balances import FOLDER
+from gridpact.community.payments.batches import SIGNS, prepare, take_back
+from gridpact.community.payments.bookings import WRITE_OFF_MAX_CENTS, write_off
+from gridpact.core.text.markup import Html, joined, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+    from datetime import date
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.words import Words
+    from gridpact.community.office import Office
+    from gridpact.community.payments.balances import Due
+    from gridpact.node.signer.keyfile import SigningKey
+
+PATH = "/office/payments"
+
+
+def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages of open items and of files for the bank."""
+    source = workplace.source
+
+    @get("/payments")
+    async def show_payments(request: Request[Any, Any, Any]) -> Response[Any]:
+        """List files for the bank and open items, and take the bank's statement."""
+        visit, copy = visit_of(request), await source.copy()
+        words, today = visit.words, today_of(visit, copy)
+        found = await sync_to_thread(lambda: copy.dues)
+        files = sorted({one.file for one in found if one.file})
+        return page(
+            visit,
+            words("office.payments.title"),
+            tag("h2", words("office.payments.for_bank")),
+            button(words("office.payments.write"), f"{PATH}/files"),
+            bullets((_file_row(words, name, found) for name in files), class_="files"),
+            tag("h2", words("office.payments.from_bank")),
+            file_form(
+                words("office.payments.statement"),
+                f"{PATH}/statements",
+                words("office.payments.book_all"),
+            ),
+            *(tag("p", text, " ", step) for text, step in postponed(workplace, words)),
+            tag("h2", words("office.payments.open")),
+            tag("ul", *(_due_row(words, one, today) for one in found), class_="documents")
+            if found
+            else tag("p", words("office.payments.even")),
+        )
+
+    @post("/payments/files")
+    async def write_files(request: Request[Any, Any, Any]) -> Redirect:
+        """Write files with which the bank collects and pays what is due."""
+        visit, copy = visit_of(request), await source.copy()
+        words, now = visit.words, now_of(visit, copy)
+
+        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            written, left_out = prepare(office, now)
+            links = (_bank_link(words, path.name) for path in written)
+            said = "office.payments.written" if written else "office.payments.no_files"
+            return joined(
+                tag("p", words(said)),
+                bullets(links),
+                reasons(words, left_out, class_="problem"),
+            )
+
+        workplace.jobs.begin(words("office.payments.writing"), PATH, work)
+        return to_job()
+
+    return [show_payments, write_files]
+
+
+def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the pages that send a file for the bank, take it back, and let go a few cents."""
+    source = workplace.source
+
+    @get("/payments/files/{name:str}")
+    async def send_file(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
+        """Send a file for the bank."""
+        folder = source.folder / FOLDER
+        path = next((one for one in folder.glob("*.xml") if one.name == name), None)
+        if path is None:
+            raise NotFoundException
+        headers = {"content-disposition": f'attachment; filename="{name}"'}
+        data = await sync_to_thread(path.read_bytes)
+        return Response(data, media_type="application/xml", headers=headers)
+
+    @get("/payments/files/{name:str}/lost")
+    async def ask_to_take_back(
+        request: Request[Any, Any, Any], name: FromPath[str]
+    ) -> Response[Any]:
+        """Ask whether the bank does not have a file."""
+        visit = visit_of(request)
+        words = visit.words
+        return page(
+            visit,
+            words("office.payments.lost_title"),
+            tag("p", words("office.payments.lost_question", name)),
+            button(words("office.payments.lost_yes"), f"{PATH}/files/{name}/lost"),
+            way_back(words("office.payments.lost_no"), PATH),
+        )
+
+    @post("/payments/files/{name:str}/lost")
+    async def take_file_back(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
+        """Forget that a file was written, so that its payments go into another one."""
+        words = visit_of(request).words
+
+        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            outdated = take_back(office, name)[1]
+            links = (
+                tag("a", number, href=f"/office/documents/{number}/cancel")
+                for number, _ in outdated
+            )
+            listed = bullets(links)
+            return joined(
+                tag("p", words("office.payments.taken_back", name)),
+                tag("p", words("office.payments.outdated"), listed) if listed else Html(),
+            )
+
+        workplace.jobs.begin(words("office.payments.lost_title"), PATH, work)
+        return to_job()
+
+    @post("/payments/items/{reference:str}/write-off")
+    async def let_go(request: Request[Any, Any, Any], reference: FromPath[str]) -> Redirect:
+        """Let go the few cents that are left of a document."""
+        visit, copy = visit_of(request), await source.copy()
+        words, today = visit.words, today_of(visit, copy)
+
+        def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            cents = sum(write_off(office, [reference], key, today).values())
+            return tag("p", words("office.payments.let_go", words.writing.money(abs(cents))))
+
+        workplace.jobs.begin(words("office.payments.write_off"), PATH, work)
+        return to_job()
+
+    return [send_file, ask_to_take_back, take_file_back, let_go]
+
+
+def postponed(workplace: Workplace, words: Words) -> Iterator[tuple[str, Html]]:
+    """Say how many rows of the bank wait for a person's choice, with the way there."""
+    for key, rows in workplace.unmatched.items():
+        text = counted(words, "todo.unmatched", len(rows))
+        yield text, button_link(words("office.payments.book"), f"{PATH}/statements/{key}")
+
+
+def _bank_link(words: Words, name: str) -> Html:
+    """Link a file for the bank, and say what is in it."""
+    kind = next(one for one in SIGNS if one in name)
+    link = tag("a", name, href=f"{PATH}/files/{name}", download=True)
+    return joined(link, " · ", words(f"office.payments.{kind}"))
+
+
+def _file_row(words: Words, name: str, found: Sequence[Due]) -> Html:
+    """Link a file for the bank, with its sum and a way to take it back."""
+    cents = sum(abs(one.cents) for one in found if one.file == name)
+    lost = tag("a", words("office.payments.lost"), href=f"{PATH}/files/{name}/lost")
+    return joined(_bank_link(words, name), f" {words.writing.money(cents)} · ", lost)
+
+
+def _due_row(words: Words, due: Due, today: date) -> Html:
+    """Say what a member owes or gets for a document, and when."""
+    writing, item = words.writing, due.item
+    key = "owes" if due.cents > 0 else "gets"
+    if due.waits_for:
+        when = words("office.payments.replaced_first")
+    elif due.sent:
+        when = words("office.payments.at_bank", writing.day(due.sent))
+    else:
+        late = "late" if item.due < today else "due"
+        when = words(f"office.payments.{late}", writing.day(item.due))
+    small = not (due.sent or due.waits_for) and abs(due.cents) <= WRITE_OFF_MAX_CENTS
+    address = f"{PATH}/items/{item.reference}/write-off"
+    let_go = button(words("office.payments.write_off"), address, quiet=True)
+    return tag(
+        "li",
+        tag("span", item.member.name),
+        tag("b", words(f"office.payments.{key}", writing.money(abs(due.cents)))),
+        tag("span", f"{item.documents[-1]}, {when}"),
+        let_go if small else Html(),
+    )

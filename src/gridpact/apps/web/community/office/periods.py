@@ -1,0 +1,74 @@
+"""Billing periods as the office sees them: running, waiting for readings, ready, issued."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from enum import StrEnum
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.periods.close import days_to_settle
+from gridpact.community.periods.issue_log import DOCUMENTS, awaiting, of_known
+from gridpact.community.readings.gaps import days_with_readings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.apps.web.community.source import Copy
+    from gridpact.community.periods.issue_log import Papers
+
+
+class State(StrEnum):
+    """How far a billing period is."""
+
+    RUNNING = "running"
+    WAITING = "waiting"
+    """For readings."""
+    READY = "ready"
+    INTERRUPTED = "interrupted"
+    REPLACING = "replacing"
+    """A cancelled document has none in its place yet."""
+    ISSUED = "issued"
+
+
+TO_CLOSE = {State.READY, State.INTERRUPTED, State.REPLACING}
+
+
+class Period(NamedTuple):
+    """A billing period."""
+
+    name: str
+    first_day: date
+    last_day: date
+    state: State
+    papers: Sequence[Papers]
+
+
+def periods_of(copy: Copy, today: date) -> Iterator[Period]:
+    """Return the periods from the first one with readings to today's, the latest first."""
+    office, settings = copy.office, copy.office.settings
+    known = copy.plans
+    firsts = [*days_with_readings(office)[:1], *(settings.days_of(name)[0] for name in known)]
+    last_day = today
+    while firsts and last_day >= min(firsts):
+        name = settings.period(last_day)
+        first_day, last_day = settings.days_of(name)
+        papers = known.get(name, [])
+        yield Period(name, first_day, last_day, _state(copy, name, papers, today), papers)
+        last_day = first_day - timedelta(days=1)
+
+
+def _state(copy: Copy, name: str, papers: Sequence[Papers], today: date) -> State:
+    office = copy.office
+    if papers:
+        folder, known = office.folder / DOCUMENTS / name, of_known(office, papers)
+        numbers = [paper.number for one in known for paper in one.documents]
+        if any(one.issued_as(name) not in office.entries for one in known) or not all(
+            (folder / f"{number}.pdf").exists() for number in numbers
+        ):
+            return State.INTERRUPTED
+        members = {one.id for one in copy.members}
+        replaces = any(one.member in members for one, _ in awaiting({name: papers}, name))
+        return State.REPLACING if replaces else State.ISSUED
+    if office.settings.days_of(name)[1] >= today:
+        return State.RUNNING
+    return State.WAITING if days_to_settle(office, copy.members, name) else State.READY

@@ -1,0 +1,232 @@
+"""Prices, the community's address, and all settings as a text, so that comments in it stay."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Annotated, Any
+
+import msgspec
+from litestar import Request, Response, get, post
+from litestar.params import URLEncodedBody
+
+from gridpact.apps.web.community.office.components import button_link, counted, error_text, hidden
+from gridpact.apps.web.community.office.jobs import PageError
+from gridpact.apps.web.community.office.price_fields import COMMON, price_fields, with_prices
+from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.community.office.sender_fields import sender_fields, with_sender
+from gridpact.apps.web.layout import form, page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import SETTINGS
+from gridpact.community.readings.gaps import days_with_readings
+from gridpact.community.readings.settlement import first_unbilled_day, repriced_days, settling
+from gridpact.community.settings import cents_text, read_settings, steps_of
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.core.files import write_atomically
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from litestar.handlers import HTTPRouteHandler
+
+    from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.request_context import Visit
+    from gridpact.apps.web.words import Words
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+    from gridpact.node.signer.keyfile import SigningKey
+
+PATH = "/office/settings"
+
+
+class Changed(msgspec.Struct, forbid_unknown_fields=True):
+    """Fields of the form."""
+
+    text: Annotated[str, msgspec.Meta(max_length=200_000)]
+    """The settings' file, with plain line ends after it was received."""
+    before: str
+    """Hash of the file that the form showed."""
+
+
+def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
+    """Make the page of settings."""
+    source = workplace.source
+
+    @get("/settings")
+    async def show_settings(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show prices, and the file in which all settings are."""
+        visit, copy = visit_of(request), await source.copy()
+        return _page(visit, copy.office, _shown(source.folder))
+
+    @post("/settings")
+    async def save_settings(
+        request: Request[Any, Any, Any], data: URLEncodedBody[Changed]
+    ) -> Response[Any]:
+        """Replace the settings' file, if the new one can be read."""
+        visit, copy = visit_of(request), await source.copy()
+        words, sent = visit.words, Changed(data.text.replace("\r\n", "\n"), data.before)
+        try:
+            _read(sent.text)
+        except InputError as error:  # with the text, so that nobody has to type it again
+            return _page(visit, copy.office, sent, error)
+        return begin(words, sent)
+
+    @post("/settings/prices")
+    async def save_prices(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Replace prices in the settings' file."""
+        copy = await source.copy()
+        typed = {name: str(value) for name, value in (await request.form()).items()}
+        shown, settings = _shown(source.folder), read_settings(source.folder / SETTINGS)
+        text = with_prices(shown.text, settings.prices, typed, _unbilled(copy.office))
+        _read(text)
+        return begin(visit_of(request).words, Changed(text, typed.get("before", "")))
+
+    @post("/settings/sender")
+    async def save_sender(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Replace the community's address, tax number and account."""
+        typed = {name: str(value) for name, value in (await request.form()).items()}
+        shown, settings = _shown(source.folder), read_settings(source.folder / SETTINGS)
+        text = with_sender(shown.text, settings.sender, typed)
+        return begin(visit_of(request).words, Changed(text, typed.get("before", "")))
+
+    def begin(words: Words, sent: Changed) -> Response[Any]:
+        def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
+            before = office.settings
+            office.settings = after = save(office.folder, sent)
+            office.finish(key)
+            again = settling(office, read_people(office.folder), repriced_days(office), {}).tasks
+            office.write(again, key, tell)
+            days = counted(words, "settings.repriced", len(again)) if again else ""
+            if after.tariffs == before.tariffs:
+                return tag("p", f"{words('office.settings.saved')} {days}".strip())
+            return joined(
+                tag("p", f"{words('office.settings.tariffs')} {days}".strip()),
+                button_link(words("office.members.change"), "/office/members"),
+            )
+
+        workplace.jobs.begin(words("office.settings.saving"), PATH, work)
+        return to_job()
+
+    return [show_settings, save_settings, save_prices, save_sender]
+
+
+def _page(
+    visit: Visit, office: Office, shown: Changed, error: InputError | None = None
+) -> Response[Any]:
+    words, settings = visit.words, office.settings
+    area = tag(
+        "textarea",
+        Html("\n"),  # browsers leave out the first line break
+        shown.text,
+        name_="text",
+        rows=f"{shown.text.count(chr(10)) + 2}",
+        spellcheck="false",
+        aria_label=SETTINGS,
+    )
+    before = hidden("before", shown.before)
+    return page(
+        visit,
+        words("office.settings.title"),
+        error_text(words, error)
+        if error
+        else form(
+            f"{PATH}/prices",
+            words("office.settings.save"),
+            price_fields(words, settings.prices, _unbilled(office), _proposed(visit, office)),
+            before,
+        ),
+        tag("p", words("office.settings.note"), class_="note"),
+        tag("dl", *_steps(words, settings), class_="prices"),
+        tag("h2", words("office.sender.title"), id="sender"),
+        form(
+            f"{PATH}/sender",
+            words("office.sender.save"),
+            sender_fields(words, settings.sender),
+            before,
+        ),
+        tag(
+            "details",
+            tag("summary", words("office.settings.all")),
+            form(PATH, words("office.settings.save_all"), area, before),
+            open=error is not None,
+        ),
+        status=422 if error else 200,
+    )
+
+
+def _unbilled(office: Office) -> date | None:
+    """Return the first day without a document, or None while there are no readings."""
+    day = first_unbilled_day(office)
+    if day > FIRST_DATE:
+        return day
+    settings, known = office.settings, days_with_readings(office)
+    return settings.days_of(settings.period(known[0]))[0] if known else None
+
+
+def _proposed(visit: Visit, office: Office) -> date:
+    """Return the next first day of a billing period: energy used before it keeps its price.
+
+    A community without documents begins with its first readings.
+    """
+    if first_unbilled_day(office) == FIRST_DATE:
+        return FIRST_DATE
+    settings = office.settings
+    today = datetime.fromtimestamp(visit.site.now_s(), settings.zone).date()
+    first, last = settings.days_of(settings.period(today))
+    return today if today == first else last + timedelta(days=1)
+
+
+def _shown(folder: Path) -> Changed:
+    data = (folder / SETTINGS).read_bytes()
+    return Changed(data.decode("utf-8-sig").replace("\r\n", "\n"), _hash(data))
+
+
+def save(folder: Path, sent: Changed) -> Settings:
+    """Replace the settings' file; return what it says.
+
+    Raises:
+        InputError: the text has mistakes.
+        PageError: somebody else has changed the file since.
+    """
+    path = folder / SETTINGS
+    old = path.read_bytes()
+    if _hash(old) != sent.before:
+        raise PageError("office.settings.meanwhile")
+    found = _read(sent.text)
+    ending = "\r\n" if b"\r\n" in old else "\n"
+    write_atomically(path, sent.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
+    return found
+
+
+def _read(text: str) -> Settings:
+    with TemporaryDirectory() as aside:
+        path = Path(aside) / SETTINGS
+        path.write_text(text, encoding="utf-8")
+        return read_settings(path)
+
+
+def _hash(data: bytes) -> str:
+    return sha256(data).hex()
+
+
+def _steps(words: Words, settings: Settings) -> Iterator[Html]:
+    """Write common prices that change, and that of each tariff, with each first day."""
+    writing = words.writing
+    dated = {
+        words(f"office.settings.common.{name}"): price
+        for name in COMMON
+        if isinstance(price := getattr(settings.prices, name), dict)
+    }
+    tariffs = {words("office.settings.tariff", name): one for name, one in settings.tariffs.items()}
+    for name, price in [*dated.items(), *tariffs.items()]:
+        for day, value in steps_of(price):
+            since = "" if day == FIRST_DATE else words("office.members.from", writing.day(day))
+            yield tag("dt", " ".join(filter(None, (name, since))))
+            cents = writing.number(Decimal(cents_text(value)))
+            yield tag("dd", words("office.settings.cents", cents))

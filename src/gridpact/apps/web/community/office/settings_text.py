@@ -1,0 +1,37 @@
+"""Values in the text of the settings' file, in which all else stays."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.community.office.jobs import PageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+_VALUE = r'\{[^}\n]*\}|"(?:[^"\\\n]|\\.)*"|[^\s#]+'
+
+
+def with_values(text: str, table: str, values: Iterable[tuple[str, str]]) -> str:
+    """Return the text with other values in a table.
+
+    Args:
+        text: what the file has, with plain line ends.
+        table: its name.
+        values: names and what TOML has for them.
+    Raises:
+        PageError: the text has no such table.
+    """
+    place = re.search(rf"^\[{table}\].*?(?=^\[|\Z)", text, re.MULTILINE | re.DOTALL)
+    if place is None:
+        raise PageError("office.settings.by_hand", table)
+    found = place[0]
+    for name, value in values:
+        line = re.compile(rf"^({name}\s*=\s*)((?:{_VALUE}) *)", re.MULTILINE)
+        if old := line.search(found):  # what follows stays in its column
+            new = f"{value} ".ljust(len(old[2])) if old[2].endswith(" ") else value
+            found = found[: old.start(2)] + new + found[old.end(2) :]
+        else:
+            found = found.replace("\n", f"\n{name} = {value}\n", 1)
+    return text[: place.start()] + found + text[place.end() :]

@@ -1,0 +1,115 @@
+"""Files that people sent and have yet to agree to; they are gone when the server ends."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import weakref
+from pathlib import Path
+from secrets import token_urlsafe
+from tempfile import mkdtemp
+from typing import TYPE_CHECKING, Any
+
+from litestar.concurrency import sync_to_thread
+from litestar.datastructures import UploadFile
+from litestar.exceptions import NotFoundException
+
+from gridpact.apps.web.community.office.jobs import PageError
+from gridpact.apps.web.layout import field
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from litestar import Request
+
+FILE_BYTES_MAX = 50 * 2**20
+REQUEST_BYTES_MAX = 10 * FILE_BYTES_MAX
+SETS_MAX = 5
+"""Sets of files that wait; older ones are removed."""
+NAME_LETTERS = 100
+
+
+class Uploads:
+    """Sets of files, each with a key that only its page knows."""
+
+    def __init__(self) -> None:
+        self._folder = Path(mkdtemp(prefix="gridpact-"))  # only this user can read it
+        self._sets: dict[str, list[Path]] = {}
+        weakref.finalize(self, shutil.rmtree, self._folder, ignore_errors=True)
+
+    async def receive(self, request: Request[Any, Any, Any]) -> str:
+        """Keep the files of a form's field `files`; return their key.
+
+        Raises:
+            PageError: there is none, or one is too large.
+        """
+        sent = [one for one in (await request.form()).getall("files", []) if _is_file(one)]
+        if not sent:
+            raise PageError("office.no_file")
+        return await sync_to_thread(self._keep, sent)
+
+    def paths(self, key: str) -> list[Path]:
+        """Return the files of a set.
+
+        Raises:
+            NotFoundException: they were removed, or the server has started anew.
+        """
+        if key not in self._sets:
+            raise NotFoundException
+        return self._sets[key]
+
+    def remove(self, key: str) -> None:
+        """Delete a set."""
+        self._sets.pop(key, None)
+        shutil.rmtree(self._folder / key, ignore_errors=True)
+
+    def _keep(self, sent: Sequence[UploadFile]) -> str:
+        key = token_urlsafe(12)
+        folder = self._folder / key
+        folder.mkdir()
+        paths: list[Path] = []
+        for one in sent:
+            name = file_name(one.filename)
+            path = folder / name
+            while path in paths:
+                name = f"2-{name}"
+                path = folder / name
+            with path.open("wb") as file:
+                shutil.copyfileobj(one.file, file)
+            if path.stat().st_size > FILE_BYTES_MAX:
+                shutil.rmtree(folder)
+                raise PageError("office.large_file", name, FILE_BYTES_MAX // 2**20)
+            paths.append(path)
+        self._sets[key] = paths
+        while len(self._sets) > SETS_MAX:
+            self.remove(next(iter(self._sets)))
+        return key
+
+
+def file_name(sent: str) -> str:
+    r"""Return a file's own name, without folders and what names cannot have.
+
+    >>> file_name("../2026-11.csv"), file_name(r"C:\Daten\Zähler 1.xlsx"), file_name("..")
+    ('2026-11.csv', 'Zähler 1.xlsx', 'file')
+    """
+    name = re.split(r"[/\\]", sent)[-1]
+    name = "".join(sign for sign in name if sign.isprintable())[-NAME_LETTERS:].strip(". ")
+    return name or "file"
+
+
+def _is_file(sent: object) -> bool:
+    return isinstance(sent, UploadFile) and bool(sent.filename)
+
+
+def file_form(label: str, action: str, button: str, *, several: bool = True) -> Html:
+    """Write a form for files; browsers let people drop files on its field."""
+    return tag(
+        "form",
+        field(label, "files", "file", required=True, multiple=several),
+        tag("button", button),
+        action=action,
+        method="post",
+        enctype="multipart/form-data",
+        class_="files",
+    )

@@ -1,0 +1,80 @@
+"""Replays of a whole ledger: one at a time, in a thread, with the last result on the disk."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from threading import Thread
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.office import LEDGER
+from gridpact.core.errors import GridpactError
+from gridpact.node.verification.audit import audit_ledger
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+FILE = "last-audit.json"
+
+
+class Finding(msgspec.Struct, frozen=True):
+    """What a replay found."""
+
+    ended_s: int
+    blocks: int
+    transactions: int
+    record: str
+    """Hash of the last record, hexadecimal."""
+    violations: list[str]
+    base: int = 0
+    """Blocks up to this one could not be replayed; 0 when all were."""
+
+
+class Replays:
+    """Begins replays and knows the last result; `begin` is for the server's event loop only."""
+
+    def __init__(self, folder: Path) -> None:
+        """Take over the result of an earlier server."""
+        self._folder = folder
+        self._thread: Thread | None = None
+        self.progress = (0, 0)
+        """Blocks done, blocks in all; the latter is 0 until it is known."""
+        self.last: Finding | None = None
+        with suppress(GridpactError):  # a damaged file is as good as none: the next replay mends it
+            self.last = next(iter(read_list(folder / FILE, Finding)), None)
+
+    @property
+    def is_running(self) -> bool:
+        """Tell whether a replay has not ended."""
+        return self._thread is not None and self._thread.is_alive()
+
+    def begin(self, now_s: Callable[[], int]) -> None:
+        """Begin a replay, unless one is running."""
+        if not self.is_running:
+            self.progress = (0, 0)
+            # A daemon, as it writes nothing that a stopped server would miss.
+            self._thread = Thread(target=self._run, args=(now_s,), name="replay", daemon=True)
+            self._thread.start()
+
+    def wait(self, seconds: float) -> None:
+        """Wait until the replay ends, at most so long."""
+        if self._thread is not None:
+            self._thread.join(seconds)
+
+    def _run(self, now_s: Callable[[], int]) -> None:
+        try:
+            found = audit_ledger(self._folder / LEDGER, progress=self._tell)
+            counts, record = (found.height, found.transactions), found.record_hash
+            violations, base = found.violations, found.base_height
+        except GridpactError as error:  # no ledger, or one of a later version
+            counts, record, violations = (0, 0), "", str(error).splitlines()
+            base = 0
+        self.last = Finding(now_s(), *counts, record, violations, base)
+        with suppress(GridpactError):  # a full disk; the page has the result all the same
+            write_list(self._folder / FILE, [self.last])
+
+    def _tell(self, done: int, total: int) -> None:
+        self.progress = (done, total)

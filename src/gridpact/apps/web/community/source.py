@@ -1,0 +1,126 @@
+"""A community as pages read it: kept in memory until one of its files changes."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from datetime import date
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.community.energy import Energies
+from gridpact.community.membership.directory import PEOPLE, read_people
+from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.payments.balances import FOLDER, booked_until, dues
+from gridpact.community.periods.issue_log import DOCUMENTS, plans
+from gridpact.markets.sharing.days.types import CommunityDay
+from gridpact.node.storage.store import DATABASE
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.payments.balances import Due
+    from gridpact.community.periods.issue_log import Papers
+
+Marks = tuple[tuple[int, int, int] | None, ...]
+
+
+@dataclass(frozen=True)
+class Copy:
+    """What the files said at one moment."""
+
+    office: Office
+    people: dict[str, Person]
+    """By number on the ledger."""
+    marks: Marks
+
+    @cached_property
+    def members(self) -> list[Person]:
+        """Members that are not forgotten."""
+        return [one for one in self.people.values() if not one.is_forgotten]
+
+    @cached_property
+    def plans(self) -> dict[str, list[Papers]]:
+        """All that was written down to be issued, by period."""
+        return plans(self.office)
+
+    @cached_property
+    def days(self) -> dict[date, CommunityDay]:
+        """What the community did on each settled day."""
+        return {
+            date.fromisoformat(key.split("/")[2]): entry.value
+            for key, entry in self.office.entries.items()
+            if isinstance(entry.value, CommunityDay)
+        }
+
+    @cached_property
+    def dues(self) -> list[Due]:
+        """What members and the community owe each other."""
+        return list(dues(self.office))
+
+    @cached_property
+    def booked_until(self) -> date | None:
+        """Day up to which payments are known; None without any."""
+        return booked_until(self.office)
+
+    @cached_property
+    def energies(self) -> Energies:
+        """Energy of members on settled days."""
+        return Energies(self.office)
+
+    @cached_property
+    def documents(self) -> dict[str, list[tuple[str, Papers]]]:
+        """Documents of each member with their billing period, the latest first."""
+        found: dict[str, list[tuple[str, Papers]]] = {number: [] for number in self.people}
+        for period, papers in sorted(self.plans.items(), reverse=True):
+            for one in papers:
+                found[one.member].append((period, one))
+        return found
+
+
+class Source:
+    """Gives the latest copy of a community's folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self._copy: Copy | None = None
+        self._reading = asyncio.Lock()
+
+    async def copy(self) -> Copy:
+        """Return the community, read again if a command has changed it.
+
+        Raises:
+            InputError: settings or members cannot be read.
+            StoreError: the disk refused.
+        """
+        async with self._reading:
+            if self._copy is None or self._copy.marks != self._marks():
+                self._copy = await sync_to_thread(self._read)
+            return self._copy
+
+    def _read(self) -> Copy:
+        marks = self._marks()  # before the rest: what changes meanwhile is read next time
+        office = Office.open(self.folder)
+        return Copy(office, {one.id: one for one in read_people(self.folder)}, marks)
+
+    def _marks(self) -> Marks:
+        """Return what changes with the files."""
+        ledger = self.folder / LEDGER / DATABASE
+        log = ledger.with_name(f"{DATABASE}-wal")
+        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # what is sent is noted there
+        files = map(self.folder.joinpath, FILES)
+        return tuple(_mark(path) for path in (ledger, log, *files, *periods))
+
+
+FILES = (SETTINGS, PEOPLE, DOCUMENTS, FOLDER)
+
+
+def _mark(path: Path) -> tuple[int, int, int] | None:
+    try:
+        found = path.stat()
+    except FileNotFoundError:
+        return None
+    return found.st_ino, found.st_size, found.st_mtime_ns

@@ -1,0 +1,85 @@
+"""Draw a day of a member: taken energy upwards, given energy downwards."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.core.text.markup import Html, tag
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.apps.web.words import Words
+
+HEIGHT = 1000
+"""Of the tallest bar, in units of the drawing."""
+SERIES = ("community", "elsewhere")
+"""From whom energy came, or to whom it went, in the order of the legend."""
+
+
+@dataclass(frozen=True, slots=True)
+class DayCurve:
+    """Energies of a member in each interval of a day, Wh."""
+
+    taken: Sequence[int]
+    from_community: Sequence[int]
+    """Part of what was taken."""
+    given: Sequence[int]
+    to_community: Sequence[int]
+    """Part of what was given."""
+    estimated: Sequence[int] = ()
+    """Places of intervals without a reading."""
+
+
+def day_chart(words: Words, curve: DayCurve) -> Html:
+    """Draw bars for each interval, the community's part of each in its own colour."""
+    most = max(1, *curve.taken, *curve.given)
+    up = HEIGHT * max(curve.taken, default=0) // most
+    down = HEIGHT * max(curve.given, default=0) // most
+    count = len(curve.taken)
+    bars = [
+        _bars(curve.taken, curve.from_community, most, up, -1),
+        _bars(curve.given, curve.to_community, most, up, 1),
+    ]
+    drawing = tag(
+        "svg",
+        *(tag("path", d=path, class_=name) for each in bars for name, path in each.items() if path),
+        tag("path", d=f"M0 {up}H{count}", class_="axis"),
+        _estimated(curve, up),
+        viewBox=f"0 0 {count} {max(1, up + down)}",
+        preserveAspectRatio="none",
+        role="img",
+        aria_label=words("chart.label"),
+    )
+    hours = tag("p", *(tag("span", f"{hour}") for hour in (0, 6, 12, 18, 24)), class_="hours")
+    drawn = {name for each in bars for name, path in each.items() if path}
+    names = (tag("span", words(f"chart.{name}"), class_=name) for name in SERIES if name in drawn)
+    below = tag("small", words("chart.below")) if any(curve.given) else Html()
+    known = Html()
+    if curve.estimated:
+        text = words("chart.estimated", len(curve.estimated), count)
+        known = tag("span", text, class_="estimated")
+    return tag("figure", drawing, hours, tag("figcaption", *names, known, below), class_="day")
+
+
+def _estimated(curve: DayCurve, zero: int) -> Html:
+    """Mark intervals without a reading on the axis, as both directions may be estimated."""
+    marks = "".join(f"M{place} {zero}h1" for place in curve.estimated)
+    return tag("path", d=marks, class_="estimated") if marks else Html()
+
+
+def _bars(
+    whole: Sequence[int], part: Sequence[int], most: int, zero: int, way: int
+) -> dict[str, str]:
+    """Return the outlines of all bars of one direction, the community's part next to the axis."""
+    community, elsewhere = [], []
+    for place, (all_wh, shared_wh) in enumerate(zip(whole, part, strict=True)):
+        near, far = (HEIGHT * wh // most for wh in (shared_wh, all_wh))
+        if near:
+            community.append(f"M{place} {zero}v{way * near}h1v{-way * near}z")
+        if far > near:
+            height = far - near
+            start = zero + way * near
+            elsewhere.append(f"M{place} {start}v{way * height}h1v{-way * height}z")
+    return {"community": "".join(community), "elsewhere": "".join(elsewhere)}

@@ -1,0 +1,32 @@
+"""What a server keeps of members beside the ledger goes when they are forgotten."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.accounts import FILE, Accounts
+from gridpact.community.membership.directory import read_people
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def remove_forgotten(folder: Path) -> None:
+    """Delete accounts, sessions and devices of all forgotten members; a server may run meanwhile.
+
+    All of them, so that a command that was interrupted after the ledger is made good by the next.
+    """
+    if not (folder / FILE).exists():  # the pages were never served, and may not be installed
+        return
+    from gridpact.apps.web.community.devices import FILE as DEVICES
+    from gridpact.apps.web.community.devices import Devices
+
+    gone = [one.id for one in read_people(folder) if one.is_forgotten]
+    with (
+        closing(Accounts(folder / FILE)) as accounts,
+        closing(Devices(folder / DEVICES, "", b"", lambda: 0)) as devices,
+    ):
+        for member in gone:
+            accounts.remove_member(member)
+            devices.disconnect(member)

@@ -1,0 +1,142 @@
+"""The first page of a live market: what happens now, and homes to look at."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any
+
+from litestar import Request, Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.api.problems import refusal
+from gridpact.apps.web.auth import signed_in
+from gridpact.apps.web.day_chart import DayCurve, day_chart
+from gridpact.apps.web.layout import form, page
+from gridpact.apps.web.live.day_chart import curve_by_clock
+from gridpact.apps.web.request_context import visit_of
+from gridpact.apps.web.site import Part
+from gridpact.core.text.markup import Html, tag
+from gridpact.core.units import NANO_PER_CURRENCY
+from gridpact.simulation.live.meter_registers import MeterRegisters
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.apps.web.live.source import LiveSource
+    from gridpact.apps.web.words import Words
+    from gridpact.core.model import Member
+    from gridpact.simulation.live import MarketNow, SlotNow
+
+HOMES_SHOWN = 6
+MICRO_PER_CENT = 10_000
+
+
+def market_pages(source: LiveSource) -> Part:
+    """Make the pages that everybody sees."""
+
+    @get("/")
+    async def show_market(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show the market now."""
+        visit, market = visit_of(request), source.market
+        words, now = visit.words, market.now()
+        return page(
+            visit,
+            words("market.title"),
+            tag("p", words("market.what", len(market.members))),
+            _now(source, words, now),
+            _homes(words, source.scenario.members),
+        )
+
+    @post("/homes/{name:str}")
+    async def take_over(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[Any]:
+        """Let a guest be one of the simulated homes."""
+        if name not in source.market.members:
+            raise NotFoundException
+        site = visit_of(request).site
+        return signed_in(request, site.accounts.guest(name, Role.MEMBER, name), "")
+
+    @get(
+        "/api/homes/{name:str}/meter",
+        include_in_schema=True,
+        responses={404: refusal("There is no such home.")},
+    )
+    async def read_meter(name: FromPath[str]) -> MeterRegisters:
+        """Show what a simulated home's meter shows, for a program that plays its device."""
+        if name not in source.market.members:
+            raise NotFoundException
+        return source.market.registers(name)
+
+    return Part([show_market, take_over, read_meter], running=source.running)
+
+
+def _now(source: LiveSource, words: Words, now: MarketNow) -> Html:
+    """Say how far the day is, and draw what was shared."""
+    writing, said = words.writing, []
+    if now.problem:
+        said.append(tag("p", words("market.stopped", now.problem), class_="problem"))
+    if now.slot is not None:
+        key = "market.slot" if now.slot.price_micro_per_kwh is not None else "market.quiet"
+        times = (source.clock_text(one) for one in (now.slot.start_s, now.slot.end_s))
+        sides = len(now.sellers), len(now.buyers)
+        said.append(tag("p", words(key, *times, *sides, _price(words, now.slot))))
+    shared = writing.energy(round(now.shared_wh, -2))
+    return tag(
+        "section",
+        clock(source, words, now),
+        tag("p", words("market.speed", 3600 // now.speed)) if now.speed > 1 else Html(),
+        *said,
+        tag("p", words("market.shared", shared), class_="gain"),
+        day_chart(words, _shared_curve(source, now)),
+        id="now",
+        data_live=True,
+    )
+
+
+def clock(source: LiveSource, words: Words, now: MarketNow) -> Html:
+    """Show the market's time; while it trades the hours before people watch, say that it does."""
+    if now.time_s < source.begins_s and not now.problem:
+        return tag("p", words("market.morning", source.clock_text(source.begins_s)), role="status")
+    return tag("p", source.clock_text(now.time_s), class_="clock")
+
+
+def _shared_curve(source: LiveSource, now: MarketNow) -> DayCurve:
+    """Return what members shared in each slot of the day, zero where it is to come."""
+    shared = ((slot.start_s, slot.shared_wh or 0) for slot in now.slots)
+    slots = ((start_s, (shared_wh, shared_wh, 0, 0)) for start_s, shared_wh in shared)
+    return curve_by_clock(source.zone, source.scenario.slot_length_s, slots)
+
+
+def _price(words: Words, slot: SlotNow) -> str:
+    """Write a price in cents per kWh."""
+    return cents_text(words, slot.price_micro_per_kwh or 0)
+
+
+def cents_text(words: Words, price_micro_per_kwh: int) -> str:
+    """Write a price as people talk about it.
+
+    >>> from gridpact.apps.web.words import Words
+    >>> cents_text(Words("en", "AT"), 123_456)
+    '12.3'
+    """
+    return words.writing.number(round(Decimal(price_micro_per_kwh) / MICRO_PER_CENT, 1))
+
+
+def euros_text(words: Words, money_nano: int) -> str:
+    """Write an amount to the cent."""
+    return words.writing.money(round(money_nano / (NANO_PER_CURRENCY // 100)))
+
+
+def _homes(words: Words, members: Sequence[Member]) -> Html:
+    """Offer some homes to take over, with and without a roof of their own."""
+    shown = []
+    for title, homes in (
+        ("market.with_roof", [one for one in members if one.pv_column]),
+        ("market.without_roof", [one for one in members if not one.pv_column]),
+    ):
+        step = max(1, len(homes) // HOMES_SHOWN)
+        names = (one.participant_id for one in homes[::step][:HOMES_SHOWN])
+        buttons = (form(f"/homes/{name}", name) for name in names)
+        shown += [tag("h3", words(title)), tag("div", *buttons, class_="homes")] * bool(homes)
+    return tag("section", tag("h2", words("market.join")), tag("p", words("market.pick")), *shown)

@@ -1,0 +1,174 @@
+"""A member's day in a live market: energy, money, orders, and its own limits."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+import msgspec
+from litestar import Request, Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import URLEncodedBody
+from litestar.response import Redirect
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.day_chart import DayCurve, day_chart
+from gridpact.apps.web.layout import field, form, page
+from gridpact.apps.web.live.day_chart import curve_by_clock
+from gridpact.apps.web.live.market import MICRO_PER_CENT, cents_text, clock, euros_text
+from gridpact.apps.web.request_context import Visit, only, visit_of
+from gridpact.apps.web.site import Link, Part
+from gridpact.core.errors import InputError
+from gridpact.core.model import Settlement, Side
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.runner.standing_limits import StandingLimits
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.live.source import LiveSource
+    from gridpact.apps.web.words import Words
+    from gridpact.simulation.live import MemberDay, MemberOrder
+
+ORDERS_SHOWN = 8
+Cents = Annotated[str, msgspec.Meta(max_length=12)]
+"""As typed; empty for none."""
+
+
+class Limits(msgspec.Struct, forbid_unknown_fields=True):
+    """Fields of the form."""
+
+    sell_above: Cents = ""
+    buy_below: Cents = ""
+
+
+def member_pages(source: LiveSource) -> Part:
+    """Make the pages for members."""
+
+    # Also where a refusal is answered: its page is brought up to date from its own address.
+    @get(["/me", "/me/limits"], guards=[only(Role.MEMBER)])
+    async def show_member(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show a member's own day."""
+        return _page(source, visit_of(request))
+
+    @post("/me/limits", guards=[only(Role.MEMBER)])
+    async def set_limits(
+        request: Request[Any, Any, Any], data: URLEncodedBody[Limits]
+    ) -> Response[Any]:
+        """Change the prices at which a member trades; both empty: its home decides again."""
+        if not source.market.takes_limits:
+            raise NotFoundException
+        visit = visit_of(request)
+        name, words = _own_name(visit), visit.words
+        try:
+            prices = [_micro(text) for text in (data.sell_above, data.buy_below)]
+        except (ValueError, OverflowError):  # the latter for "inf"
+            return _page(source, visit, data, words("limits.no_number"))
+        limits = StandingLimits(*prices) if any(one is not None for one in prices) else None
+        try:
+            source.market.set_limits(name, limits)
+        except InputError:
+            allowed = (cents_text(words, price) for price in source.market.price_range)
+            return _page(source, visit, data, words("limits.range", *allowed))
+        return Redirect("/me#today", status_code=303)
+
+    link = Link("/me", "member.link", frozenset({Role.MEMBER}))
+    return Part([show_member, set_limits], [link])
+
+
+def _own_name(visit: Visit) -> str:
+    return visit.account.member if visit.account else ""
+
+
+def _micro(text: str) -> int | None:
+    """Read cents per kWh as people type them; ValueError or OverflowError for others."""
+    text = text.strip().replace(",", ".")
+    return round(float(text) * MICRO_PER_CENT) if text else None
+
+
+def _page(
+    source: LiveSource, visit: Visit, refused: Limits | None = None, problem: str = ""
+) -> Response[Any]:
+    """Write the member's page, with what was typed if that was refused, and why."""
+    name, words = _own_name(visit), visit.words
+    day = source.market.member(name)
+    return page(
+        visit,
+        name,
+        _today(source, words, day),
+        _limits(source, words, refused or _own_limits(words, day), problem)
+        if source.market.takes_limits
+        else Html(),
+        tag("p", tag("a", words("device.title"), href="/me/device")),
+        status=422 if problem else 200,
+    )
+
+
+def _today(source: LiveSource, words: Words, day: MemberDay) -> Html:
+    """Show the day so far, brought up to date by the page's script."""
+    gained = euros_text(words, day.money.gained_nano)
+    pays = day.money.total_nano <= 0
+    money = [
+        euros_text(words, -each if pays else each)
+        for each in (day.money.total_nano, day.money.outside_nano)
+    ]
+    return tag(
+        "section",
+        clock(source, words, source.market.now()),
+        tag("p", words("member.gained", gained), class_="gain"),
+        tag("p", words("home.pays" if pays else "home.gets", *money)),
+        day_chart(words, _curve(source, day)),
+        _orders(source, words, day),
+        id="today",
+        data_live=True,
+    )
+
+
+def _curve(source: LiveSource, day: MemberDay) -> DayCurve:
+    slots = (
+        (one.start_s, (one.taken_wh, one.bought_wh, one.given_wh, one.sold_wh)) for one in day.slots
+    )
+    return curve_by_clock(source.zone, source.scenario.slot_length_s, slots)
+
+
+def _orders(source: LiveSource, words: Words, day: MemberDay) -> Html:
+    """List the last orders, the latest first."""
+    if not day.orders:
+        return Html()
+    last = day.orders[: -ORDERS_SHOWN - 1 : -1]
+    return joined(
+        tag("h2", words("home.orders")), tag("ul", *(_order(source, words, one) for one in last))
+    )
+
+
+def _order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
+    """Say in a sentence what was ordered and what came of it."""
+    key = "home.sells" if order.side == Side.OFFER else "home.buys"
+    energies = (words.writing.energy(wh) for wh in (order.traded_wh, order.energy_wh))
+    price = cents_text(words, order.price_micro_per_kwh)
+    return tag("li", words(key, source.clock_text(order.start_s), *energies, price))
+
+
+def _own_limits(words: Words, day: MemberDay) -> Limits:
+    """Write the limits that count as the member would type them."""
+    if day.limits is None:
+        return Limits()
+    prices = day.limits.sell_above_micro_per_kwh, day.limits.buy_below_micro_per_kwh
+    return Limits(*("" if price is None else cents_text(words, price) for price in prices))
+
+
+def _limits(source: LiveSource, words: Words, shown: Limits, problem: str) -> Html:
+    """Offer the member's own limits."""
+    shares = source.scenario.settlement is Settlement.METERED
+    lowest, highest = (cents_text(words, price) for price in source.market.price_range)
+    fields = (
+        field(words(f"limits.{name}"), name, inputmode="decimal", value=text)
+        for name, text in msgspec.structs.asdict(shown).items()
+    )
+    return tag(
+        "section",
+        tag("h2", words("limits.title")),
+        tag("p", problem, class_="problem", role="alert") if problem else Html(),
+        tag("p", words("limits.explained", lowest, highest)),
+        tag("p", words("limits.shared")) if shares else Html(),
+        # The answer opens at the form, so that a refusal is in view.
+        form("/me/limits#limits", words("limits.save"), *fields),
+        id="limits",
+    )

@@ -1,0 +1,162 @@
+"""What browsers ask for to make a passkey, and to sign in with one."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import webauthn
+from litestar import Request, post
+from litestar.exceptions import PermissionDeniedException
+from litestar.params import FromQuery, JSONBody
+from litestar.response import Redirect
+from webauthn.helpers import base64url_to_bytes, options_to_json_dict, parse_client_data_json
+from webauthn.helpers.exceptions import WebAuthnException
+from webauthn.helpers.structs import (
+    AuthenticatorSelectionCriteria,
+    PublicKeyCredentialDescriptor,
+    ResidentKeyRequirement,
+    UserVerificationRequirement,
+)
+
+from gridpact.apps.web.accounts import Account, Role
+from gridpact.apps.web.auth import signed_in
+from gridpact.apps.web.layout import ACCOUNT
+from gridpact.apps.web.passkeys.store import (
+    Passkey,
+    keep_passkey,
+    passkey_with,
+    passkeys_of,
+    remove_passkeys,
+)
+from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.site import Part
+
+Asked = Request[Any, Any, Any]
+GUARDS = [only(*Role)]
+ANYBODY = 0
+"""Account of challenges for who has yet to sign in."""
+ITSELF = AuthenticatorSelectionCriteria(
+    resident_key=ResidentKeyRequirement.REQUIRED,
+    user_verification=UserVerificationRequirement.REQUIRED,
+)
+"""A passkey is enough to sign in: it knows the account, and asks for finger, face or PIN."""
+
+
+@post(f"{ACCOUNT}/passkey/options", guards=GUARDS, status_code=200)
+async def new_passkey_options(request: Asked) -> dict[str, Any]:
+    """Say what a new passkey is for."""
+    site, account = visit_of(request).site, _account(request)
+    known = passkeys_of(site.accounts.file, account.id)
+    options = webauthn.generate_registration_options(
+        rp_id=_host(request),
+        rp_name=site.name,
+        user_name=account.name,
+        challenge=site.challenges.new(account.id, site.now_s()),
+        authenticator_selection=ITSELF,
+        exclude_credentials=[PublicKeyCredentialDescriptor(id=one.id) for one in known],
+    )
+    return options_to_json_dict(options)
+
+
+@post(f"{ACCOUNT}/passkey", guards=GUARDS)
+async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirect:
+    """Keep a new passkey of who is signed in."""
+    account = _account(request)
+    try:
+        found = webauthn.verify_registration_response(
+            credential=data,
+            expected_challenge=_challenge(request, data, account.id),
+            expected_rp_id=_host(request),
+            expected_origin=_origin(request),
+            require_user_verification=True,
+        )
+    except (WebAuthnException, ValueError) as error:
+        raise PermissionDeniedException from error
+    passkey = Passkey(
+        found.credential_id, account.id, found.credential_public_key, found.sign_count
+    )
+    keep_passkey(visit_of(request).site.accounts.file, passkey)
+    return Redirect(ACCOUNT, status_code=303)
+
+
+@post(f"{ACCOUNT}/passkey/remove", guards=GUARDS)
+async def remove_all(request: Asked) -> Redirect:
+    """Delete all passkeys of who is signed in."""
+    remove_passkeys(visit_of(request).site.accounts.file, _account(request).id)
+    return Redirect(ACCOUNT, status_code=303)
+
+
+@post("/sign-in/passkey/options", status_code=200)
+async def sign_in_options(request: Asked) -> dict[str, Any]:
+    """Ask for any passkey of this server."""
+    site = visit_of(request).site
+    options = webauthn.generate_authentication_options(
+        rp_id=_host(request),
+        challenge=site.challenges.new(ANYBODY, site.now_s()),
+        user_verification=UserVerificationRequirement.REQUIRED,
+    )
+    return options_to_json_dict(options)
+
+
+@post("/sign-in/passkey")
+async def sign_in_with_passkey(
+    request: Asked, data: JSONBody[dict[str, Any]], back: FromQuery[str] = ""
+) -> Redirect:
+    """Check what a passkey has signed, and begin a session."""
+    accounts = visit_of(request).site.accounts
+    try:
+        passkey = passkey_with(accounts.file, base64url_to_bytes(data.get("id", "")))
+        if passkey is None:
+            raise PermissionDeniedException
+        found = webauthn.verify_authentication_response(
+            credential=data,
+            expected_challenge=_challenge(request, data, ANYBODY),
+            expected_rp_id=_host(request),
+            expected_origin=_origin(request),
+            credential_public_key=passkey.public_key,
+            credential_current_sign_count=passkey.uses,
+            require_user_verification=True,
+        )
+    except (WebAuthnException, ValueError) as error:
+        raise PermissionDeniedException from error
+    keep_passkey(accounts.file, passkey._replace(uses=found.new_sign_count))
+    account = next(one for one in accounts.everyone() if one.id == passkey.account)
+    return signed_in(request, account, back)
+
+
+def _account(request: Asked) -> Account:
+    """Return who is signed in, as the guard has seen to."""
+    account = visit_of(request).account
+    if account is None:
+        raise PermissionDeniedException
+    return account
+
+
+def _challenge(request: Asked, data: dict[str, Any], account: int) -> bytes:
+    """Return the challenge that was signed, if it was for the account and is still open."""
+    answer = data.get("response")
+    sent = answer.get("clientDataJSON", "") if isinstance(answer, dict) else ""
+    challenge = parse_client_data_json(base64url_to_bytes(sent)).challenge
+    site = visit_of(request).site
+    if not site.challenges.take(challenge, account, site.now_s()):
+        raise PermissionDeniedException
+    return challenge
+
+
+def _host(request: Asked) -> str:
+    return request.base_url.hostname or ""
+
+
+def _origin(request: Asked) -> str:
+    return str(request.base_url).rstrip("/")
+
+
+PASSKEYS = Part(
+    [
+        new_passkey_options,
+        add_passkey,
+        remove_all,
+        sign_in_options,
+        sign_in_with_passkey,
+    ]
+)

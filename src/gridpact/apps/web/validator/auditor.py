@@ -1,0 +1,28 @@
+"""What auditors compare, beside a validator: the code of its last block."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.audit_page import ToCheck, record_pages
+from gridpact.core.text.markup import tag
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.site import Part
+    from gridpact.apps.web.validator.source import ValidatorSource
+    from gridpact.apps.web.words import Words
+
+
+def auditor_pages(source: ValidatorSource) -> Part:
+    """Make the page for auditors."""
+
+    async def describe(words: Words, blocks: int) -> ToCheck:
+        compare = tag(
+            "section",
+            tag("h2", words("block.title")),
+            tag("p", words("block.compare")),
+            tag("p", tag("a", words("block.link"), href="/#block")),
+        )
+        return ToCheck(compare, words("record.blocks", blocks), zone=None)
+
+    return record_pages(source.home, describe)

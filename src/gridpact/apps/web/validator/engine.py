@@ -1,0 +1,135 @@
+"""The engine of a validator in another process, for requests that cannot wait for ever."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import ServiceUnavailableException
+
+from gridpact.apps.web.validator.ledger_reader import reading
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.core.model import Verdict
+from gridpact.node.devnet import LEDGER
+from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc.messages import LocalApiError
+from gridpact.node.runtime.ports import unix_address
+
+if TYPE_CHECKING:
+    from collections.abc import Coroutine, Sequence
+    from pathlib import Path
+
+    from gridpact.core.codec import Wire
+    from gridpact.ledger.kernel.blocks import Receipt
+    from gridpact.node.engine.port import QueryResult, Refusal
+
+PATIENCE_S = 10.0
+"""How long a request waits: a network that has to find another leader decides again by then."""
+Answer = TypeVar("Answer")
+
+
+class TimelyEngine:
+    """The engine port of a running validator, which answers in time or says why it cannot.
+
+    Args:
+        home: the validator's folder.
+        genesis_hash: name of its chain.
+    """
+
+    def __init__(self, home: Path, genesis_hash: bytes) -> None:
+        self.genesis_hash = genesis_hash
+        self._home = home
+        self._remote = RemoteEngine([door_path(home)])
+        self._asking: set[asyncio.Task[Any]] = set()
+        self._was_there = False
+        """Whether it has been asked in this turn of the loop, in which a request hands all in."""
+
+    async def close(self) -> None:
+        """End the connection; what was handed in stays with the validator."""
+        for task in self._asking:
+            task.cancel()
+        await self._remote.close()
+
+    async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
+        """See `EnginePort.submit`; one that the validator has already counts as taken in.
+
+        So who got no answer sends the same again, and learns what became of it.
+        """
+        self._require_running()
+        verdict = await self._in_time(self._remote.submit(envelope, payload))
+        if verdict == Verdict.NONCE_USED:
+            with suppress(InputError):  # another transaction has used it
+                await self.receipts([sha256(envelope)])
+                return Verdict.ACCEPTED
+        return verdict
+
+    async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
+        """See `EnginePort.receipts`."""
+        return await self._in_time(self._remote.receipts(ids))
+
+    async def values(self, keys: Sequence[str]) -> list[Wire | None]:
+        """Return public values as they are after the last block that this validator has.
+
+        From its ledger, as the Byzantine engines decide a block for each answer of the validator.
+        """
+
+        def read() -> list[Wire | None]:
+            with reading(self._home / LEDGER) as ledger:
+                return [ledger.value(key) for key in keys]
+
+        return await sync_to_thread(read)
+
+    async def query(self, key: str) -> QueryResult:
+        """See `EnginePort.query`."""
+        self._require_running()
+        return await self._in_time(self._remote.query(key))
+
+    def _require_running(self) -> None:
+        """Refuse at once what the remote engine would hand in whenever the validator is back.
+
+        Raises:
+            ServiceUnavailableException: nothing listens on its socket.
+        """
+        if self._was_there:
+            return
+        with socket.socket(socket.AF_UNIX) as trial, unix_address(door_path(self._home)) as address:
+            try:
+                trial.connect(address)
+            except OSError as error:
+                text = f"{self._home.name} does not run; its operator starts it: gridpact node"
+                raise ServiceUnavailableException(text) from error
+        self._was_there = True
+        asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)
+
+    async def _in_time(self, asking: Coroutine[Any, Any, Answer]) -> Answer:
+        """Wait for an answer.
+
+        Raises:
+            ServiceUnavailableException: there is none in time; says why.
+        """
+        # It goes on when nobody waits any longer: the remote engine keeps a transaction until its
+        # receipt has come.
+        task = asyncio.create_task(asking)
+        self._asking.add(task)
+        task.add_done_callback(self._ended)
+        await asyncio.wait({task}, timeout=PATIENCE_S)
+        if not task.done():
+            raise ServiceUnavailableException(
+                f"{self._home.name} has no answer after {PATIENCE_S:g} s: too few validators run, "
+                "or reach each other, to decide anything, or an earlier transaction of the sender "
+                "is missing. What was handed in is kept: send the same again later to learn what "
+                "became of it"
+            )
+        try:
+            return task.result()
+        except LocalApiError as error:
+            raise ServiceUnavailableException(f"{self._home.name}: {error}") from error
+
+    def _ended(self, task: asyncio.Task[Any]) -> None:
+        self._asking.discard(task)
+        if not task.cancelled():
+            task.exception()  # seen, also when nobody waits any longer

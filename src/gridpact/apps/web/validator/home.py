@@ -1,0 +1,123 @@
+"""The first page beside a validator: what all of them have decided, for everybody."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.params import FromQuery
+
+from gridpact.apps.web.layout import field, page
+from gridpact.apps.web.request_context import visit_of
+from gridpact.apps.web.site import Part
+from gridpact.apps.web.validator.formats import day_text, money_text
+from gridpact.apps.web.validator.health import Health, ask_health
+from gridpact.apps.web.validator.trading import TradedDay, last_day
+from gridpact.core.text.markup import Html, tag
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.rules.keys import VOTING, VotingWeights
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.validator.source import ValidatorSource
+    from gridpact.apps.web.words import Words
+    from gridpact.ledger.kernel.blocks import Record
+
+
+class _Seen(NamedTuple):
+    """What everybody may know, at one moment."""
+
+    last: Record | None
+    """Record of the last block."""
+    day: TradedDay | None
+    health: Health
+    block: int
+    """For which somebody wants the code."""
+    code: str
+    """Hash of its record, hexadecimal; empty when it is not there."""
+
+
+def visitor_pages(source: ValidatorSource) -> Part:
+    """Make the page for visitors."""
+
+    @get("/")
+    async def show_market(
+        request: Request[Any, Any, Any], block: FromQuery[int] = 0
+    ) -> Response[Any]:
+        """Show what the validators have decided, and the code of a block to compare."""
+        visit, seen = visit_of(request), await sync_to_thread(_seen, source, block)
+        words = visit.words
+        return page(
+            visit,
+            words("validator.title"),
+            tag("p", _decided(words, seen.last)),
+            _traded(words, seen.day, source.genesis.currency),
+            _voters(words, seen.health),
+            _code(words, seen),
+        )
+
+    return Part([show_market], running=source.running)
+
+
+def _seen(source: ValidatorSource, block: int) -> _Seen:
+    with source.ledger() as ledger:
+        height, voting = ledger.height(), ledger.value(VOTING)
+        last = ledger.record(height) if height else None
+        day = last_day(ledger)
+        block = block or (ledger.last_filled() or (0,))[0]  # under which bills are proved
+        is_there = 0 < block <= height and ledger.record_bytes(block) is not None
+        code = record_hash(ledger.record(block)).hex() if is_there else ""
+    weights = voting.weights if isinstance(voting, VotingWeights) else ()
+    voters = [name for name, _ in weights] or [one.party for one in source.genesis.validators]
+    health = ask_health(source.home) or Health([], frozenset())
+    return _Seen(last, day, Health(health.voters or voters, health.away), block, code)
+
+
+def _decided(words: Words, last: Record | None) -> str:
+    """Say how long the ledger is, and when it last went on."""
+    if last is None:
+        return words("validator.nothing")
+    time = datetime.fromtimestamp(last.time_s).astimezone()
+    when = f"{words.writing.day(time.date())}, {time:%H:%M %Z}"
+    return words("validator.blocks", last.height, when)
+
+
+def _traded(words: Words, day: TradedDay | None, currency: str) -> Html:
+    """Say what members traded last."""
+    if day is None:
+        return Html()
+    amounts = words.writing.energy(day.traded_wh), money_text(words, day.turnover_nano, currency)
+    settled = words("validator.settled" if day.is_settled else "validator.unsettled")
+    return tag(
+        "section",
+        tag("h2", day_text(words, day.day)),
+        tag("p", words("validator.traded", *amounts), " ", settled),
+    )
+
+
+def _voters(words: Words, health: Health) -> Html:
+    """List who decides, and say who is away."""
+    rows = (
+        tag("li", name, f" {words('validator.away')}" if name in health.away else "")
+        for name in health.voters
+    )
+    return tag("section", tag("h2", words("validator.voters")), tag("ul", *rows))
+
+
+def _code(words: Words, seen: _Seen) -> Html:
+    """Show the code of a block, which is the same beside each validator."""
+    if seen.last is None:
+        return Html()
+    found = tag("code", seen.code) if seen.code else words("block.none", seen.block)
+    number = field(
+        words("block.number"), "block", "number", min="1", max=f"{seen.last.height}", required=True
+    )
+    return tag(
+        "section",
+        tag("h2", words("block.title")),
+        tag("p", words("block.compare")),
+        tag("p", words("block.code", seen.block), " ", found),
+        tag("form", number, tag("button", words("block.show")), action="/#block", class_="quiet"),
+        id="block",
+    )

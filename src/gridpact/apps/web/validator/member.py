@@ -1,0 +1,123 @@
+"""A member's bills beside a validator, each with a proof for the page that checks it."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from litestar import Request, Response, get
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.community.invoice_downloads import check_document
+from gridpact.apps.web.layout import page
+from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.site import Link, Part
+from gridpact.apps.web.validator.formats import day_text, money_text
+from gridpact.core.model import Bill, CreditNote
+from gridpact.core.text.markup import Html, tag
+from gridpact.ledger.app.proof_values import with_genesis
+from gridpact.ledger.kernel.proofs import proof_bytes
+from gridpact.ledger.rules.keys import bill_key, credit_key
+from gridpact.node.verification.prover import prove_state
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.request_context import Visit
+    from gridpact.apps.web.validator.source import ValidatorSource
+    from gridpact.apps.web.words import Words
+
+SHOWN = 31
+"""Of the latest papers."""
+CORRECTED, PROOF = "-corrected", ".proof"
+"""Ends of names, as in `2016-06-09-corrected.proof`."""
+
+
+class _Paper(NamedTuple):
+    """A bill of one day, or what corrections made of it."""
+
+    day: str
+    is_corrected: bool
+    total_nano: int
+    """+ when the member gets it."""
+
+
+def member_pages(source: ValidatorSource) -> Part:
+    """Make the pages for members."""
+    proving = asyncio.Lock()  # a proof takes the whole state into memory
+
+    @get("/me", guards=[only(Role.MEMBER)])
+    async def show_bills(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show a member's latest bills."""
+        visit = visit_of(request)
+        papers = await sync_to_thread(_papers, source, _member(visit))
+        words, currency = visit.words, source.genesis.currency
+        rows = [_row(words, paper, currency) for paper in papers[:SHOWN]]
+        shown = [tag("ul", *rows, class_="documents"), tag("p", words("bills.code"), class_="note")]
+        return page(
+            visit, words("bills.title"), *(shown if rows else [tag("p", words("bills.none"))])
+        )
+
+    @get("/documents/{name:str}", guards=[only(Role.MEMBER)], media_type="application/json")
+    async def send_proof(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
+        """Send the proof of a member's own bill; its name says under which block's code."""
+        day, end, _ = name.partition(PROOF)
+        key = credit_key if day.endswith(CORRECTED) else bill_key
+        member = _member(visit_of(request))
+        async with proving:
+            found = await sync_to_thread(
+                _prove, source, key(member, day.removesuffix(CORRECTED)) if end else ""
+            )
+        if found is None:
+            raise NotFoundException
+        data, height = found
+        headers = {"content-disposition": f'attachment; filename="{day}-block-{height}{PROOF}"'}
+        return Response(data, media_type="application/json", headers=headers)
+
+    link = Link("/me", "bills.link", frozenset({Role.MEMBER}))
+    return Part([show_bills, send_proof, check_document], [link])
+
+
+def _member(visit: Visit) -> str:
+    return visit.account.member if visit.account else ""
+
+
+def _papers(source: ValidatorSource, member: str) -> list[_Paper]:
+    """List a member's bills, the latest first, each after what corrections made of it."""
+    with source.ledger() as ledger:
+        bills = ledger.beginning(Bill, bill_key(member, ""))
+        notes = ledger.beginning(CreditNote, credit_key(member, ""))
+    found = [_Paper(_day(key), False, bill.total_nano) for key, bill in bills.items()]
+    for key, credit in notes.items():
+        total_nano = credit.billed_nano + credit.change.total_nano
+        found.append(_Paper(_day(key), True, total_nano))
+    return sorted(found, reverse=True)
+
+
+def _day(key: str) -> str:
+    return key.rpartition("/")[2]
+
+
+def _prove(source: ValidatorSource, key: str) -> tuple[bytes, int] | None:
+    """Prove an entry; return the file and the number of its block, None where there is none."""
+    with source.ledger() as ledger:
+        last = ledger.last_filled()
+        if last is None or not ledger.has(key):
+            return None
+        return proof_bytes(with_genesis(prove_state(ledger, key), source.genesis)), last[0]
+
+
+def _row(words: Words, paper: _Paper, currency: str) -> Html:
+    name = f"{paper.day}{CORRECTED * paper.is_corrected}{PROOF}"
+    amount = money_text(words, abs(paper.total_nano), currency)
+    links: list[str] = [tag("a", words("bills.save"), href=f"/documents/{name}", download=True)]
+    if not paper.is_corrected:  # the page checks no credit notes; `gridpact verify` does
+        links += [" ", tag("a", words("bills.check"), href=f"/check?document={name}")]
+    return tag(
+        "li",
+        tag("b", day_text(words, paper.day)),
+        tag("b", words("bills.gets" if paper.total_nano > 0 else "bills.pays", amount)),
+        tag("span", words("bills.corrected" if paper.is_corrected else "bills.issued")),
+        tag("span", *links),
+    )

@@ -1,0 +1,76 @@
+"""A validator's folder as pages read it, while the validator runs in another process."""
+
+from __future__ import annotations
+
+import time
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+from litestar.exceptions import ServiceUnavailableException
+
+from gridpact.apps.web.api.ledger import Market
+from gridpact.apps.web.validator.engine import TimelyEngine
+from gridpact.apps.web.validator.ledger_reader import reading
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.node.devnet import LEDGER
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+    from contextlib import AbstractContextManager
+    from pathlib import Path
+
+    from litestar import Litestar
+
+    from gridpact.apps.web.validator.ledger_reader import OpenLedger
+
+
+class ValidatorSource:
+    """Reads a validator's ledger, and hands transactions in at its socket."""
+
+    def __init__(self, home: Path) -> None:
+        """Read what never changes.
+
+        Raises:
+            InputError: the validator has no ledger yet.
+        """
+        if not (home / LEDGER).is_dir():
+            text = f"has no ledger yet; start its validator first: gridpact node {home}"
+            raise InputError([Problem(str(home), text)])
+        self.home = home
+        with self.ledger() as ledger:
+            self.genesis = ledger.genesis
+        self._engine: TimelyEngine | None = None
+
+    def ledger(self) -> AbstractContextManager[OpenLedger]:
+        """Open the ledger for reading."""
+        return reading(self.home / LEDGER)
+
+    @property
+    def engine(self) -> TimelyEngine:
+        """The validator's engine, as long as pages are served."""
+        if self._engine is None:
+            raise ServiceUnavailableException
+        return self._engine
+
+    def describe(self) -> Market:
+        """Tell programs what they have to know."""
+        market = self.genesis.markets[0]
+        return Market(
+            name=self.genesis.chain,
+            market=market.market,
+            genesis=genesis_hash(self.genesis).hex(),
+            currency=self.genesis.currency,
+            slot_length_s=market.slot_length_s,
+            now_s=int(time.time()),
+            speed=1,
+        )
+
+    @asynccontextmanager
+    async def running(self, _: Litestar) -> AsyncIterator[None]:
+        """Talk to the validator as long as pages are served."""
+        self._engine = TimelyEngine(self.home, genesis_hash(self.genesis))
+        try:
+            yield
+        finally:
+            await self._engine.close()

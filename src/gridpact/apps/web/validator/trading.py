@@ -1,0 +1,52 @@
+"""What members traded on the last day, by the public entries of a ledger."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.core.model import Clock, Phase, SharedEnergy, SlotState
+from gridpact.ledger.rules.keys import CLOCK, shared_key, slot_key
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.validator.ledger_reader import OpenLedger
+
+LONGEST_DAY_S = 26 * 3600
+"""More than any billing day has, also where clocks go back."""
+
+
+class TradedDay(NamedTuple):
+    """Trades between members on one billing day, in all markets of a ledger."""
+
+    day: str
+    """As bills name it, `2024-03-09`."""
+    traded_wh: int
+    turnover_nano: int
+    """What buyers paid for it, without fees."""
+    is_settled: bool
+    """Whether all slots that have begun are settled."""
+
+
+def last_day(ledger: OpenLedger) -> TradedDay | None:
+    """Add up the day of the latest slot whose gate has closed; None before the first."""
+    clock = ledger.value(CLOCK)
+    closed_s = clock.closed_s if isinstance(clock, Clock) else []
+    slots = []
+    for market, last_s in zip(ledger.genesis.markets, closed_s, strict=False):
+        # Keys are in order of time, as all times have ten digits.
+        times_s = max(0, last_s - LONGEST_DAY_S), last_s
+        name = market.market
+        held = ledger.between(SlotState, *(slot_key(name, each) for each in times_s))
+        shared = ledger.between(SharedEnergy, *(shared_key(name, each) for each in times_s))
+        for key, slot in held.items():
+            start_s = int(key.rpartition("/")[2])
+            slots.append((start_s, slot, shared.get(shared_key(name, start_s), slot)))
+    if not slots:
+        return None
+    day = max(slots, key=lambda each: each[0])[1].tariff.billing_day
+    of_day = [(slot, known) for _, slot, known in slots if slot.tariff.billing_day == day]
+    return TradedDay(
+        day,
+        sum(one.traded_wh if isinstance(one, SlotState) else one.shared_wh for _, one in of_day),
+        sum(one.turnover_nano for _, one in of_day),
+        all(slot.phase >= Phase.SETTLED for slot, _ in of_day),
+    )

@@ -1,0 +1,68 @@
+"""Texts of the pages: a file for each language, all with the same keys."""
+
+from __future__ import annotations
+
+import tomllib
+from dataclasses import dataclass
+from functools import cache
+from importlib.resources import files
+from typing import TYPE_CHECKING, Any, Literal, cast
+
+from gridpact.community.invoicing.words import Wording
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["LANGUAGES", "Words", "language_for"]
+
+LANGUAGES: dict[str, str] = {"de": "Deutsch", "en": "English"}
+"""Each with its own name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Words:
+    """A reader's language, with the country's way to write dates."""
+
+    language: str
+    country: str
+
+    def __call__(self, key: str, *values: object) -> str:
+        """Return a text with the values in its places, such as `member.yesterday`."""
+        return _texts(self.language)[key].format(*values)
+
+    @property
+    def writing(self) -> Wording:
+        """How the language writes numbers, amounts and dates."""
+        return Wording(cast("Literal['de', 'en']", self.language), self.country)
+
+
+def language_for(accepted: str, usual: str) -> str:
+    """Choose a language from a browser's `Accept-Language`, else the community's usual one.
+
+    >>> language_for("fr-CH, en;q=0.9, de;q=0.7", "de"), language_for("fr", "de")
+    ('en', 'de')
+    """
+    wanted = []
+    for part in accepted.split(","):
+        name, _, weight = part.partition(";q=")
+        try:
+            wanted.append((-float(weight or 1), name.strip().lower()[:2]))
+        except ValueError:
+            continue
+    known = (name for weight, name in sorted(wanted, key=lambda one: one[0]) if name in LANGUAGES)
+    return next(known, usual)
+
+
+@cache
+def _texts(language: str) -> dict[str, str]:
+    found = tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))
+    return dict(_flat(found, ""))
+
+
+def _flat(table: Mapping[str, Any], start: str) -> list[tuple[str, str]]:
+    found: list[tuple[str, str]] = []
+    for key, value in table.items():
+        found += (
+            _flat(value, f"{start}{key}.") if isinstance(value, dict) else [(start + key, value)]
+        )
+    return found

@@ -1,0 +1,30 @@
+"""Money for documents: files that tell the bank to collect and pay, and its answers matched."""
+
+from gridpact.community.banking.items import (
+    BankRow,
+    Batch,
+    BatchItem,
+    OpenItem,
+    Payment,
+    open_items,
+)
+from gridpact.community.banking.matching import Matches, Unmatched, match
+from gridpact.community.banking.sepa import SepaFiles, batch_of, sepa_files, underway
+from gridpact.community.banking.statements import read_bank_file
+
+__all__ = [
+    "BankRow",
+    "Batch",
+    "BatchItem",
+    "Matches",
+    "OpenItem",
+    "Payment",
+    "SepaFiles",
+    "Unmatched",
+    "batch_of",
+    "match",
+    "open_items",
+    "read_bank_file",
+    "sepa_files",
+    "underway",
+]

@@ -1,0 +1,140 @@
+"""What members and the community owe each other, from documents and the payments that came in.
+
+Whoever calls keeps payments and batches: both are plain data, and what is open follows from them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from datetime import date
+
+from gridpact.community.invoicing.types import Document, Mandate, Party
+from gridpact.core.errors import InputError, Problem
+
+
+@dataclass(frozen=True, slots=True)
+class BankRow:
+    """One booked movement on the community's account."""
+
+    day: date
+    """When the bank booked it."""
+    cents: int
+    """Positive: the community received it."""
+    text: str
+    """All that the bank says about it: names, IBANs, references."""
+    bank_id: str = ""
+    """The bank's own number of the movement, where the file has one."""
+    reason: str = ""
+    """Code of ISO 20022 why money came back, such as AM04; empty where the file names none."""
+    place: str = field(default="", compare=False)
+    """File and line."""
+
+
+@dataclass(frozen=True, slots=True)
+class Payment:
+    """A row of the bank and the references that it pays; without parts it concerns no document."""
+
+    row: BankRow
+    parts: tuple[tuple[str, int], ...] = ()
+    """Reference and cents, with the row's sign. What is left of the row is a fee of the bank."""
+    batch: str = ""
+    """Id of the batch that the bank booked as this row."""
+
+
+@dataclass(frozen=True, slots=True)
+class BatchItem:
+    """One member's part of a batch."""
+
+    reference: str
+    cents: int
+    """Positive: collected from the member; negative: paid to the member."""
+    route: str
+    """Reference of the mandate, or IBAN of the payout."""
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """Collections or payouts that were sent to the bank, which may book them as one row."""
+
+    id: str
+    day: date
+    """When the bank carries it out."""
+    items: tuple[BatchItem, ...]
+    file: str = ""
+    """Name of the file that holds it, for whoever keeps files."""
+
+    @property
+    def cents(self) -> int:
+        """Total of its items."""
+        return sum(item.cents for item in self.items)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OpenItem:
+    """All documents with one reference, which are paid together."""
+
+    reference: str
+    member: Party
+    documents: tuple[str, ...]
+    """Their numbers."""
+    due: date
+    """When the last of them is due."""
+    mandate: Mandate | None = None
+    owed_cents: int
+    """What the documents ask for. Positive: from the member; negative: from the community."""
+    paid_cents: int = 0
+    """What was paid of it, with the same meaning of signs."""
+
+    @property
+    def open_cents(self) -> int:
+        """What is still to be paid. After too much was paid the sign is the other one."""
+        return self.owed_cents - self.paid_cents
+
+    def after(self, cents: int) -> OpenItem:
+        """Return the item with some more paid."""
+        return replace(self, paid_cents=self.paid_cents + cents)
+
+
+def open_items(
+    documents: Iterable[Document], payments: Iterable[Payment] = ()
+) -> dict[str, OpenItem]:
+    """Sum up documents and payments by reference; settled ones are among them, with 0 open.
+
+    A cancellation belongs to the reference of the document that it takes back.
+
+    Raises:
+        InputError: two members share a reference.
+    """
+    items: dict[str, OpenItem] = {}
+    references: dict[str, str] = {}
+    problems = []
+    for document in documents:
+        if not document.number:  # a preview is not owed
+            continue
+        invoice = document.kind == "invoice"
+        member = document.buyer if invoice else document.seller
+        reference = references.get(document.cancels, document.reference)
+        references[document.number] = reference
+        before = items.get(reference)
+        if before and before.member.id != member.id:
+            message = f"reference {reference!r} is that of member {before.member.id} already"
+            remedy = f"give the documents of member {member.id} another one"
+            problems.append(Problem(f"document {document.number}", f"{message}; {remedy}"))
+            continue
+        items[reference] = OpenItem(
+            reference=reference,
+            member=member,
+            documents=(*(before.documents if before else ()), document.number),
+            due=max(document.due, before.due) if before else document.due,
+            mandate=document.mandate or (before.mandate if before else None),
+            owed_cents=(before.owed_cents if before else 0)
+            + (document.owed_cents if invoice else -document.owed_cents),
+        )
+    if problems:
+        raise InputError(problems)
+    for payment in payments:
+        for reference, cents in payment.parts:
+            if reference in items:
+                items[reference] = items[reference].after(cents)
+    return items

@@ -1,0 +1,114 @@
+"""A document as the XML that bookkeeping programs read: EN 16931, in the syntax of Factur-X."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import Any
+
+from gridpact.community.invoicing.types import Document, Line, Party, Vat
+
+UNITS = {"kWh": "KWH", "month": "MON", "piece": "C62"}
+TYPES = {
+    ("invoice", False): "380",
+    ("invoice", True): "381",
+    ("self_billed", False): "389",
+    ("self_billed", True): "261",
+}
+"""Kind and whether it cancels -> type of EN 16931. A cancellation is a credit note there."""
+TRANSFER, DIRECT_DEBIT = "58", "59"
+
+
+def write_xml(document: Document) -> bytes:
+    """Write a checked document, with a number, as Factur-X of the level EN 16931."""
+    from facturx import generate_xml
+
+    # A reason belongs to what is not taxed (BR-S-10); that of a special rate is a note.
+    rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
+    before_cents = document.paid_cents + document.sent_cents
+    parts: dict[str, Any] = {
+        "BT-1": document.number,
+        "BT-2": document.issued,
+        "BT-3": TYPES[document.kind, bool(document.cancels)],
+        "BT-5": "EUR",
+        "BT-9": document.due,
+        "BT-72": document.last_day,
+        "BT-73": document.first_day,
+        "BT-74": document.last_day,
+        "BT-83": document.reference,
+        "BG-1": [{"BT-22": note} for note in (*document.notes, *rates) if note],
+        "BG-3": [{"BT-25": number} for number in (document.cancels, document.replaces) if number],
+        "BG-4": _party(document.seller, document),
+        "BG-7": _party(document.buyer, document),
+        "BG-23": [
+            {
+                "BT-116": _cents(total.net_cents),
+                "BT-117": _cents(total.vat_cents),
+                "BT-118": total.vat.category,
+                "BT-119": _rate(total.vat),
+                "BT-120": total.vat.reason if total.vat.category != "S" else "",
+            }
+            for total in document.vat_totals
+        ],
+        "BG-25": [_line(str(i), line) for i, line in enumerate(document.lines, 1)],
+        "BT-106": _cents(document.net_cents),
+        "BT-109": _cents(document.net_cents),
+        "BT-110": _cents(document.total_cents - document.net_cents),
+        "BT-112": _cents(document.total_cents),
+        "BT-115": _cents(document.total_cents - before_cents),
+    }
+    if before_cents:
+        parts["BT-113"] = _cents(before_cents)
+    if len(document.metering_points) == 1:
+        parts["BT-18"] = {None: document.metering_points[0]}
+    if document.due_cents > 0 and document.mandate:
+        parts |= {"BT-81": DIRECT_DEBIT, "BT-89": document.mandate.reference}
+        parts |= {"BT-90": document.seller.creditor_id, "BT-91": document.buyer.iban}
+    elif document.due_cents > 0 and document.seller.iban:
+        parts |= {"BT-81": TRANSFER, "BT-84": document.seller.iban}
+        parts |= {"BT-85": document.seller.name, "BT-86": document.seller.bic}
+    # The rules of EN 16931 need a program that the library calls over the network: tests run them.
+    xml: bytes = generate_xml(parts, level="en16931", check_schematron=False)
+    return xml
+
+
+def _party(party: Party, document: Document) -> dict[str, Any]:
+    outside = any(line.vat.category == "O" for line in document.lines)
+    return {
+        "identifiers": {None: party.id},
+        "name": party.name,
+        "legal_identifier": party.register_id,
+        # Where VAT does not apply, EN 16931 forbids the numbers that stand for it (BR-O-02).
+        "vat_identifier": "" if outside else party.vat_id,
+        "tax_identifier": "" if outside else party.tax_number,
+        "addr_l1": party.street,
+        "addr_l2": party.extra,
+        "postcode": party.post_code,
+        "city": party.town,
+        "country_code": party.country,
+        "einvoicing_addr": party.email,
+        "einvoicing_addr_schemeid": "EM",
+    }
+
+
+def _line(number: str, line: Line) -> dict[str, Any]:
+    return {
+        "BT-126": number,
+        "BT-129": str(Decimal(line.quantity_milli).scaleb(-3)),
+        "BT-130": UNITS[line.unit],
+        "BT-131": _cents(line.net_cents),
+        "BT-134": line.first_day,
+        "BT-135": line.last_day,
+        "BT-146": str(Decimal(line.price_micro).scaleb(-6)),
+        "BT-151": line.vat.category,
+        "BT-152": _rate(line.vat),
+        "BT-153": line.what,
+    }
+
+
+def _rate(vat: Vat) -> str | None:
+    """Outside the scope of VAT there is no rate, not even zero (BR-O-05)."""
+    return None if vat.category == "O" else str(Decimal(vat.rate_permille).scaleb(-1))
+
+
+def _cents(cents: int) -> str:
+    return str(Decimal(cents).scaleb(-2))

@@ -1,0 +1,199 @@
+"""What an invoice or a self-billed credit note says, in integers and dates.
+
+The seller delivers the energy: the community on an invoice, the member on a self-billed credit
+note, which the community writes as the buyer. So it is always the buyer who owes the total.
+Money is in euro cents, as SEPA and the payment code know no other currency.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import Literal
+
+from gridpact.core.units import NANO_PER_CURRENCY, floor_divide
+
+NANO_PER_CENT = NANO_PER_CURRENCY // 100
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Party:
+    """A community or a member as documents and payments name them; empty text where unknown."""
+
+    id: str
+    """Number by which the community knows the party: the member's number."""
+    name: str
+    street: str = ""
+    """Street and number."""
+    extra: str = ""
+    """Second line of the address, such as a staircase or who receives the mail."""
+    post_code: str = ""
+    town: str = ""
+    country: str = "AT"
+    """Two letters of ISO 3166."""
+    vat_id: str = ""
+    """VAT identification number, with its country's letters."""
+    tax_number: str = ""
+    """Number at the local tax office."""
+    register_id: str = ""
+    """Number in a public register of companies or associations."""
+    iban: str = ""
+    bic: str = ""
+    creditor_id: str = ""
+    """Identifier with which a community collects direct debits."""
+    email: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Mandate:
+    """A buyer's consent to direct debits from the buyer's IBAN."""
+
+    reference: str
+    signed: date
+
+
+@dataclass(frozen=True, slots=True)
+class Vat:
+    """How a line is taxed."""
+
+    category: Literal["S", "E", "AE", "O"]
+    """Code of EN 16931: standard, exempt, reverse charge, outside the scope of VAT."""
+    rate_permille: int = 0
+    reason: str = ""
+    """Why no VAT is charged, in the words that the law wants on the page."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Line:
+    """One priced row. Quantity times price is exact in nano-euro."""
+
+    what: str
+    quantity_milli: int
+    """Thousandths of `unit`: Wh where the unit is kWh."""
+    unit: Literal["kWh", "month", "piece"] = "kWh"
+    price_micro: int
+    """Micro-euro for one `unit`, without VAT; never negative, a correction's quantity is."""
+    net_cents: int
+    """Amount without VAT, as `round_to_cents` gives it for all lines at once."""
+    vat: Vat
+    first_day: date | None = None
+    """First and last day of delivery; without them the document's period."""
+    last_day: date | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class VatTotal:
+    """Sum of all lines with the same VAT."""
+
+    vat: Vat
+    net_cents: int
+    vat_cents: int
+
+
+@dataclass(frozen=True, slots=True)
+class Day:
+    """Energy of one day for the small chart."""
+
+    day: date
+    community_wh: int
+    """From the community on an invoice, to it on a self-billed credit note."""
+    grid_wh: int
+    """The rest: from the member's own supplier, or sold to the grid."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Document:
+    """An invoice, a self-billed credit note, or the cancellation of either."""
+
+    number: str
+    """Empty for a preview."""
+    kind: Literal["invoice", "self_billed"]
+    """`self_billed`: a credit note that the buyer writes, type 389 of EN 16931."""
+    cancels: str = ""
+    """Number of the document that this one takes back whole, with the same kind and lines."""
+    replaces: str = ""
+    """Number of a cancelled document in whose place this one is."""
+    paid_cents: int = 0
+    """What the buyer had paid for that one; negative: the seller."""
+    sent_cents: int = 0
+    """What the bank had yet to carry out for it, with the same meaning of signs."""
+    issued: date
+    due: date
+    first_day: date
+    """First and last day of the period."""
+    last_day: date
+    seller: Party
+    buyer: Party
+    metering_points: tuple[str, ...] = ()
+    lines: tuple[Line, ...]
+    notes: tuple[str, ...] = ()
+    """Sentences for below the table; reasons of VAT come from the lines."""
+    reference: str
+    """Reference of the payment; matching a bank's file relies on it."""
+    mandate: Mandate | None = None
+    """Collects what the buyer owes by direct debit; without it the buyer transfers."""
+    check_code: str = ""
+    """Short code that all documents of a period share, so that neighbours can compare."""
+    days: tuple[Day, ...] = ()
+    elsewhere_cents: int | None = None
+    """What the same energy would have cost, or earned, without the community."""
+    language: Literal["de", "en"] = "de"
+
+    @property
+    def community(self) -> Party:
+        """Party that writes the document."""
+        return self.seller if self.kind == "invoice" else self.buyer
+
+    @property
+    def member(self) -> Party:
+        """Party that reads it."""
+        return self.buyer if self.kind == "invoice" else self.seller
+
+    @property
+    def vat_totals(self) -> tuple[VatTotal, ...]:
+        """Sum up the lines of each VAT; a half cent of VAT rounds up."""
+        nets: dict[Vat, int] = {}
+        for line in self.lines:
+            nets[line.vat] = nets.get(line.vat, 0) + line.net_cents
+        return tuple(
+            VatTotal(vat, net, floor_divide(net * vat.rate_permille + 500, 1000))
+            for vat, net in nets.items()
+        )
+
+    @property
+    def net_cents(self) -> int:
+        """Total without VAT."""
+        return sum(line.net_cents for line in self.lines)
+
+    @property
+    def total_cents(self) -> int:
+        """Total with VAT, as printed; a cancellation has the total that it takes back."""
+        return self.net_cents + sum(total.vat_cents for total in self.vat_totals)
+
+    @property
+    def owed_cents(self) -> int:
+        """What the buyer owes the seller; negative: the seller owes the buyer."""
+        return -self.total_cents if self.cancels else self.total_cents
+
+    @property
+    def due_cents(self) -> int:
+        """What is left of it after what was paid, or sent to the bank, before."""
+        return self.owed_cents - self.paid_cents - self.sent_cents
+
+
+def round_to_cents(amounts_nano: Sequence[int]) -> list[int]:
+    """Round the lines of a document so that they add up to their rounded sum.
+
+    Each amount gets its whole cents, the cents left over go to the largest remainders, equal
+    remainders in the order given. A half cent of the sum rounds up.
+
+    >>> round_to_cents([13_340_000, 13_340_000, 13_340_000])  # 1.334 cents each, 4.002 together
+    [2, 1, 1]
+    """
+    cents = [floor_divide(amount, NANO_PER_CENT) for amount in amounts_nano]
+    total = floor_divide(sum(amounts_nano) + NANO_PER_CENT // 2, NANO_PER_CENT)
+    by_remainder = sorted(range(len(cents)), key=lambda i: (-(amounts_nano[i] % NANO_PER_CENT), i))
+    for i in by_remainder[: total - sum(cents)]:
+        cents[i] += 1
+    return cents

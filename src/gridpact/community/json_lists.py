@@ -1,0 +1,42 @@
+"""Lists in JSON files of a community's folder: members, documents, payments; only it reads them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeVar
+
+import msgspec
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+Item = TypeVar("Item")
+
+
+def read_list(path: Path, kind: type[Item]) -> list[Item]:
+    """Read a list, empty where there is no file yet.
+
+    Raises:
+        InputError: the file is damaged, or cannot be read.
+    """
+    try:
+        data = path.read_bytes()
+    except FileNotFoundError:
+        return []
+    except OSError as error:  # also a name that is too long, of a period that somebody typed
+        raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
+    try:
+        return msgspec.json.decode(data, type=list[kind])  # type: ignore[valid-type]
+    except msgspec.MsgspecError as error:
+        text = f"is damaged: {error}; restore it from a backup"
+        raise InputError([Problem(str(path), text)]) from error
+
+
+def write_list(path: Path, values: Sequence[object]) -> None:
+    """Replace a list; only the owner of the file may read it."""
+    make_folder(path.parent)
+    data = msgspec.json.format(msgspec.json.encode(values), indent=1)
+    write_atomically(path, data + b"\n", OWNER_ONLY)

@@ -1,0 +1,35 @@
+"""Read what a community's ledger has of a day; None where it has nothing."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.office import MARKET
+from gridpact.markets.sharing.days.types import (
+    CommunityDay,
+    DayEnergy,
+    MemberDay,
+    day_key,
+    energy_key,
+    member_day_key,
+)
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+
+def settled_day(office: Office, day: date) -> CommunityDay | None:
+    """Return sums and prices of a day that is settled."""
+    return office.value(day_key(MARKET, day.isoformat()), CommunityDay)
+
+
+def energy_of(office: Office, member: str, day: date) -> DayEnergy | None:
+    """Return a member's readings, until the day has ended."""
+    return office.value(energy_key(member, MARKET, day.isoformat()), DayEnergy)
+
+
+def member_day(office: Office, member: str, day: date) -> MemberDay | None:
+    """Return what a member pays and gets for a settled day, until the day has ended."""
+    return office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)

@@ -1,0 +1,1 @@
+"""The member table, members' keys and terms, registration and erasure."""

@@ -1,0 +1,91 @@
+"""Read cells of a member table. Each function returns None for text that it cannot read."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, date, datetime, timedelta
+
+from gridpact.core.model import IntervalLabel
+from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
+from gridpact.energy.metering.directions import role_in
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.energy.tables.fixed_point import ONE, parse_odd
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.markets.sharing.keys import WHOLE_PPM
+from gridpact.markets.sharing.rules import WHOLE_PERCENT
+from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES
+
+POINT_RULE = "all its digits, in a column of text"
+DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"
+PRICE_RULE = f"0 to {HIGHEST_PRICES['EUR']} EUR per kWh, or cents in a column 'Preis ct/kWh'"
+
+Ways = tuple[bool, bool]
+"""Whether a metering point takes energy, and whether it feeds in."""
+
+
+def point_in(text: str) -> str | None:
+    """Read a metering point; None of a long number that a spreadsheet has rounded."""
+    return None if re.fullmatch(r"\d([.,]\d+)?E\+?\d+", text, re.IGNORECASE) else text
+
+
+def ways_in(text: str) -> Ways | None:
+    """Tell whether energy is taken, and whether it is fed in."""
+    roles = {role_in(word) for word in re.split(r"[\W_]+", text)} - {""}
+    if not roles:
+        return (True, True) if text.casefold() in {"prosumer", "beides", "both"} else None
+    return not roles.isdisjoint({"import", "load"}), not roles.isdisjoint({"export", "pv"})
+
+
+def day_in(text: str) -> date | None:
+    """Read a day; None where it can be two, such as 3/4/2026."""
+    import polars as pl
+
+    if re.fullmatch(r"[34]\d{4}(\.0+)?", text):  # as spreadsheets count days
+        return date(1899, 12, 30) + timedelta(days=int(text[:5]))
+    if text.startswith("0000-"):  # as eegfaktura writes a day that is not known
+        return FIRST_DATE
+    if re.match(r"(2[2-9]|9)\d\d-", text):
+        return LAST_DATE  # 2999-12-31 stands for no end
+    clocks = (Clock(UTC, IntervalLabel.START, 0, month_first=flag) for flag in (False, True))
+    seconds = {int(clock.times(pl.Series([text]))[0]) for clock in clocks} - {NOT_A_TIME}
+    return datetime.fromtimestamp(seconds.pop(), UTC).date() if len(seconds) == 1 else None
+
+
+def ppm_in(text: str) -> int | None:
+    """Read a percentage in millionths; a cell of 50 % may hold 0.5, and one of 100 % holds 1."""
+    value = _number(text.replace("%", ""))
+    if value is None or not 0 <= value <= WHOLE_PERCENT * ONE:
+        return None
+    factor = WHOLE_PPM if value <= ONE and "%" not in text else WHOLE_PPM // WHOLE_PERCENT
+    return floor_divide(value * factor + ONE // 2, ONE)
+
+
+def percent_in(text: str) -> int | None:
+    """Read a participation factor, a whole percentage above 0."""
+    percent, rest = divmod(ppm_in(text) or 0, WHOLE_PPM // WHOLE_PERCENT)
+    return percent if percent and not rest else None
+
+
+def price_in(text: str, *, cents: bool = False) -> int | None:
+    """Read a price in EUR or cents per kWh as micro-EUR; None where it cannot be one.
+
+    >>> price_in("0,12 €/kWh"), price_in("12.5 ct"), price_in("12")
+    (120000, 125000, None)
+    """
+    text = re.sub(r"/?\s*kwh$", "", text.casefold()).strip()
+    value = _number(re.sub(r"(€|eur|ct)$", "", text))
+    factor = MICRO_PER_CURRENCY // 100 if cents or text.endswith("ct") else MICRO_PER_CURRENCY
+    micro = -1 if value is None else floor_divide(value * factor, ONE)
+    return micro if 0 <= micro <= HIGHEST_PRICES["EUR"] * MICRO_PER_CURRENCY else None
+
+
+def _number(text: str) -> int | None:
+    """Read a number with a decimal comma or point, in units of `ONE`."""
+    return parse_odd(text.replace(",", "."), ".")
+
+
+def iban_in(text: str) -> str | None:
+    """Read an IBAN without its spaces; None where its check digits are wrong."""
+    from stdnum import iban
+
+    return iban.compact(text) if iban.is_valid(text) else None

@@ -1,0 +1,138 @@
+"""Find the columns of a member table by their names, in German or English."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from gridpact.community.membership.cells import ways_in
+from gridpact.energy.metering.directions import role_in
+
+if TYPE_CHECKING:
+    from gridpact.community.membership.cells import Ways
+    from gridpact.energy.tables.reader import MeterTable
+
+COLUMNS = {
+    "id": (("mitgliedsnummer", "mitgliedsnr", "mit nr", "nr"), ("member number",)),
+    "point": (
+        ("zählpunkt", "zählpunktnummer", "zählpunktbezeichnung", "zähler", "zp"),
+        ("metering point", "meteringpointid", "meter"),
+    ),
+    "name": (("mitglied", "teilnehmer", "firma", "name"), ("name", "member")),
+    "first": (("vorname", "name 1"), ("first name",)),
+    "last": (("nachname", "familienname", "name 2"), ("last name", "surname")),
+    "direction": (("energierichtung", "bezugsrichtung", "richtung"), ("direction",)),
+    "from": (("aktiviert", "von", "ab", "beitritt", "aktiv ab", "registriert seit"), ("from",)),
+    "state": (
+        ("zählpunktstatus", "zp status", "status"),
+        ("metering point state", "state", "status"),
+    ),
+    "to": (("deaktiviert", "bis", "austritt", "aktiv bis"), ("to", "until")),
+    "percent": (
+        ("teilnahmefaktor", "faktor", "teilnahme fkt", "zugeteilte menge", "teilnehmerfaktor"),
+        ("participation", "factor"),
+    ),
+    "share": (("anteil", "verteilschlüssel"), ("share",)),
+    "tariff": (("zp tarifname", "tarif", "tarifgruppe"), ("tariff",)),
+    "price": (("preis", "arbeitspreis", "energiepreis"), ("price",)),
+    "street": (("straße", "strasse", "adresse", "anschrift"), ("street", "address")),
+    "number": (("hausnummer", "hausnr"), ("house number",)),
+    "postcode": (("plz",), ("postcode", "zip")),
+    "town": (("ort", "wohnort"), ("town", "city")),
+    "email": (("e mail", "email", "mail"), ("e mail", "email", "mail")),
+    "iban": (("iban",), ("iban",)),
+    "bic": (("bic",), ("bic",)),
+    "debit": (("debittype", "einzugsart", "zahlungsart"), ("debittype", "payment")),
+    "mandate": (("mandat ref", "mandatref", "mandatsreferenz", "mandat"), ("mandate",)),
+    "signed": (("mandat dat", "mandatdat", "mandatsdatum", "mandat vom"), ("mandate date",)),
+    "vat": (("ust status", "umsatzsteuer", "steuerstatus"), ("vat status", "vat")),
+    "vat_id": (("ust", "uid", "uid nummer", "ust idnr", "ust id"), ("vat id", "vat number")),
+    "tax_number": (("steuernr", "steuernummer"), ("tax number",)),
+}
+"""German and English names of each column; the first one that is in the table counts."""
+LANDMARKS = [name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())]
+"""Columns by which the header is found."""
+_KIND = re.compile(r"(art|typ|type|kind)\b")
+"""Names of columns that can have directions, as "Art" or "Zählpunkttyp"; their cells decide."""
+_UNITS = re.compile(r"\(.*?\)|\[.*?\]|[\W_]|\b(in|per|prozent|percent|ct|cent|eur|kwh)\b")
+"""Units and marks, which are removed before names of columns are compared."""
+_POINT = re.compile(
+    r"z(?:ä|ae)hlpunkt(?:s?(?:nummer|bezeichnung|nr)|e|s)?|metering ?point(?:s|id)?"
+    r"|\bpoint\b|\bzp\b"
+)
+_FILLING = re.compile(
+    r"\b(?:für|der|den|die|des|for|of|the|nr|nummer|no|number|id|\d|zähler|meter)\b"
+)
+"""Words that say nothing more beside those for a metering point and a direction."""
+_GERMAN = re.compile(r"z(?:ä|ae)hl|\bzp\b|bezug|verbrauch|entnahme|einspeis|erzeug|liefer")
+_POINT_NUMBER = re.compile(r"[A-Z]{2}\d[\dA-Z]{20,}", re.IGNORECASE)
+
+
+class TableColumns(NamedTuple):
+    """Columns of a member table."""
+
+    names: dict[str, str]
+    """By the keys of `COLUMNS`."""
+    points: dict[str, Ways]
+    """Columns such as "Zählpunkt Bezug", with metering points of one direction."""
+    language: Literal["de", "en"]
+    """Of most names."""
+
+
+def columns_of(table: MeterTable) -> TableColumns:
+    """Find the columns that a table has."""
+    points = {name: ways for name in table.header if (ways := _ways_of_points(table, name))}
+    plain = {plain_name(name): name for name in reversed(table.header) if name not in points}
+    found = {}
+    german = sum(1 if _GERMAN.search(name.casefold()) else -1 for name in points)
+    for key, (in_german, in_english) in COLUMNS.items():
+        name = next((each for each in (*in_german, *in_english) if each in plain), None)
+        if name is not None:
+            found[key] = plain[name]
+            german += (name in in_german) - (name in in_english)
+    if "first" in found and "last" not in found and "name" in found:
+        found["last"] = found.pop("name")
+    if "direction" not in found:
+        known = {*found.values(), *points}
+        others = (name for name in table.header if name not in known)
+        if way := next((name for name in others if _has_directions(table, name)), ""):
+            found["direction"] = way
+    if points and (point := found.pop("point", "")) and len(set(points.values())) == 1:
+        takes, gives = next(iter(points.values()))
+        points = {point: (gives, takes), **points}  # "Zählpunkt" beside "Zählpunkt Einspeisung"
+    return TableColumns(found, points, "de" if german > 0 else "en")
+
+
+def _ways_of_points(table: MeterTable, name: str) -> Ways | None:
+    """Return the direction of metering points in a column; None where it has no such ones."""
+    text = re.sub(r"feed\W?in\b", "feedin", name.casefold().replace("_", " "))
+    if _KIND.search(text):
+        return None
+    words = re.findall(r"[^\W_]+", _FILLING.sub(" ", _POINT.sub(" ", text)))
+    ways = set(map(ways_in, words))
+    if ways not in ({(True, False)}, {(False, True)}):
+        return None
+    if not _POINT.search(text):  # "Bezug" can be an amount too
+        cells = {re.sub(r"[\W_]", "", cell) for cell in _cells(table, name)}
+        if not cells or not all(map(_POINT_NUMBER.fullmatch, cells)):
+            return None
+    return ways.pop()
+
+
+def _has_directions(table: MeterTable, name: str) -> bool:
+    """Tell whether a column such as "Art" or "Bezug/Einspeisung" says consumption or generation."""
+    if not (_KIND.search(plain_name(name)) or role_in(name)):
+        return False
+    cells = _cells(table, name)
+    return bool(cells) and all(map(ways_in, cells))
+
+
+def _cells(table: MeterTable, name: str) -> set[str]:
+    """Return what the first rows have in a column."""
+    place = table.header.index(name)
+    return {row[place].strip() for row in table.sample if len(row) > place} - {""}
+
+
+def plain_name(name: str) -> str:
+    """Reduce a column's name to its words, without case, units and marks."""
+    return " ".join(_UNITS.sub(" ", name.casefold().replace("_", " ")).split())

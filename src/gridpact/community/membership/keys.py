@@ -1,0 +1,94 @@
+"""Members' keys: held by the office, unless a member brings one of its own.
+
+`members.json` says what each key should be, and is written before the ledger, so that no key that
+the ledger names is lost. Whatever the ledger lacks after an interruption is written next time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.membership.directory import (
+    person_named,
+    read_people,
+    with_new_key,
+    with_own_key,
+    write_people,
+)
+from gridpact.community.office import MARKET, Task, command_line
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Party
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.sharing.days.types import (
+    MemberKey,
+    SetMemberKey,
+    member_key_key,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def holds_own_key(office: Office, person: Person) -> bool:
+    """Tell whether the ledger says that a member alone has its key."""
+    held = office.value(member_key_key(person.id, MARKET), MemberKey)
+    return held is not None and bool(held.own)
+
+
+def replace_member_key(
+    office: Office, name: str, public_key: bytes | None, key: SigningKey
+) -> Person:
+    """Replace a member's key, on the ledger too, and return the member.
+
+    Args:
+        name: of the member; also its number or e-mail address.
+        public_key: of the key that the member holds itself; None makes one for the office to hold.
+        key: of the office.
+    Raises:
+        InputError: no such member, or it has not joined the ledger yet.
+    """
+    people = read_people(office.folder)
+    person = person_named(people, name, "--member")
+    if party_key(person.id) not in office.entries:
+        text = f"not on the ledger yet; run `{command_line('members', office.folder, 'FILE')}`"
+        raise InputError([Problem(person.member.name, text)])
+    if public_key is None:
+        new = with_new_key(person, office.public_key)
+    else:
+        new = with_own_key(person, public_key)
+    people = [new if one is person else one for one in people]
+    write_people(office.folder, people)
+    office.finish(key)
+    office.write([_setting(new)], key)
+    return new
+
+
+def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
+    """Return the transactions that give registered members the keys that the list says.
+
+    A key that a member has rotated by itself since the last one stays.
+    """
+    tasks = []
+    for one in people:
+        party = office.value(party_key(one.id), Party)
+        if party is None or one.is_forgotten:
+            continue
+        held = office.value(member_key_key(one.id, MARKET), MemberKey)
+        if _wanted(one) != (held or MemberKey(party.public_key, 0)):
+            tasks.append(_setting(one))
+    return tasks
+
+
+def _wanted(person: Person) -> MemberKey:
+    return MemberKey(bytes.fromhex(person.public_key), int(not person.sealed_key))
+
+
+def _setting(person: Person) -> Task:
+    wanted = _wanted(person)
+    body = SetMemberKey(MARKET, person.id, wanted.public_key, wanted.own, 0)
+    return Task(Kind.MEMBER_KEY, body, None, f"key of {person.member.name}")

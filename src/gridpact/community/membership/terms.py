@@ -1,0 +1,71 @@
+"""Convert a member's rows of the table into the terms that the ledger keeps."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from dataclasses import replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.tables.calendar import LAST_DATE
+from gridpact.markets.sharing.days.types import Membership, PointPrice, midnight_s
+from gridpact.markets.sharing.rules import ALWAYS_S, Participation, Share
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.table import Holding
+    from gridpact.community.settings import Settings
+
+POINT_LETTERS = 48
+
+
+def point_id(point: str) -> str:
+    """Return a metering point's id on the ledger.
+
+    >>> point_id("AT 003000 0000-17"), point_id("Jörg's Dach")
+    ('at003000000017', 'jorgsdach')
+    """
+    plain = unicodedata.normalize("NFKD", point).encode("ascii", "ignore").decode()
+    return re.sub(r"[^a-z0-9]", "", plain.lower())[:POINT_LETTERS]
+
+
+def terms_of(person: Person, settings: Settings) -> Membership:
+    """Return a member's terms: days, shares and prices of its metering points."""
+
+    def span(one: Holding) -> tuple[str, int, int]:
+        end = one.last_day + timedelta(days=1)
+        last = ALWAYS_S if one.last_day >= LAST_DATE else midnight_s(end.isoformat())
+        return point_id(one.point), midnight_s(one.first_day.isoformat()), last
+
+    holdings = person.member.holdings
+    return Membership(
+        [Participation(*span(one), one.percent, QUANTITY_MAX) for one in holdings],
+        [
+            Share(point, "", since_s, until_s, one.share_ppm)
+            for one in holdings
+            if one.share_ppm
+            for point, since_s, until_s in (span(one),)
+        ],
+        [
+            PointPrice(*span(part), price)
+            for one in holdings
+            for part, price in priced(one, settings)
+        ],
+    )
+
+
+def priced(one: Holding, settings: Settings) -> Iterator[tuple[Holding, int]]:
+    """Yield the spans of days in which a metering point has the same price."""
+    if one.price_micro_per_kwh is not None:
+        yield one, one.price_micro_per_kwh
+        return
+    steps = settings.tariff(one.tariff)
+    ends = [day - timedelta(days=1) for day, _ in steps[1:]]
+    for (since, price), until in zip(steps, [*ends, LAST_DATE], strict=False):
+        first_day, last_day = max(since, one.first_day), min(until, one.last_day)
+        if first_day <= last_day:
+            yield replace(one, first_day=first_day, last_day=last_day), price

@@ -1,0 +1,70 @@
+"""Replace the office's key, and recover it when its passphrase is lost.
+
+A copy of the key lies beside it, sealed with a recovery code. Each new code replaces the last one.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from typing import TYPE_CHECKING
+
+from nacl.utils import random
+
+from gridpact.community.membership.directory import read_people, sealed_anew, write_people
+from gridpact.community.office import KEY, OFFICE, Task, command_line
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Party
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind, RotateKey
+from gridpact.node.signer.keyfile import change_passphrase, new_key, public_key, unlock
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+RECOVERY = "recovery-key.json"
+NEXT = "next-key.json"  # the new key until it has replaced the old one
+CODE_BYTES = 15  # 24 letters and digits in Base32
+
+
+def check_key(office: Office) -> None:
+    """Raise InputError if replacing the office's key was interrupted."""
+    if (office.folder / NEXT).exists():
+        text = f"replacing the key was interrupted; run `{command_line('key', office.folder)}`"
+        raise InputError([Problem(NEXT, f"{text} again, with the same new passphrase")])
+
+
+def new_code(path: Path, passphrase: bytes) -> str:
+    """Seal a copy of a key with a new recovery code, and return the code."""
+    code = base64.b32encode(random(CODE_BYTES)).decode()
+    change_passphrase(path, passphrase, code.encode(), into=path.parent / RECOVERY)
+    return "-".join(code[place : place + 4] for place in range(0, len(code), 4))
+
+
+def recovered(folder: Path, code: str) -> SigningKey:
+    """Open the copy of the office's key with the recovery code, as people write it down."""
+    letters = re.sub(r"[\W_]", "", code.upper()).replace("0", "O").replace("1", "I")
+    return unlock(folder / RECOVERY, letters.encode())
+
+
+def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
+    """Replace the office's key, on the ledger too, and return its recovery code.
+
+    If the call is interrupted, call it again with the same passphrase.
+
+    Raises:
+        InputError: the passphrase is empty, or the ledger refused.
+    """
+    folder = office.folder
+    party = office.value(party_key(OFFICE), Party)
+    if party is None or party.public_key == old.public:
+        (folder / NEXT).unlink(missing_ok=True)
+        body = RotateKey(new_key(folder / NEXT, passphrase), 0)
+        office.write([Task(Kind.ROTATE_KEY, body, None, "the office's new key")], old)
+    unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
+    write_people(folder, sealed_anew(read_people(folder), old, public_key(folder / NEXT)))
+    (folder / NEXT).replace(folder / KEY)
+    return new_code(folder / KEY, passphrase)

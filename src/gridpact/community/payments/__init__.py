@@ -1,0 +1,1 @@
+"""Members' balances, SEPA batches and the booking of bank statements."""

@@ -1,0 +1,127 @@
+"""What members and the community owe each other, by their documents and what the bank said."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
+from gridpact.community.json_lists import read_list
+from gridpact.community.periods.issue_log import awaiting, issued_documents, plans
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+FOLDER = "payments"
+PAYMENTS, BATCHES = "payments.json", "batches.json"
+WRITTEN_OFF = "written off"
+"""Text of a payment that no bank has made."""
+
+
+def payments_of(office: Office) -> list[Payment]:
+    """Return what the bank booked so far, and what was written off."""
+    return read_list(office.folder / FOLDER / PAYMENTS, Payment)
+
+
+def booked_until(office: Office) -> date | None:
+    """Return the day of the latest row of the bank that was read; None before the first."""
+    rows = (one.row for one in payments_of(office))
+    return max((row.day for row in rows if row.text != WRITTEN_OFF), default=None)
+
+
+def batches_of(office: Office) -> list[Batch]:
+    """Return what was sent to the bank.
+
+    Earlier versions did not note in which file a batch is; the files have the batches' ids.
+    """
+    folder = office.folder / FOLDER
+    batches = read_list(folder / BATCHES, Batch)
+    if all(one.file for one in batches):
+        return batches
+    paths = sorted((*folder.glob("*-collection.xml"), *folder.glob("*-payout.xml")))
+    files = {path.name: path.read_bytes() for path in paths}
+    found = {b.id: name for name, data in files.items() for b in batches if b.id.encode() in data}
+    return [replace(one, file=one.file or found.get(one.id, "")) for one in batches]
+
+
+def account_items(office: Office) -> list[OpenItem]:
+    """Return what members and the community owe each other, by reference."""
+    documents = (one.document for one in issued_documents(office))
+    return list(open_items(documents, payments_of(office)).values())
+
+
+def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
+    """Return what a member paid for a reference, and what the bank has yet to collect for it.
+
+    Both are negative where the member gets money.
+    """
+    payments = payments_of(office)
+    paid = (cents for one in payments for name, cents in one.parts if name == reference)
+    sent, _ = underway(reference, batches_of(office), payments)
+    return sum(paid), sum(cents for _, cents in sent)
+
+
+def to_replace(office: Office) -> dict[str, str]:
+    """Return the periods of cancelled documents without a new one, by reference.
+
+    No money moves for them: the new document may ask for most of it again.
+    """
+    known = plans(office)
+    return {old.reference: period for period in known for _, old in awaiting(known, period)}
+
+
+class Due(NamedTuple):
+    """What a member owes, + , or gets for a document."""
+
+    item: OpenItem
+    cents: int
+    sent: date | None
+    """When the bank carries it out; None where nothing is on its way."""
+    file: str = ""
+    """Name of the file for the bank that has it."""
+    waits_for: str = ""
+    """Period to be closed again before money moves, as its document was cancelled."""
+
+
+def dues(office: Office) -> Iterator[Due]:
+    """Return all that is open, apart from what was sent to the bank."""
+    batches, payments = batches_of(office), payments_of(office)
+    booked = {one.batch for one in payments}
+    waiting = {part.reference for one in batches if one.id not in booked for part in one.items}
+    files = {(one.reference, b.day, one.cents): b.file for b in batches for one in b.items}
+    held = to_replace(office)
+    for item in account_items(office):
+        if item.open_cents or item.reference in waiting:  # it may be cancelled since
+            sent, _ = underway(item.reference, batches, payments)
+            name = item.reference
+            yield from (Due(item, cents, day, files[name, day, cents]) for day, cents in sent)
+            if rest_cents := item.open_cents - sum(cents for _, cents in sent):
+                yield Due(item, rest_cents, None, waits_for=held.get(name, ""))
+
+
+def open_lines(office: Office, today: date) -> Iterator[str]:
+    """Say what each member owes or gets, all together and by document."""
+    members: dict[str, list[Due]] = {}
+    for due in dues(office):
+        members.setdefault(due.item.member.id, []).append(due)
+    for own in members.values():
+        name = own[-1].item.member.name
+        if len(own) > 1:
+            yield f"{name} {_owes(sum(one.cents for one in own))} together:"
+        for item, cents, sent, _, period in own:
+            when = f"due {'since' if item.due < today else 'on'} {item.due}"
+            if period:
+                when = f"waits for a new document: close {period} again"
+            elif sent:
+                when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
+                when += ", not booked so far" * (sent < today)
+            number = item.documents[-1]
+            paid_as = f", paid as {item.reference}" * (number != item.reference)
+            yield f"{' ' if len(own) > 1 else name} {_owes(cents)}, {number}{paid_as}, {when}"
+
+
+def _owes(cents: int) -> str:
+    return f"{'gets' if cents < 0 else 'owes'} {abs(cents) / 100:,.2f} EUR"

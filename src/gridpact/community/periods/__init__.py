@@ -1,0 +1,1 @@
+"""Billing periods: invoice amounts, closing, corrections, cancellation and e-mail delivery."""

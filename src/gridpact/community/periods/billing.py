@@ -1,0 +1,284 @@
+"""Shared energy to documents: what each member pays the community, and what it gets."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from dataclasses import dataclass, field
+from datetime import timedelta
+from decimal import Decimal
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+import numpy as np
+
+from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
+from gridpact.community.readings.series import FED_IN
+from gridpact.community.settings import SHARED_CENTS, micro_per_kwh
+from gridpact.community.words import say
+from gridpact.core.units import floor_divide, money_nano
+from gridpact.energy.tables.calendar import days_between
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.invoicing.words import Wording
+    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.readings.series import Energies
+
+Kind = Literal["invoice", "self_billed"]
+DUE = timedelta(days=14)
+"""After a document is issued."""
+NO_VAT = Vat("O")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Prices:
+    """Micro-euro per kWh."""
+
+    retail: int
+    """Of energy from a member's own supplier, with all charges."""
+    feed_in: int
+    """What the grid pays for energy that the community does not need."""
+    network_fee: int
+    """What using the grid costs for energy from the community."""
+    taken: int | None = None
+    """What members pay for shared energy; None: what new communities begin with."""
+    delivered: int | None = None
+    """What members get for it; None: what the others pay."""
+    tariffs: Mapping[str, int] = field(default_factory=dict)
+    """Prices of shared energy by the tariff that the member table names."""
+    fee_per_month: int = 0
+    """Micro-euro of each member that takes part."""
+
+    @property
+    def shared(self) -> int:
+        """Return what members pay who have no price of their own."""
+        return micro_per_kwh(SHARED_CENTS) if self.taken is None else self.taken
+
+    def of(self, holding: Holding, kind: Kind) -> int:
+        """Return the price of a metering point's shared energy."""
+        if holding.price_micro_per_kwh is not None:
+            return holding.price_micro_per_kwh
+        if holding.tariff in self.tariffs:
+            return self.tariffs[holding.tariff]
+        if kind == "self_billed" and self.delivered is not None:
+            return self.delivered
+        return self.shared
+
+    def elsewhere(self, kind: Kind) -> int:
+        """Return what the same energy costs or earns without the community."""
+        return self.feed_in if kind == "self_billed" else self.retail - self.network_fee
+
+
+class Row(NamedTuple):
+    """A priced row before it is rounded."""
+
+    what: str
+    quantity_milli: int
+    """Wh, or thousandths of a month."""
+    price_micro: int
+    first_day: date | None = None
+    """First and last day of delivery; without them the document's period."""
+    last_day: date | None = None
+    unit: Literal["kWh", "month"] = "kWh"
+
+
+def fee_rows(
+    member: Member, fee_micro: int, first_day: date, last_day: date, wording: Wording
+) -> list[Row]:
+    """Return a row with the fee for all months in which a member takes part; none without a fee."""
+    months = {
+        (day.year, day.month)
+        for day in days_between(first_day, last_day)
+        if any(one.first_day <= day <= one.last_day for one in member.holdings)
+    }
+    if not fee_micro or not months:
+        return []
+    return [Row(say(wording, "fee"), 1000 * len(months), fee_micro, unit="month")]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Writer:
+    """Writes the documents of a period, without numbers."""
+
+    community: Party
+    """Who sells what members take, and buys what they deliver."""
+    prices: Prices
+    wording: Wording
+    first_day: date
+    last_day: date
+    issued: date
+    due: date
+
+    def write(
+        self,
+        member: Member,
+        kind: Kind,
+        rows: Sequence[Row],
+        days: Sequence[Day],
+        vat: Vat,
+        notes: Sequence[str] = (),
+    ) -> Document:
+        """Write what a member pays, or gets."""
+        wording, prices = self.wording, self.prices
+        cents = round_to_cents([money_nano(row.price_micro, row.quantity_milli) for row in rows])
+        energy_wh = sum(row.quantity_milli for row in rows if row.unit == "kWh")
+        elsewhere_nano = money_nano(prices.elsewhere(kind), energy_wh)
+        if kind == "self_billed":  # the grid pays the same VAT, while retail prices have theirs
+            elsewhere_nano += floor_divide(elsewhere_nano * vat.rate_permille, 1000)
+        elsewhere = round_to_cents([elsewhere_nano])[0]
+        known = (prices.feed_in,) if kind == "self_billed" else (prices.retail, prices.network_fee)
+        texts = (f"{wording.number(Decimal(price).scaleb(-4), 2)} ct/kWh" for price in known)
+        compared = [say(wording, f"{kind}_compared", *texts)] if energy_wh > 0 else []
+        pair = (self.community, member.party)
+        seller, buyer = pair if kind == "invoice" else pair[::-1]
+        return Document(
+            number="",
+            kind=kind,
+            issued=self.issued,
+            due=self.due,
+            first_day=self.first_day,
+            last_day=self.last_day,
+            seller=seller,
+            buyer=buyer,
+            metering_points=tuple(
+                dict.fromkeys(
+                    one.point
+                    for one in member.holdings
+                    if (one.takes if kind == "invoice" else one.gives)
+                    and one.first_day <= self.last_day
+                    and one.last_day >= self.first_day
+                )
+            ),
+            lines=tuple(
+                Line(**row._asdict(), net_cents=net_cents, vat=vat)
+                for row, net_cents in zip(rows, cents, strict=True)
+            ),
+            notes=(*notes, *compared),
+            reference="",
+            mandate=member.mandate if kind == "invoice" and self.community.creditor_id else None,
+            days=tuple(days) if energy_wh else (),
+            elsewhere_cents=elsewhere if energy_wh > 0 else None,
+            language=wording.language,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Side:
+    """What a member took or fed in during a period, and its document."""
+
+    whole_wh: int
+    shared_wh: int
+    """Of it, what came from the community or went there."""
+    gain_nano: int
+    """What the community brings the member for it, exact."""
+    document: Document | None
+    """None where nothing was shared and no fee is due."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What the community means for one member."""
+
+    member: Member
+    taken: Side
+    fed_in: Side
+
+    @property
+    def gain_nano(self) -> int:
+        """Add up both directions."""
+        return self.taken.gain_nano + self.fed_in.gain_nano
+
+    @property
+    def gain_cents(self) -> int:
+        """Add up what its documents state, so that they and the page for all members agree."""
+        return sum(
+            (-1 if one.kind == "self_billed" else 1)
+            * ((one.elsewhere_cents or 0) - one.total_cents)
+            for one in self.documents
+        )
+
+    @property
+    def owed_cents(self) -> tuple[int, int]:
+        """Return the totals of the invoice and of the credit note, 0 where there is none."""
+        pays, gets = self.taken.document, self.fed_in.document
+        return pays.total_cents if pays else 0, gets.total_cents if gets else 0
+
+    @property
+    def documents(self) -> tuple[Document, ...]:
+        """Return what there is to send."""
+        return tuple(filter(None, (self.taken.document, self.fed_in.document)))
+
+
+class Billing:
+    """Writes the documents of a period.
+
+    Args:
+        energies: of its days.
+        prices: of its energy.
+        community: who sells what members take, and buys what they deliver.
+        wording: of the documents.
+    """
+
+    def __init__(
+        self, energies: Energies, prices: Prices, community: Party, wording: Wording
+    ) -> None:
+        self._energies, self._prices = energies, prices
+        first_day, last_day = energies.days[0], energies.days[-1]
+        self._writer = Writer(
+            community=community,
+            prices=prices,
+            wording=wording,
+            first_day=first_day,
+            last_day=last_day,
+            issued=last_day + timedelta(days=1),
+            due=last_day + DUE,
+        )
+        self._rows = {point: row for row, point in enumerate(energies.points)}
+
+    def outcome(self, member: Member) -> Outcome:
+        """Bill one member."""
+        return Outcome(member, self._side(member, "invoice"), self._side(member, "self_billed"))
+
+    def _side(self, member: Member, kind: Kind) -> Side:
+        """Bill one direction."""
+        days, wh = self._energies.days, self._energies.wh
+        all_wh, shared_wh = wh[:FED_IN] if kind == "invoice" else wh[FED_IN:]
+        whole, part = (np.zeros(len(days), dtype=np.int64) for _ in range(2))
+        unread = np.zeros(len(days), dtype=np.bool_)
+        sold: list[tuple[Holding, Sequence[date], int, int]] = []
+        for one in member.holdings:
+            row = self._rows.get(one.point)
+            own = slice(bisect_left(days, one.first_day), bisect_right(days, one.last_day))
+            if row is None or own.start == own.stop:
+                continue
+            whole[own] += all_wh[row, own]
+            part[own] += shared_wh[row, own]
+            if energy_wh := int(shared_wh[row, own].sum()):
+                unread[own] |= self._energies.unread[row, own]
+                sold.append((one, days[own], energy_wh, self._prices.of(one, kind)))
+        wording = self._writer.wording
+        rows = [
+            Row(
+                say(wording, kind) + f", {one.point}" * (len(sold) > 1),
+                energy_wh,
+                price,
+                *((None, None) if span == days else (span[0], span[-1])),
+            )
+            for one, span, energy_wh, price in sold
+        ]
+        if kind == "invoice":
+            rows += fee_rows(member, self._prices.fee_per_month, days[0], days[-1], wording)
+        elsewhere_nano = money_nano(self._prices.elsewhere(kind), int(part.sum()))
+        amounts_nano = (money_nano(row.price_micro, row.quantity_milli) for row in rows)
+        sign = 1 if kind == "invoice" else -1
+        gain_nano = sign * (elsewhere_nano - sum(amounts_nano))
+        if not rows:
+            return Side(int(whole.sum()), int(part.sum()), gain_nano, None)
+        by_day = map(Day, days, part.tolist(), (whole - part).tolist())
+        missing = int(unread.sum())
+        notes = [say(wording, "unread", missing, len(days))] if missing else []
+        document = self._writer.write(
+            member, kind, rows, list(by_day), NO_VAT, [*notes, say(wording, "no_vat")]
+        )
+        return Side(int(whole.sum()), int(part.sum()), gain_nano, document)

@@ -1,0 +1,123 @@
+"""Amounts that change for members when days are settled again after they were invoiced."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from itertools import product
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.office import MARKET, OFFICE, Task
+from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.issue_log import awaiting, plans
+from gridpact.core.text.amounts import money_text
+from gridpact.ledger.app.transaction_types import LEAVES, rules_of
+from gridpact.ledger.kernel.memory_state import PlainState
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.markets.sharing.days.types import (
+    DayEnergy,
+    MemberDay,
+    ReportDay,
+    SettleDay,
+    energy_key,
+    member_day_key,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.office import Office
+    from gridpact.core.model import LineKind
+    from gridpact.ledger.kernel import Entry
+
+
+class Correction(NamedTuple):
+    """What changes for a member on a document to come."""
+
+    member: str
+    """Its name."""
+    amount_nano: int
+    """Positive: the member gets it."""
+    before_vat: bool
+    replaces: str
+    """Number of the cancelled document in whose place it is; empty: it is the next one."""
+    days: tuple[date, ...]
+    """Days that change."""
+
+    def __str__(self) -> str:
+        """Write a sentence."""
+        verb = "owes" if self.amount_nano < 0 else "gets"
+        amount = f"{money_text(abs(self.amount_nano))} EUR" + " before VAT" * self.before_vat
+        what = f"the document in place of {self.replaces}" if self.replaces else "the next document"
+        first, *others = self.days
+        days = f"{len(self.days)} days from {first} to {others[-1]}" if others else first
+        return f"{self.member} {verb} {amount} on {what}, for {days}"
+
+
+def corrections(
+    office: Office, people: Sequence[Person], tasks: Sequence[Task]
+) -> Iterator[Correction]:
+    """Find what tasks, before they are written, change on each member's documents to come."""
+    issued = office.issued_periods()
+    days = {
+        task.body.day
+        for task in tasks
+        if isinstance(task.body, SettleDay)
+        and office.settings.period(date.fromisoformat(task.body.day)) in issued
+    }
+    if not days:
+        return
+    settled = _settled(office, tasks, days)
+    known = plans(office)
+    replacing = {
+        (papers.member, period, old.kind): old.number
+        for period in known
+        for papers, old in awaiting(known, period)
+    }
+    for person in people:
+        papers: dict[str, dict[str, int]] = defaultdict(lambda: defaultdict(int))
+        for day, (line, kind) in product(sorted(days), KINDS.items()):
+            key = member_day_key(person.id, MARKET, day)
+            before, after = (
+                _amount_nano(each, key, line) for each in (office.entries, settled.entries)
+            )
+            if after != before:
+                period = office.settings.period(date.fromisoformat(day))
+                where = replacing.get((person.id, period, kind), "")
+                papers[where][day] += after - before
+        before_vat = bool(
+            {office.settings.vat, person.member.vat} & {"standard", "flat_rate_farmer"}
+        )
+        for where, changes in papers.items():
+            changed = tuple(map(date.fromisoformat, changes))
+            yield Correction(person.member.name, sum(changes.values()), before_vat, where, changed)
+
+
+def _amount_nano(entries: Mapping[str, Entry], key: str, kind: LineKind) -> int:
+    """Add up a member's lines of a kind for a settled day; + the member gets it."""
+    value = entries[key].value if key in entries else None
+    lines = value.lines if isinstance(value, MemberDay) else ()
+    return sum(line.amount_nano for line in lines if line.kind == kind)
+
+
+def _settled(office: Office, tasks: Sequence[Task], days: Collection[str]) -> PlainState:
+    """Apply the tasks that concern these days to a copy of the state in memory, and return it."""
+    with office.ledger() as store:
+        rules = rules_of(store.genesis)
+    state = PlainState(LEAVES.values())
+    for key, entry in office.entries.items():
+        state.put(key, entry)
+    for task in tasks:
+        body = task.body
+        if getattr(body, "day", None) not in {None, *days}:
+            continue
+        draft = state.draft(0)
+        if isinstance(body, ReportDay) and isinstance(task.payload, DayEnergy):
+            draft.put(energy_key(body.participant, MARKET, body.day), task.payload)
+        else:  # it waits for the barrier that follows
+            rule = rules.kinds[task.kind]
+            if rule.effect is not None:
+                rule.effect(Claimed(rules, draft, OFFICE, b""), body, task.payload)
+        draft.commit()
+    return state

@@ -1,0 +1,117 @@
+"""Find missing readings, and metering points that are not active yet."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date, timedelta
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.terms import point_id
+from gridpact.community.readings.settlement import settling
+from gridpact.energy.tables.calendar import days_between
+from gridpact.markets.sharing.days.types import DayEnergy
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.office import Office
+
+
+def days_with_readings(office: Office, new: Iterable[date] = ()) -> list[date]:
+    """Return all days from the first one with readings to the last.
+
+    Args:
+        new: days of readings that are about to be written.
+    """
+    known = {day for _, day in _points_read(office)}.union(office.open_days(), new)
+    return days_between(min(known), max(known)) if known else []
+
+
+def silent_days(office: Office, people: Sequence[Person], new: Collection[date] = ()) -> list[date]:
+    """Return days without any readings, between days that have some.
+
+    Args:
+        new: days of readings that are about to be written.
+    """
+    read = {day for _, day in _points_read(office)}.union(new)
+    holdings = [held for one in people for held in one.member.holdings]
+    return [
+        day
+        for day in days_with_readings(office, new)
+        if day not in read
+        and settled_day(office, day) is None
+        and any(held.first_day <= day <= held.last_day for held in holdings)
+    ]
+
+
+def waiting_days(office: Office, people: Sequence[Person], days: Sequence[date]) -> Iterator[str]:
+    """Write a sentence for each span of these days that cannot be settled for lack of readings."""
+    read = {day for _, day in _points_read(office)}
+    waiting = settling(office, people, days, {}).waiting
+    yield from in_spans(
+        {day: waiting.get(day, []) if day in read else ["all members"] for day in days}
+    )
+
+
+def in_spans(
+    waiting: Mapping[date, list[str]], verbs: tuple[str, str] = ("waits for", "wait for")
+) -> Iterator[str]:
+    """Write a sentence for each span of days that lack readings of the same members.
+
+    Args:
+        verbs: for one day and for several.
+    """
+    for first, last, names in spans_of(waiting):
+        span = f"{first} to {last}" if last > first else str(first)
+        yield f"{span} {verbs[last > first]} readings of {', '.join(names)}"
+
+
+def spans_of(waiting: Mapping[date, list[str]]) -> Iterator[tuple[date, date, list[str]]]:
+    """Return first and last day of each span that lacks readings of the same members."""
+    days = enumerate(sorted(waiting))
+    for (_, names), run in groupby(
+        days, lambda each: (each[1] - timedelta(days=each[0]), waiting[each[1]])
+    ):
+        (_, first), *others = run
+        if names:
+            yield first, others[-1][1] if others else first, names
+
+
+def not_yet_active(people: Sequence[Person]) -> Iterator[str]:
+    """List the metering points that await the member's consent or the grid operator's answer."""
+    waiting: defaultdict[str, list[str]] = defaultdict(list)
+    for one in people:
+        for held in one.member.outside:
+            waiting[held.state].append(f"{one.member.name}, {held.point}")
+    waiting.pop("refused", None)
+    yield from (f"{state}: {'; '.join(points)}" for state, points in sorted(waiting.items()))
+
+
+def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
+    """List metering points without any reading on days on which others have some."""
+    points: defaultdict[str, set[str]] = defaultdict(set)
+    days = set()
+    for (member, day), seen in _points_read(office).items():
+        points[member] |= seen
+        days.add(day)
+    return [
+        f"{one.member.name}, {held.point}"
+        for one in people
+        for held in one.member.holdings
+        if point_id(held.point) not in points[one.id]
+        and any(held.first_day <= day <= held.last_day for day in days)
+    ]
+
+
+def _points_read(office: Office) -> dict[tuple[str, date], set[str]]:
+    """Return the metering points with readings, by member and day."""
+    return {
+        (key.split("/")[1], date.fromisoformat(key.split("/")[3])): {
+            each.point for each in entry.value.points
+        }
+        for key, entry in office.entries.items()
+        if isinstance(entry.value, DayEnergy)
+    }

@@ -1,0 +1,337 @@
+"""Import meter files: find readings that are new or differ, and the days to settle with them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.ledger_days import energy_of, member_day, settled_day
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.terms import point_id
+from gridpact.community.office import MARKET, Task
+from gridpact.community.periods.corrections import Correction, corrections
+from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.preview_pages import csv_bytes
+from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
+from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
+from gridpact.community.readings.operator_points import (
+    OperatorPoints,
+    contradictions,
+    keep_points,
+    points_of,
+)
+from gridpact.community.readings.operator_report import Difference, differences
+from gridpact.community.readings.series import rules_for
+from gridpact.community.readings.settlement import settling
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.sharing.days.types import DayEnergy, PointEnergy, ReportDay
+from gridpact.simulation.scenario.profile_table import listed
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.membership.directory import Person
+    from gridpact.community.office import Office
+    from gridpact.community.readings.series import Readings
+
+
+class Import(NamedTuple):
+    """Result of comparing meter files with the ledger."""
+
+    days: list[date]
+    """Days with new or changed readings."""
+    taken_wh: int
+    """Sum of these readings, as `fed_in_wh`."""
+    fed_in_wh: int
+    settled: list[date]
+    waiting: dict[date, list[str]]
+    """Names of members without readings, by day."""
+    silent: list[date]
+    """Days between others without any readings."""
+    estimated: dict[date, list[str]]
+    """Names of members of whom a whole day is estimated, by day."""
+    about_files: list[str]
+    """How the files were read, a line each."""
+    gaps: dict[date, list[str]]
+    """Names of members whose readings of a day are not taken, as the files lack some."""
+    doubts: list[str]
+    """Remarks on other readings that were not taken, and on metering points that are in doubt."""
+    differences: list[Difference]
+    """Intervals in which the grid operator split otherwise than the community's key."""
+    tasks: list[Task]
+    operator_points: OperatorPoints | None
+    """Metering points of the grid operator's reports, if files are such."""
+    changes: list[Correction]
+    """What members get or owe for days that were invoiced."""
+
+    @property
+    def left_out(self) -> list[str]:
+        """Write a sentence for all that was not taken or is in doubt."""
+        gaps = in_spans(self.gaps, ("lacks some", "lack some"))
+        return [*self.doubts, *(f"{text}: not taken; add --estimate to fill gaps" for text in gaps)]
+
+    @property
+    def estimates(self) -> list[str]:
+        """Write a sentence for each span of days that are estimated."""
+        return list(in_spans(self._shortened(self.estimated), ("has estimated", "have estimated")))
+
+    @property
+    def waits(self) -> list[str]:
+        """Write a sentence for each span of days that cannot be settled yet."""
+        return list(in_spans(self._shortened(self.waiting)))
+
+    def _shortened(self, names: Mapping[date, list[str]]) -> dict[date, list[str]]:
+        return {day: ["all members"] if day in self.silent else names[day] for day in names}
+
+    @property
+    def corrections(self) -> list[str]:
+        """Write a sentence for each change."""
+        return list(map(str, self.changes))
+
+
+def import_of(
+    office: Office, files: Sequence[Path], form: Mapping[str, str], *, estimates: bool
+) -> Import:
+    """Read meter files, and find what has to be written to the ledger.
+
+    Args:
+        files: of meters, or folders with such.
+        form: keys of [profiles], where the files do not tell.
+        estimates: whether gaps, and days that members lack, count as the week before.
+    Raises:
+        InputError: a file cannot be read, or no series is a member's.
+    """
+    require_issued(office)
+    files = listed(files)
+    people = read_people(office.folder)
+    members = [one.member for one in people]
+    readings, about_files, left_out = read_meter_files(
+        files, members, office.settings.time_zone, form
+    )
+    differing: list[Difference] = []
+    reported = None
+    if readings.stated:
+        reported = points_of(readings)
+        left_out.extend(contradictions(reported, members))
+        zone = parse_zone(office.settings.time_zone)
+        differing = list(differences(readings, rules_for(members, office.sharing_key, zone), zone))
+    left_out.extend(odd_peaks(readings, members, _peaks_w(office)))
+    energies = day_energies(office, people, readings, estimates=estimates)
+    ended = {day for day in {day for _, day in energies} if _has_ended(office, day)}
+    if late := {day for day in ended if not _is_known(office, day, energies)}:
+        text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
+        left_out.append(f"readings {text} come too late: those days can no longer be corrected")
+    energies = {place: energy for place, energy in energies.items() if place[1] not in ended}
+    silent = silent_days(office, people, {day for _, day in energies})
+    if estimates and (span := days_with_readings(office, {day for _, day in energies})):
+        filled = with_estimates(office, people, energies, span)
+        energies = {place: one for place, one in filled.items() if not _has_ended(office, place[1])}
+    estimated = _estimated_days(office, people, energies)
+    changed = {day for _, day in energies}
+    days = sorted(changed.difference(silent))
+    # An interrupted import may have left readings that no settlement has followed.
+    settlements = settling(office, people, {*changed, *silent, *unsettled_days(office)}, energies)
+    tasks = [*reports(energies), *settlements.tasks]
+    taken_wh, fed_in_wh = _sums_wh(office, energies)
+    return Import(
+        days=days,
+        taken_wh=taken_wh,
+        fed_in_wh=fed_in_wh,
+        settled=sorted(changed.difference(settlements.waiting)),
+        waiting=settlements.waiting,
+        silent=silent,
+        estimated=estimated,
+        about_files=about_files,
+        gaps={} if estimates else _gaps(people, readings),
+        doubts=left_out,
+        differences=differing,
+        tasks=tasks,
+        operator_points=reported,
+        changes=list(corrections(office, people, tasks)),
+    )
+
+
+def require_past(found: Import, today: date, files: Sequence[Path]) -> None:
+    """Refuse readings of days to come.
+
+    Raises:
+        InputError: there are some.
+    """
+    if found.days and found.days[-1] > today:
+        text = f"readings of {found.days[-1]}, which is to come; check the year in the files"
+        raise InputError([Problem(files[0].name, text)])
+
+
+def differences_file(office: Office, found: Import) -> Path:
+    """Return where the intervals go that the grid operator split otherwise."""
+    return office.folder / "differences" / f"{found.differences[0].start[:10]}.csv"
+
+
+def keep_findings(office: Office, found: Import) -> None:
+    """Keep what an import found besides readings: other splits, and the operator's points."""
+    if found.differences:
+        path = differences_file(office, found)
+        make_folder(path.parent)
+        write_atomically(path, csv_bytes([Difference._fields, *found.differences]), OWNER_ONLY)
+    if found.operator_points is not None:
+        keep_points(office.folder, found.operator_points)
+
+
+def _sums_wh(office: Office, energies: Mapping[tuple[str, date], DayEnergy]) -> tuple[int, int]:
+    """Add up what metering points took and fed in on days on which their readings are new."""
+    taken_wh = given_wh = 0
+    for (member, day), energy in energies.items():
+        held = energy_of(office, member, day)
+        for one in energy.points:
+            if held is None or one not in held.points:
+                taken_wh += sum(one.taken_wh)
+                given_wh += sum(one.given_wh)
+    return taken_wh, given_wh
+
+
+def _estimated_days(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], DayEnergy]
+) -> dict[date, list[str]]:
+    """Return the members of whom all new readings of a metering point on a day are estimates."""
+    names, found = {one.id: one.member.name for one in people}, defaultdict(list)
+    for (member, day), energy in energies.items():
+        held = energy_of(office, member, day)
+        if any(
+            len(one.estimated) == len(one.taken_wh or one.given_wh)
+            for one in energy.points
+            if held is None or one not in held.points
+        ):
+            found[day].append(names[member])
+    return dict(found)
+
+
+def _peaks_w(office: Office) -> dict[tuple[str, int], list[int]]:
+    """Return the highest power of each day on the ledger, as `odd_peaks` takes it."""
+    found = defaultdict(list)
+    for entry in office.entries.values():
+        for one in entry.value.points if isinstance(entry.value, DayEnergy) else ():
+            for way, wh in enumerate((one.taken_wh, one.given_wh)):
+                found[one.point, way].append(max(wh, default=0) * len(wh) // 24)
+    return found
+
+
+def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], DayEnergy]) -> bool:
+    """Tell whether a day that has ended had these readings, by the sums that the ledger keeps."""
+    known = settled_day(office, day)
+    points = [one for (_, at), energy in energies.items() if at == day for one in energy.points]
+    return known is not None and all(
+        sums == [sum(wh) for wh in zip([0] * len(sums), *filter(None, columns), strict=False)]
+        for sums, columns in (
+            (known.taken_wh, [one.taken_wh for one in points]),
+            (known.given_wh, [one.given_wh for one in points]),
+        )
+    )
+
+
+def _gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
+    """Return the members of whom files have some intervals of a day, but not all."""
+    rows = {point_id(point): row for row, point in enumerate(readings.points)}
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    found = {}
+    for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
+        unread = {point: readings.unread[row, first:end] for point, row in rows.items()}
+        partly = {point for point, one in unread.items() if one.any() and not one.all()}
+        names = [
+            one.member.name
+            for one in people
+            if any(
+                point_id(held.point) in partly and held.first_day <= day <= held.last_day
+                for held in one.member.holdings
+            )
+        ]
+        if names:
+            found[day] = names
+    return found
+
+
+def unsettled_days(office: Office) -> set[date]:
+    """Return the days that were not settled since their readings changed."""
+    found = set()
+    for key, entry in office.entries.items():
+        if isinstance(entry.value, DayEnergy):
+            _, member, _, text = key.split("/")
+            day = date.fromisoformat(text)
+            settled = member_day(office, member, day)
+            if settled is None or settled.version != entry.value.version:
+                found.add(day)
+    return found
+
+
+def _has_ended(office: Office, day: date) -> bool:
+    """Tell whether a day can no longer be corrected."""
+    known = settled_day(office, day)
+    if known is not None:
+        return bool(known.ended)
+    firsts = [office.settings.days_of(period)[0] for period in office.issued_periods()]
+    return bool(firsts) and day < min(firsts) - timedelta(office.settings.correction_days)
+
+
+def day_energies(
+    office: Office, people: Sequence[Person], readings: Readings, *, estimates: bool
+) -> dict[tuple[str, date], DayEnergy]:
+    """Return readings that differ from the ledger's, by member and day.
+
+    A metering point with gaps on a day is left out, unless estimates count. Readings from the grid
+    operator's report are replaced only by those of another report.
+    """
+    rows = {point_id(point): row for row, point in enumerate(readings.points)}
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    found = {}
+    for person in people:
+        for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
+            held = energy_of(office, person.id, day)
+            before = {one.point: one for one in held.points} if held is not None else {}
+            seen = {}
+            for holding in person.member.holdings:
+                point = point_id(holding.point)
+                unread = readings.unread[rows[point], first:end] if point in rows else None
+                if (
+                    unread is None
+                    or unread.all()
+                    or (unread.any() and not estimates)
+                    or not holding.first_day <= day <= holding.last_day
+                    or (not readings.stated and _is_split(before.get(point)))
+                ):
+                    continue
+                taken, allocated, given, sold = readings.wh[:, rows[point], first:end].tolist()
+                seen[point] = PointEnergy(
+                    point,
+                    taken if holding.takes else [],
+                    given if holding.gives else [],
+                    allocated if holding.takes and readings.stated else [],
+                    sold if holding.gives and readings.stated else [],
+                    unread.nonzero()[0].tolist(),
+                )
+            if any(before.get(point) != energy for point, energy in seen.items()):
+                version = held.version + 1 if held is not None else 1
+                points = sorted((before | seen).items())
+                found[person.id, day] = DayEnergy(version, [energy for _, energy in points])
+    return found
+
+
+def _is_split(energy: PointEnergy | None) -> bool:
+    return energy is not None and bool(energy.allocated_wh or energy.sold_wh)
+
+
+def reports(energies: Mapping[tuple[str, date], DayEnergy]) -> list[Task]:
+    """Return the transactions that report these readings, in the order of days."""
+    return [
+        Task(
+            Kind.DAY_ENERGY,
+            ReportDay(MARKET, member, day.isoformat(), energy.version),
+            energy,
+            f"energy of {member} on {day}",
+        )
+        for (member, day), energy in sorted(energies.items(), key=lambda one: one[0][::-1])
+    ]

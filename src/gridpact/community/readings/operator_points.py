@@ -1,0 +1,90 @@
+"""Compare the metering points of the grid operator's reports with the member table.
+
+Those of the latest report are kept in the community's folder, for the next member table.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from typing import TYPE_CHECKING
+
+import msgspec
+import numpy as np
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.membership.table import key_of
+from gridpact.community.readings.series import FED_IN, TAKEN
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.readings.series import Readings
+
+POINTS = "operator-points.json"
+
+
+class OperatorPoints(msgspec.Struct, frozen=True):
+    """Metering points of a report, with the days on which they had energy."""
+
+    first_day: date
+    last_day: date
+    energy: dict[str, tuple[date, date] | None]
+    """First and last day with energy, by metering point; None without any."""
+
+
+def points_of(readings: Readings) -> OperatorPoints:
+    """List a report's metering points."""
+    wh = np.add.reduceat(readings.wh[[TAKEN, FED_IN]].sum(axis=0), readings.firsts, axis=1)
+    days = [[readings.days[place] for place in row.nonzero()[0]] for row in wh]
+    spans = [(some[0], some[-1]) if some else None for some in days]
+    energy = dict(zip(readings.points, spans, strict=True))
+    return OperatorPoints(readings.days[0], readings.days[-1], energy)
+
+
+def latest_points(folder: Path) -> OperatorPoints | None:
+    """Read the metering points of the latest report; None before the first."""
+    return next(iter(read_list(folder / POINTS, OperatorPoints)), None)
+
+
+def keep_points(folder: Path, points: OperatorPoints) -> None:
+    """Write a report's metering points, unless those of a later report are there."""
+    known = latest_points(folder)
+    if known is None or known.last_day <= points.last_day:
+        write_list(folder / POINTS, [points])
+
+
+def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Iterator[str]:
+    """Write a sentence for each difference between a report and the member table."""
+    energy = {key_of(point): days for point, days in reported.energy.items()}
+    rows: defaultdict[str, list[tuple[str, Holding]]] = defaultdict(list)
+    for member in members:
+        for one in member.points:
+            rows[key_of(one.point)].append((f"{member.name}, {one.point}", one))
+    if strange := [point for point in reported.energy if key_of(point) not in rows]:
+        yield f"the grid operator has metering points that no member has: {', '.join(strange)}"
+    silent = []
+    for point, held in rows.items():
+        active = [(name, one) for name, one in held if one.takes_part]
+        days = energy.get(point)
+        if days is None:
+            for name, one in active:
+                if one.first_day <= reported.last_day and one.last_day >= reported.first_day:
+                    silent.append(name)
+            continue
+        for day in days:
+            if not any(one.first_day <= day <= one.last_day for _, one in active):
+                name, one = held[-1]
+                text: str = one.state
+                if one.takes_part:
+                    text = f"from {one.first_day}" if day < one.first_day else f"to {one.last_day}"
+                yield f"{name}: the grid operator has energy of {day}, the member table says {text}"
+                break
+    if silent:
+        span = " to ".join(map(str, dict.fromkeys((reported.first_day, reported.last_day))))
+        yield (
+            f"active, but without energy in the grid operator's report of {span}: "
+            f"{'; '.join(silent)}; if one joined later, write its first day into the table"
+        )

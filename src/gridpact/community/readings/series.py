@@ -1,0 +1,131 @@
+"""Energy of metering points by interval and by day, and its split among members."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date, timedelta
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.tables.calendar import midnight_s
+from gridpact.markets.sharing.allocation import Community
+from gridpact.markets.sharing.rules import (
+    KEYS,
+    MIDDLE,
+    WITH_SHARES,
+    Participation,
+    Share,
+    SharingRules,
+    rule_problems,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from datetime import tzinfo
+
+    from numpy.typing import NDArray
+
+    from gridpact.community.membership.table import Member
+    from gridpact.core.quantize import IntArray
+
+
+TABLE_KEYS = ("dynamic", "static", "static-then-dynamic")
+"""Sharing keys that need no more than a member table has."""
+
+
+TAKEN, ALLOCATED, FED_IN, SHARED = range(4)
+"""Places of energies in arrays: taken, the part of it that came from the community, fed in, the
+part of it that went there."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Energies:
+    """Energies of P metering points on D local days."""
+
+    points: Sequence[str]
+    days: Sequence[date]
+    wh: IntArray
+    """Shape (4, P, D), in the order of `TAKEN` to `SHARED`."""
+    unread: NDArray[np.bool_]
+    """Shape (P, D): whether some of the day has no reading of its own."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Readings:
+    """Energies of P metering points in the T intervals of D local days."""
+
+    points: Sequence[str]
+    days: Sequence[date]
+    firsts: Sequence[int]
+    """Place of the first interval of each day."""
+    starts_s: IntArray
+    """Shape (T,): start of each interval, seconds UTC."""
+    wh: IntArray
+    """Shape (4, P, T), in the order of `TAKEN` to `SHARED`; no split where nobody stated it."""
+    unread: NDArray[np.bool_]
+    """Shape (P, T): whether the meter has no reading of its own."""
+    stated: bool = False
+    """Whether the grid operator has split the energy."""
+
+
+def rules_for(members: Sequence[Member], key: str, zone: tzinfo) -> SharingRules:
+    """Return sharing rules with the days, factors and shares of a member table.
+
+    Raises:
+        InputError: there is no such key, or the shares do not fit it.
+    """
+    if key not in TABLE_KEYS:
+        raise InputError([Problem("--key", f"{key!r} is not one of: {', '.join(TABLE_KEYS)}")])
+    participations, shares = [], []
+    for one in (holding for member in members for holding in member.holdings):
+        span = midnight_s(one.first_day, zone), midnight_s(one.last_day + timedelta(days=1), zone)
+        participations.append(Participation(one.point, *span, one.percent, QUANTITY_MAX))
+        if one.share_ppm:
+            shares.append(Share(one.point, "", *span, one.share_ppm))
+    rules = SharingRules(KEYS[key], MIDDLE, participations, shares)
+    problems = rule_problems(rules)
+    if KEYS[key] in WITH_SHARES and not shares:
+        problems = [f"{key} splits by shares; give the member table a column 'Anteil' or 'share'"]
+    if problems:
+        raise InputError([Problem("shares", each) for each in problems])
+    return rules
+
+
+def split(
+    rules: SharingRules,
+    points: Sequence[str],
+    starts_s: IntArray,
+    taken_wh: IntArray,
+    fed_in_wh: IntArray,
+) -> tuple[IntArray, IntArray]:
+    """Split what P points fed in among them, in each of T slots.
+
+    Args:
+        starts_s: shape (T,), start of each slot, seconds UTC.
+        taken_wh: shape (P, T), like `fed_in_wh` and both results.
+    Returns:
+        what of the energy that was taken came from the community, and what of the energy that was
+        fed in went there.
+    """
+    community = Community(rules, points)
+    allocated, shared = (np.zeros_like(taken_wh) for _ in range(2))
+    seen = zip(starts_s.tolist(), fed_in_wh.T.tolist(), taken_wh.T.tolist(), strict=True)
+    for slot, (start_s, fed_in, taken) in enumerate(seen):
+        found = community.split(start_s, fed_in, taken)
+        allocated[:, slot], shared[:, slot] = found.allocated_wh, found.shared_wh
+    return allocated, shared
+
+
+def by_day(readings: Readings, rules: SharingRules) -> Energies:
+    """Add up the intervals of each day, split by rules where no operator stated a split."""
+    wh = readings.wh
+    if not readings.stated:
+        taken, _, fed_in, _ = wh
+        allocated, shared = split(rules, readings.points, readings.starts_s, taken, fed_in)
+        wh = np.stack([taken, allocated, fed_in, shared])
+    sums = np.add.reduceat(wh, readings.firsts, axis=2)
+    unread = np.logical_or.reduceat(readings.unread, readings.firsts, axis=1)
+    return Energies(readings.points, readings.days, sums, unread)

@@ -1,0 +1,57 @@
+"""Schemes of certificates, as data: a zone names one, or brings its own numbers."""
+
+from __future__ import annotations
+
+from gridpact.core.model.certificates import Scheme
+
+MWH = 1_000_000
+"""Wh."""
+RENEWABLE = [
+    "biomass",
+    "geothermal",
+    "hydro",
+    "pv-rooftop",
+    "pv-utility",
+    "wind-offshore",
+    "wind-onshore",
+]
+
+SCHEMES = {
+    scheme.scheme: scheme
+    for scheme in (
+        Scheme(
+            scheme="granular",
+            certificate_wh=1,
+            technologies=sorted([*RENEWABLE, "storage"]),
+            valid_days=365,
+            transfers_max=0,
+            same_slot=1,
+            with_trades=1,
+            correctable_days=60,
+            official=0,
+        ),
+        Scheme(
+            scheme="eu-go",
+            certificate_wh=MWH,
+            technologies=[*RENEWABLE],
+            valid_days=365,
+            transfers_max=0,
+            same_slot=0,
+            with_trades=0,
+            correctable_days=60,
+            official=0,
+        ),
+        Scheme(
+            scheme="cn-gec",
+            certificate_wh=MWH,
+            technologies=[name for name in RENEWABLE if name != "hydro"],
+            valid_days=730,
+            transfers_max=1,
+            same_slot=0,
+            with_trades=0,
+            correctable_days=60,
+            official=0,
+        ),
+    )
+}
+"""By name."""

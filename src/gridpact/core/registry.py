@@ -1,0 +1,170 @@
+"""The registry of market designs, each of which has a folder in `gridpact.markets`.
+
+`MARKETS` is the only place that names them all; no code outside a market's folder asks which market
+it runs. Markets are loaded on demand, so that `--help` can list them quickly. `docs/extending.md`
+shows how to add one.
+"""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import Any, NamedTuple
+
+from gridpact.core.plugins import added
+
+__all__ = ["MARKETS", "Listing", "load", "order_books"]
+
+
+class Listing(NamedTuple):
+    """What there is to say of a market before it is loaded, and where it has what others need.
+
+    Places are `module:name`.
+    """
+
+    summary: str
+    """By what rule it clears: one line for `--help` and for reports."""
+    source: str
+    """What defines it, as docs/sources.md lists it."""
+    ledger: str
+    """Its rules for every replica: a `gridpact.ledger.rules.interfaces.Mechanism`."""
+    playing: str
+    """Its members in simulated runs: a `gridpact.simulation.runner.market_agents.Players`."""
+    report: str
+    """Its part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
+    match: str = ""
+    """Where it matches an order book: `(bids, offers, tie) -> Matching`."""
+    settings: str = ""
+    """Its keys of scenario files: a `SettingsReader` of `simulation.scenario.market_settings`."""
+    scenarios: str = ""
+    """Its scenarios that are no TOML: (source or None for the usual one, days) -> `Scenario`."""
+    history: bool = True
+    """Whether its members forecast from the days before a run."""
+    gates: int = 1
+    """Of a slot in simulated runs, unless a scenario says otherwise."""
+    timed: bool = False
+    """Whether what members trade depends on when their orders came. On a ledger their gates say
+    that, then a lot: a time is its sender's word, and a false one would pay."""
+
+
+_BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
+
+MARKETS = {
+    "auction": Listing(
+        "Two-stage double auction: each pair trades at the midpoint of its quotes",
+        "[WANG24] 3.2.2",
+        ledger="gridpact.markets.auction.market:AUCTION",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.auction.report:AuctionReport",
+        match="gridpact.markets.auction.matching:match",
+    ),
+    "uniform": Listing(
+        "Uniform price: all trade at the price where supply meets demand",
+        "[WANG24] 3.2.1 (3)",
+        ledger="gridpact.markets.uniform.market:UNIFORM",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.uniform.report:UniformReport",
+        match="gridpact.ledger.orderbook.uniform_price:match",
+    ),
+    "pay-as-bid": Listing(
+        "Pay as bid: buyers pay the prices they bid",
+        "[GSY]",
+        ledger="gridpact.markets.pay_as_bid.market:PAY_AS_BID",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.pay_as_bid.report:PayAsBidReport",
+        match="gridpact.markets.pay_as_bid.matching:match",
+    ),
+    "listing": Listing(
+        "Listing: buyers choose from posted offers, one after the other",
+        "[WANG24] 3.2.1 (2)",
+        ledger="gridpact.markets.listing.market:LISTING",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.listing.report:ListingReport",
+        match="gridpact.markets.listing.matching:match",
+        timed=True,
+    ),
+    "muda": Listing(
+        "Truthful double auction: each half of the members trades at the price of the other half",
+        "[MUDA]",
+        ledger="gridpact.markets.muda.market:MUDA",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.muda.report:MudaReport",
+        match="gridpact.markets.muda.matching:match",
+    ),
+    "continuous": Listing(
+        "Continuous double auction: many gates, each pair at the price that was there first",
+        "[EPEX]",
+        ledger="gridpact.markets.continuous.market:CONTINUOUS",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.continuous.report:ContinuousReport",
+        match="gridpact.markets.continuous.matching:match",
+        gates=4,
+        timed=True,
+    ),
+    "microgrid": Listing(
+        "Bargaining: microgrids share what storage, turbines and green demand gain together",
+        "[AEPS22]",
+        ledger="gridpact.markets.microgrid.market:MICROGRID",
+        playing="gridpact.markets.microgrid.agents.operators:MicrogridPlayers",
+        report="gridpact.markets.microgrid.report.page:MicrogridReport",
+        settings="gridpact.markets.microgrid.io.settings:MicrogridSettings",
+        scenarios="gridpact.markets.microgrid.io.days:microgrid_scenario",
+        history=False,
+    ),
+    "sharing": Listing(
+        "Sharing: what members feed in is allocated to what members take, by a key",
+        "[EGAT], [ENOGRID]",
+        ledger="gridpact.markets.sharing.market:SHARING",
+        playing="gridpact.markets.sharing.agents.households:SharingPlayers",
+        report="gridpact.markets.sharing.report.page:SharingReport",
+        settings="gridpact.markets.sharing.io.settings:SharingSettings",
+        history=False,
+    ),
+    "bilateral": Listing(
+        "Bilateral: two members sign a contract a day ahead, and who does not keep it pays",
+        "[XIONG23]",
+        ledger="gridpact.markets.bilateral.market:BILATERAL",
+        playing="gridpact.markets.bilateral.agents.households:BilateralPlayers",
+        report="gridpact.markets.bilateral.report.page:BilateralReport",
+        settings="gridpact.markets.bilateral.io.settings:BilateralSettings",
+    ),
+    "requests": Listing(
+        "Requests: consumers request energy, and neighbours offer it around a suggested price",
+        "[CESDT23]",
+        ledger="gridpact.markets.requests.market:REQUESTS",
+        playing="gridpact.markets.requests.agents.households:RequestPlayers",
+        report="gridpact.markets.requests.report.page:RequestReport",
+        settings="gridpact.markets.requests.io.settings:RequestSettings",
+    ),
+    "blocks": Listing(
+        "Blocks: all slots of a day clear together, and an order may want several or none",
+        "[EUPHEMIA]",
+        ledger="gridpact.markets.blocks.market:BLOCKS",
+        playing="gridpact.markets.blocks.agents.households:BlockPlayers",
+        report="gridpact.markets.blocks.report.page:BlockReport",
+        settings="gridpact.markets.blocks.io.settings:BlockSettings",
+        scenarios="gridpact.markets.blocks.io.village:village_scenario",
+    ),
+}
+"""By name, as genesis files, scenarios and the command line have it."""
+MARKETS |= {
+    name: Listing(
+        f"{place}, a function of another package",
+        place.partition(".")[0].partition(":")[0],
+        ledger=f"gridpact.markets.plugin.market:{name}",
+        playing=_BOOK_PLAYERS,
+        report="gridpact.markets.plugin.report:AddedReport",
+        match=f"gridpact.markets.plugin.matching:{name}",
+    )
+    for name, place in added("markets", MARKETS).items()
+}
+
+
+def order_books() -> dict[str, Listing]:
+    """Return the markets that match an order book."""
+    return {name: market for name, market in MARKETS.items() if market.match}
+
+
+def load(place: str) -> Any:
+    """Import what a `module:name` names."""
+    module, _, name = place.partition(":")
+    return getattr(import_module(module), name)

@@ -1,0 +1,1 @@
+"""Text for people: formats of amounts and times, and escaped HTML."""

@@ -1,0 +1,1 @@
+"""Physics and measurements: tables, meter files, power flow, routing and carbon tracing."""

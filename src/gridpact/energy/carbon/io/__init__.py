@@ -1,0 +1,1 @@
+"""Readers for solved power flows and the other inputs of carbon tracing."""

@@ -1,0 +1,33 @@
+"""The grid: networks from files, power flow, limits, and which trades the lines can carry.
+
+Result types are in `core.model.grid`. Solving needs the extra `grid`; reading and checking do not.
+"""
+
+from gridpact.energy.grid.collapse import SolveError, explain_collapse, require_converged
+from gridpact.energy.grid.curtailment import curtail
+from gridpact.energy.grid.limits import violations
+from gridpact.energy.grid.loads import lagging_q_var, load_at_buses, nominal_load
+from gridpact.energy.grid.newton_raphson import (
+    TOLERANCE_PU,
+    GridModel,
+    with_ideal_sources,
+)
+from gridpact.energy.grid.reference import load_network
+from gridpact.energy.grid.topology import supplied_buses, unsupplied
+
+__all__ = [
+    "TOLERANCE_PU",
+    "GridModel",
+    "SolveError",
+    "curtail",
+    "explain_collapse",
+    "lagging_q_var",
+    "load_at_buses",
+    "load_network",
+    "nominal_load",
+    "require_converged",
+    "supplied_buses",
+    "unsupplied",
+    "violations",
+    "with_ideal_sources",
+]

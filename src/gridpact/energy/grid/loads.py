@@ -1,0 +1,101 @@
+"""Load of buses: from customers, from a power factor, and as the source of a network states it."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.grid import CONSTANT_POWER, VoltageShares
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model.grid import FloatArray, IntArray, Network, NominalLoad
+
+
+def load_at_buses(
+    network: Network, buses: Sequence[str], load_w: FloatArray | IntArray
+) -> FloatArray:
+    """Net load of each bus from that of those connected there.
+
+    Args:
+        network: B buses.
+        buses: for each of M customers the id of its bus.
+        load_w: shape (M, S), W or var, + = consumption.
+    Returns:
+        shape (S, B).
+    Raises:
+        InputError: customers at buses that the network does not have, or a wrong shape.
+    """
+    load = np.asarray(load_w, dtype=np.float64)
+    if load.ndim != 2 or len(load) != len(buses):
+        message = f"has shape {load.shape}; allowed: ({len(buses)}, snapshots); correct it"
+        raise InputError([Problem("load_w", message)])
+    position = {bus.bus_id: index for index, bus in enumerate(network.buses)}
+    missing = sorted(set(buses) - set(position))
+    if missing:
+        raise InputError(
+            [
+                Problem(
+                    f"{network.reference}: bus {bus}",
+                    "does not exist, but a member is connected there; correct the member's bus",
+                )
+                for bus in missing
+            ]
+        )
+    total = np.zeros((len(position), load.shape[1]))
+    np.add.at(total, [position[bus] for bus in buses], load)  # as a loop adds them, in this order
+    return np.ascontiguousarray(total.T)
+
+
+def nominal_load(network: Network) -> tuple[FloatArray, FloatArray, tuple[NominalLoad, ...]]:
+    """Split the loads and plants that the source of the network states, for `GridModel.flow`.
+
+    Returns:
+        p in W and q in var of those with constant power, each of shape (1, B) for one snapshot;
+        those that follow the voltage.
+    """
+    following = tuple(load for load in network.loads if _follows_voltage(load))
+    constant = [load for load in network.loads if not _follows_voltage(load)]
+    buses = [load.bus for load in constant]
+    p_w = np.array([[load.p_w] for load in constant]).reshape(-1, 1)
+    q_var = np.array([[load.q_var] for load in constant]).reshape(-1, 1)
+    return load_at_buses(network, buses, p_w), load_at_buses(network, buses, q_var), following
+
+
+def _follows_voltage(load: NominalLoad) -> bool:
+    return (load.p_shares, load.q_shares) != (CONSTANT_POWER, CONSTANT_POWER)
+
+
+def factor_at(shares: VoltageShares, vm_pu: FloatArray) -> FloatArray:
+    """Power at a voltage over that at nominal voltage.
+
+    >>> factor_at(VoltageShares(impedance=0.5, current=0.25), np.array([1, 0.8])).round(6).tolist()
+    [1.0, 0.77]
+    """
+    constant = 1.0 - shares.impedance - shares.current
+    return constant + vm_pu * (shares.current + vm_pu * shares.impedance)
+
+
+def lagging_q_var(p_w: FloatArray | IntArray, power_factor: float) -> FloatArray:
+    """Reactive load of consumers with one power factor; what feeds in runs at unity.
+
+    Args:
+        p_w: any shape, + = consumption.
+        power_factor: cosine of the angle, above 0 and up to 1.
+    Returns:
+        the shape of `p_w`, var, + = inductive.
+    Raises:
+        InputError: the power factor is out of range.
+
+    >>> lagging_q_var(np.array([800, -500]), 0.8).round(6).tolist()
+    [600.0, 0.0]
+    """
+    if not 0 < power_factor <= 1:
+        message = f"{power_factor:g} is not allowed; allowed: above 0 and up to 1; correct it"
+        raise InputError([Problem("power_factor", message)])
+    tangent = math.sqrt(1 - power_factor**2) / power_factor
+    return np.maximum(np.asarray(p_w, dtype=np.float64), 0.0) * tangent

@@ -1,0 +1,1 @@
+"""The reader that turns meter files into energy per series and slot."""

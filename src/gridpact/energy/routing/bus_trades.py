@@ -1,0 +1,62 @@
+"""Trades between buses, from a CSV file: what routing needs to know of a slot."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.model.grid import BusTrade
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.grid.rows import Row, Source
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.row_tables import filled_rows
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from pathlib import Path
+
+COLUMNS = ("trade", "seller_bus", "buyer_bus", "energy_wh")
+
+
+def read_bus_trades(path: Path, buses: Collection[str]) -> list[BusTrade]:
+    """Read the trades of one slot from a table with `COLUMNS`, and perhaps others.
+
+    Raises:
+        InputError: everything that is wrong with it, by line: columns or values that are missing,
+            numbers out of range or given twice, unknown buses.
+    """
+    source = Source(path.name)
+    trades: dict[int, BusTrade] = {}
+    for row in _rows(path, source):
+        number = row.whole("trade", low=0, high=QUANTITY_MAX)
+        if number in trades:
+            row.problem(f"trade {number} is there before; give each trade one row and a number")
+        ends = [_bus(row, column, buses) for column in ("seller_bus", "buyer_bus")]
+        energy_wh = row.whole("energy_wh", low=0, high=QUANTITY_MAX)
+        trades[number] = BusTrade(str(number), ends[0], ends[1], energy_wh, number)
+    source.stop()
+    return list(trades.values())
+
+
+def _bus(row: Row, column: str, buses: Collection[str]) -> str:
+    bus = row.text(column)
+    if bus and bus not in buses:
+        hint = closest(bus, buses) or "; correct it"
+        row.problem(f"{column} {bus!r} is not in the network{hint}")
+    return bus
+
+
+def _rows(path: Path, source: Source) -> list[Row]:
+    table = open_table(path, landmarks=COLUMNS)
+    missing = [name for name in COLUMNS if table.place_of(name) < 0]
+    if missing:
+        message = f"has no column {', '.join(missing)}; needed: {', '.join(COLUMNS)}; add it"
+        raise InputError([Problem(f"{path.name}:{table.header_line or 1}", message)])
+    complaints = Complaints(path.name, table.place)
+    frame = filled_rows(table, COLUMNS, complaints)
+    source.problems += complaints.problems()
+    return [
+        Row(source, complaints.place(line), dict(zip(COLUMNS, cells, strict=True)))
+        for line, *cells in frame.iter_rows()
+    ]

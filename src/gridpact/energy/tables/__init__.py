@@ -1,0 +1,1 @@
+"""Readers for CSV, XLSX, Parquet and TOML files, and for their numbers and timestamps."""

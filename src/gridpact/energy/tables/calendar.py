@@ -1,0 +1,165 @@
+"""Local days on the UTC axis: where a day starts, how long it is, what a time zone's name means."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta, timezone, tzinfo
+from functools import lru_cache
+from itertools import pairwise
+from typing import TYPE_CHECKING
+from zoneinfo import ZoneInfo
+
+import numpy as np
+
+from gridpact.core.model import Slot, SlotRow, WallClock
+from gridpact.core.quantize import divide_half_even
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.quantize import IntArray
+
+SECONDS_PER_DAY = 86400
+SECONDS_PER_MINUTE = 60
+FIRST_DATE = date(1971, 1, 1)
+"""Slot starts are never negative, with a year of room for history and offsets."""
+LAST_DATE = date(2199, 12, 31)
+MAX_OFFSET_MINUTES = 14 * 60
+_OFFSET = re.compile(r"([+-])(\d\d):([0-5]\d)", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """S slots in a row that a file is read for."""
+
+    edges_s: IntArray
+    """Shape (S + 1,): start of each slot and end of the last, seconds UTC."""
+    clock: WallClock
+    """The same slots by the clock that people live by."""
+    slot_s: int
+    """Their usual length."""
+    lead: int
+    """So many at the start are not wanted themselves: gaps are filled from them."""
+
+
+@lru_cache(maxsize=64)
+def parse_zone(text: str) -> tzinfo:
+    """Find the time zone of a name such as `Europe/Berlin`, or of an offset such as `+01:00`.
+
+    Raises:
+        ValueError: neither; the message says what is allowed.
+    """
+    if offset := _OFFSET.fullmatch(text):
+        minutes = int(offset[2]) * 60 + int(offset[3])
+        if minutes <= MAX_OFFSET_MINUTES:
+            return timezone(timedelta(minutes=-minutes if offset[1] == "-" else minutes))
+    try:
+        return ZoneInfo(text)
+    except (KeyError, ValueError, OSError) as error:
+        raise ValueError(
+            f"{text!r} is not a known time zone; allowed: an IANA name such as 'Europe/Berlin' "
+            "(needs the system's time zone data or the package tzdata), or an offset from "
+            "'-14:00' to '+14:00'"
+        ) from error
+
+
+def days_between(first: date, last: date) -> list[date]:
+    """List all days from the first to the last."""
+    return [first + timedelta(days=n) for n in range((last - first).days + 1)]
+
+
+def midnight_s(day: date, zone: tzinfo) -> int:
+    """First instant of a local day, in seconds UTC.
+
+    Where clocks jump over midnight, that is the instant of the jump.
+    """
+    return int(datetime(day.year, day.month, day.day, tzinfo=zone).timestamp())
+
+
+def day_bounds(first_day: date, days: int, zone: tzinfo) -> list[tuple[int, int]]:
+    """Start and end of each local day in seconds UTC; days of 23 and 25 hours as they come."""
+    starts = [midnight_s(first_day + timedelta(days=i), zone) for i in range(days + 1)]
+    return list(pairwise(starts))
+
+
+def slots_of_days(
+    first_day: date, days: int, zone: tzinfo, slot_length_s: int
+) -> tuple[tuple[Slot, ...], ...]:
+    """Cut local days into delivery slots, each day from its midnight on.
+
+    A day has as many slots as fit it best: its length over theirs, rounded to the nearest whole
+    number, halves to the even one, and at least 1. So slots of two hours are 12 on days of 23, 24
+    and 25 hours. The last slot takes what remains and may be shorter or longer; days follow each
+    other without gap or overlap. A day that a zone skips has no slots.
+
+    >>> (spring,) = slots_of_days(date(2024, 3, 31), 1, ZoneInfo("Europe/Berlin"), 14400)
+    >>> [slot.length_s // 3600 for slot in spring]
+    [4, 4, 4, 4, 4, 3]
+    """
+    return tuple(
+        _slots(start_s, end_s, slot_length_s)
+        for start_s, end_s in day_bounds(first_day, days, zone)
+    )
+
+
+def row_of_days(first_day: date, days: int, zone: tzinfo, slot_length_s: int) -> SlotRow:
+    """Return the same slots as a row, which goes on before and after them."""
+    bounds = day_bounds(first_day, days, zone)
+    last = (_last_slot(*day, slot_length_s) for day in bounds if day[0] < day[1])
+    odd = tuple(slot for slot in last if slot.length_s != slot_length_s)
+    return SlotRow(bounds[0][0], slot_length_s, odd)
+
+
+def _slots(start_s: int, end_s: int, length_s: int) -> tuple[Slot, ...]:
+    if start_s == end_s:
+        return ()
+    last = _last_slot(start_s, end_s, length_s)
+    before = (Slot(slot_s, length_s) for slot_s in range(start_s, last.start_s, length_s))
+    return (*before, last)
+
+
+def _last_slot(start_s: int, end_s: int, length_s: int) -> Slot:
+    """Return the last slot of a day, which takes what the others leave."""
+    count = max(1, divide_half_even(end_s - start_s, length_s))
+    last_s = start_s + (count - 1) * length_s
+    return Slot(last_s, end_s - last_s)
+
+
+def edges_s(days: Sequence[Sequence[Slot]]) -> IntArray:
+    """List the start of each slot of some days and the end of the last one."""
+    starts = [slot.start_s for slots in days for slot in slots]
+    last = next(slots[-1] for slots in reversed(days) if slots)
+    return np.array([*starts, last.end_s], dtype=np.int64)
+
+
+def wall_clock(days: Sequence[Sequence[Slot]], zone: tzinfo) -> WallClock:
+    """Tell what the wall clock shows at the start of each slot of some days."""
+    starts: list[int] = []
+    for slots in filter(None, days):
+        first, last = _offset_s(slots[0].start_s, zone), _offset_s(slots[-1].end_s, zone)
+        for slot in slots:
+            offset = first if first == last else _offset_s(slot.start_s, zone)
+            starts.append(slot.start_s + offset)
+    lengths = [slot.length_s for slots in days for slot in slots]
+    return WallClock(np.array(starts, dtype=np.int64), np.array(lengths, dtype=np.int64))
+
+
+def _offset_s(instant_s: int, zone: tzinfo) -> int:
+    offset = datetime.fromtimestamp(instant_s, zone).utcoffset()
+    return int(offset.total_seconds()) if offset else 0
+
+
+def utc_text(instant_s: int) -> str:
+    """Write an instant for people, `2016-06-09 22:00Z`."""
+    return datetime.fromtimestamp(instant_s, UTC).strftime("%Y-%m-%d %H:%MZ")
+
+
+def local_text(instant_s: int, zone: tzinfo) -> str:
+    """Write an instant as the wall clock shows it, `2016-06-10 00:00`."""
+    return wall_text(instant_s + _offset_s(instant_s, zone))
+
+
+def wall_text(wall_s: int) -> str:
+    """Write what a wall clock shows, which is counted in seconds since 1970."""
+    return utc_text(wall_s).removesuffix("Z")

@@ -1,0 +1,142 @@
+"""Tables with a row for each thing and columns of known names, such as contracts and energies."""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.energy.tables.fixed_point import ONE, parse_odd, whole_number
+from gridpact.energy.tables.reader import plain
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    import polars as pl
+
+    from gridpact.energy.tables.problems import Complaints
+    from gridpact.energy.tables.reader import MeterTable
+
+Forms = Mapping[str, int]
+"""Names that a column may have, each with how many of our units one of its units is."""
+
+
+def number_columns(
+    table: MeterTable,
+    names: Sequence[str],
+    required: Mapping[str, Forms],
+    optional: Mapping[str, Forms],
+) -> dict[str, tuple[str, int]]:
+    """Find the columns with numbers, in any case, as people write them.
+
+    Args:
+        names: further columns that it must have.
+        required: the forms of each number that it must have, by a name of the caller's.
+        optional: those that it may have.
+    Returns:
+        column and factor of each number that the file has.
+    Raises:
+        InputError: all that is missing, and numbers in two units.
+    """
+    file, header = table.path.name, table.header
+    where = f"name one so in {table.place} {table.header_line or 1}"
+    problems = [
+        Problem(file, f"has no column {name!r}{closest(name, header)}; {where}")
+        for name in names
+        if table.place_of(name) < 0
+    ]
+    problems += [
+        Problem(file, f"has the column {name!r} twice; remove one")
+        for name in names
+        if header.count(name) > 1
+    ]
+    columns = {}
+    for quantity, forms in {**required, **optional}.items():
+        there = [name for name in header if plain(name) in forms]
+        if len(there) == 1:
+            columns[quantity] = (there[0], forms[plain(there[0])])
+        elif there:
+            problems.append(Problem(file, f"has {' and '.join(there)}; leave one of them"))
+        elif quantity in required:
+            known = " or ".join(repr(name) for name in forms)
+            hint = closest(next(iter(forms)), header)
+            problems.append(Problem(file, f"has no column {known}{hint}; {where}"))
+    if problems:
+        raise InputError(problems)
+    return columns
+
+
+def filled_rows(table: MeterTable, columns: Sequence[str], complaints: Complaints) -> pl.DataFrame:
+    """Read columns of all rows but those in which all of them are empty, as below a sheet's last.
+
+    Returns:
+        `line`, and each column as text under its place in `columns`; empty fields are "".
+    """
+    import polars as pl
+
+    frame, _ = table.rows(columns, complaints)
+    fields = pl.exclude("line")
+    return frame.fill_null("").filter(pl.any_horizontal(fields.str.strip_chars() != ""))
+
+
+class RowReader:
+    """Reads the numbers of single rows; notes what is wrong and goes on.
+
+    Args:
+        columns: column and factor of each number, as `number_columns` finds them.
+    """
+
+    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
+        self.complaints, self.columns, self.note = complaints, columns, complaints.note
+
+    def number(
+        self, line: int, what: str, text: str, low: int, high: int, remedy: str = "correct it"
+    ) -> int:
+        """Read a whole number of our units; after noting a problem, return the least allowed."""
+        column, factor = self.columns[what]
+        if factor == 1:
+            value, rest = whole_number(text), 0
+        else:
+            number = parse_odd(text.replace(",", "."), ".")
+            value, rest = (None, 0) if number is None else divmod(number * factor, ONE)
+        if value is not None and not rest and low <= value <= high:
+            return value
+        span = f"{low / factor:g} to {high / factor:g}" if factor > 1 else f"{low} to {high}"
+        self.note(line, f"{column} {shown(text)} is not allowed; allowed: {span}; {remedy}")
+        return low
+
+
+def named_cells(
+    path: Path, required: Sequence[str], optional: Sequence[str] = ()
+) -> Iterator[tuple[int, list[str]]]:
+    """Yield line and cells of each row of a CSV file, in the order of the names asked for.
+
+    Cells are empty where an optional column is missing. Rows are read as they are asked for.
+
+    Raises:
+        InputError: the file cannot be read, is no CSV in UTF-8, or lacks a required column.
+    """
+    try:
+        with path.open(encoding="utf-8-sig", newline="") as file:
+            reader = csv.reader(file)
+            header = [name.strip() for name in next(reader, [])]
+            columns = (*required, *optional)
+            missing = [name for name in required if name not in header]
+            if missing:
+                message = f"has no column {', '.join(missing)}; allowed: {', '.join(columns)}"
+                raise InputError([Problem(f"{path.name}:1", f"{message}; add it")])
+            at = [header.index(name) if name in header else -1 for name in columns]
+            for row in reader:
+                if any(row):
+                    cells = [row[i].strip() if 0 <= i < len(row) else "" for i in at]
+                    yield reader.line_num, cells
+    except OSError as error:
+        message = f"cannot be read: {error.strerror or error}; check the path"
+        raise InputError([Problem(str(path), message)]) from error
+    except UnicodeDecodeError as error:
+        message = f"byte {error.start} is not UTF-8; save the file as UTF-8"
+        raise InputError([Problem(path.name, message)]) from error
+    except csv.Error as error:
+        message = f"is no CSV: {error}; save it with commas and one header row"
+        raise InputError([Problem(path.name, message)]) from error

@@ -1,0 +1,64 @@
+"""A TOML file as a dictionary, or one line that says where it is none."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text
+from gridpact.energy.tables.reader import WORKBOOKS
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+PASTED = {
+    "```": "``` marks code in a chat or on a page: remove such lines",
+    "\u00a0": "the line has a no-break space, which looks like any other: type it anew",
+    **dict.fromkeys(
+        "\u201c\u201d\u201e\u2018\u2019", "the line has curly quotes: write straight ones"
+    ),
+}
+"""Signs that come with text from elsewhere and that TOML does not know outside of quotes."""
+
+LARGEST_BYTES = 2**24
+"""A scenario with 10,000 members has one million."""
+_DECIMAL_COMMA = re.compile(r"= *([+-]?\d+),(\d+) *(?:#|$)")
+
+
+def read_toml(path: Path) -> dict[str, Any]:
+    """Read a file.
+
+    Raises:
+        InputError: it cannot be opened, is too large, is not UTF-8, or is not TOML.
+    """
+    with suppress(OSError, ValueError):  # Reading the file says what is wrong.
+        if (size := path.stat().st_size) > LARGEST_BYTES:
+            reason = f"has {size:,} bytes; allowed: {LARGEST_BYTES:,}; name a scenario"
+            raise InputError([Problem(path.name, reason)])
+        with path.open("rb") as stream:
+            if stream.read(4).startswith(WORKBOOKS):
+                reason = f"is a workbook, no scenario; `gridpact init NAME --from {path}` makes one"
+                raise InputError([Problem(path.name, reason)])
+    text = read_text(path)
+    try:
+        return tomllib.loads(text)
+    except (ValueError, RecursionError) as error:
+        reason = f"is not TOML: {error}; {_remedy(text, str(error))}"
+        raise InputError([Problem(path.name, reason)]) from error
+
+
+def _remedy(text: str, error: str) -> str:
+    """Say what to do about the line that an error names."""
+    place = re.search(r"at line (\d+)", error)
+    lines = text.split("\n")
+    line = lines[int(place[1]) - 1] if place and int(place[1]) <= len(lines) else ""
+    comma = _DECIMAL_COMMA.search(line)
+    if comma:
+        return f"write {comma[1]}.{comma[2]} with a point"
+    if "overwrite a value" in error:
+        key = line.partition("=")[0].strip() if "=" in line else "a key"
+        return f"{key} is there twice: remove one"
+    return next((words for sign, words in PASTED.items() if sign in line), "correct the syntax")

@@ -1,0 +1,253 @@
+"""A master chain under faults, and a substation for each slave chain that anchors its blocks.
+
+Validators of the master run PBFT. Each executes anchors by the ledger's own rule, and substations
+choose what to anchor as real ones do. Anchors have no nonces here: they come late, twice and in any
+order, so that the rule itself has to sort them out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import msgspec
+
+from gridpact.consensus.state_machine import Decide, Propose
+from gridpact.core.codec import decode
+from gridpact.core.errors import InputError
+from gridpact.core.model import Role, Verdict
+from gridpact.lab.simulator.faults import Action
+from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.levels.child_chains import SlaveLedger, SlaveRun, genesis_of, slave_run
+from gridpact.lab.simulator.network import Link
+from gridpact.lab.simulator.schedule import Plan, traits_of
+from gridpact.lab.simulator.subjects import MakeReplica
+from gridpact.lab.simulator.trial import LIVENESS, PROBES_A_UNIT, Trial
+from gridpact.ledger.anchoring.transactions import (
+    ANCHORING_LEAVES,
+    anchor_blocks,
+    apply_register_chain,
+    chain_key,
+)
+from gridpact.ledger.anchoring.types import AnchorBlocks, AnchorPayload, RegisterChain, SlaveChain
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.kernel import Entry, State
+from gridpact.ledger.kernel.envelope import (
+    SALT_BYTES,
+    Envelope,
+    open_payload,
+    sealed_payload,
+    unsigned_envelope,
+)
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.storage.store import LedgerStore
+from gridpact.node.storage.tables import StoredTransaction
+from gridpact.node.verification.anchoring import compare_anchors, next_anchors
+
+SLAVES = 8
+REWRITTEN = 0.2
+"""How often a substation reads a ledger with a changed block."""
+MASTER = genesis_of("master")
+RULES = rules_of(MASTER)
+Rule = Callable[[Call, AnchorBlocks, AnchorPayload], Verdict]
+
+
+class MasterLedger(LedgerStore):
+    """The ledger of a validator of the master chain, in memory.
+
+    Args:
+        slaves: all slave chains, by genesis hash.
+    """
+
+    def __init__(self, slaves: Mapping[bytes, SlaveRun], rule: Rule) -> None:
+        self.genesis, self.folder = MASTER, Path(MASTER.chain)
+        self.state = State(ANCHORING_LEAVES)
+        self.rows: list[StoredTransaction] = []
+        self.heights = dict.fromkeys(slaves, 0)
+        """Of the last anchored blocks, as counted here and not by the rule."""
+        self._slaves, self._rule, self._executed = slaves, rule, 0
+        for chain, slave in slaves.items():
+            draft, name = self.state.draft(0), slave.genesis.chain
+            body = RegisterChain(chain, name, slave.engine, slave.validators, 0, 0)
+            apply_register_chain(Claimed(RULES, draft, name, b""), body, None)
+            draft.commit()
+
+    def entries(self) -> Iterator[tuple[str, Entry]]:
+        """See `LedgerStore.entries`."""
+        return iter(self.state.entries.items())
+
+    def all_transactions(self) -> Iterator[StoredTransaction]:
+        """See `LedgerStore.all_transactions`."""
+        return iter(self.rows)
+
+    def held(self, slave: SlaveRun) -> SlaveChain:
+        """Return what is known here of a slave chain."""
+        return self.state.draft(0).require(chain_key(slave.chain), SlaveChain)
+
+    def follow(self, payloads: Sequence[bytes]) -> None:
+        """Execute those of all decided payloads that are new here."""
+        for payload in payloads[self._executed :]:
+            if not payload.startswith(b"probe"):
+                self._execute(*msgspec.msgpack.decode(payload, type=tuple[bytes, bytes]))
+        self._executed = max(self._executed, len(payloads))
+
+    def _execute(self, raw: bytes, sealed: bytes) -> None:
+        envelope, payload = decode(Envelope, raw), open_payload(AnchorPayload, sealed)
+        body, draft = decode(AnchorBlocks, envelope.public), self.state.draft(0)
+        found = (envelope.sender, b"", Role.SUBSTATION, body, payload, sealed, b"", self._signed)
+        verdict = self._rule(Call(RULES, draft, envelope, *found), body, payload)
+        self.rows.append(StoredTransaction(0, 0, b"", raw, sealed, int(verdict), b""))
+        if verdict == Verdict.ACCEPTED:
+            draft.commit()
+            self._check(body, payload)
+
+    def _signed(self, public_key: bytes, data: bytes, signature: bytes) -> bool:
+        return any(
+            slave.keys.verify(slave.public_keys[public_key], data, signature)
+            for slave in self._slaves.values()
+            if public_key in slave.public_keys
+        )
+
+    def _check(self, body: AnchorBlocks, payload: AnchorPayload) -> None:
+        """Compare an anchor that was taken with what the slave chain has decided.
+
+        Raises:
+            Violation: a block was left out, is anchored twice, or is another one.
+        """
+        slave, last = self._slaves[body.chain], self.heights[body.chain]
+        words = f"{slave.genesis.chain}: blocks {body.after + 1} to {body.height} after {last}"
+        if body.after > last:
+            raise Violation("no gap between anchors", words)
+        if body.after < last:
+            raise Violation("blocks are anchored once", words)
+        if [*payload.records[:-1], body.record] != slave.hashes[body.after : body.height]:
+            raise Violation("what is anchored was decided", words)
+        self.heights[body.chain] = body.height
+
+
+class LevelsTrial(Trial):
+    """A run of a master chain, whose clients are the substations of slave chains."""
+
+    rule: Rule = staticmethod(anchor_blocks)
+    ledger_kind = MasterLedger
+
+    def __init__(
+        self,
+        plan: Plan,
+        actions: Collection[Action] | None = None,
+        replica: MakeReplica | None = None,
+    ) -> None:
+        super().__init__(replace(plan, clients=0), actions, replica)
+        self.world.executed = self._follow
+        self._slaves: dict[bytes, SlaveRun] = {}
+        self._ledgers: list[MasterLedger] = []
+        """Of the master's validators."""
+        delays_us = [int(plan.unit_us * 0.05 * 60 ** (step / 20)) for step in range(20)]
+        self._link = Link(delays_us, ordered=False)
+        self._link.lost = self._link.duplicated = 0.2
+        self._nonce = 0
+
+    def _run(self) -> None:
+        world, seed = self.world, self.plan.seed
+        runs = [slave_run(number) for number in range(seed, seed + SLAVES)]
+        self._slaves = {slave.chain: slave for slave in runs}
+        self._ledgers = [self.ledger_kind(self._slaves, self.rule) for _ in world.hosts]
+        for slave in runs:
+            world.at(world.random.randrange(self.plan.unit_us), self._anchor, slave)
+        super()._run()
+        self._link.lost = self._link.duplicated = 0.0
+        self._wait_until_anchored()
+        for slave in runs:
+            self._rewrite(slave)
+
+    # Substations keep nothing: one that starts again reads on both chains where it is
+
+    def _anchor(self, slave: SlaveRun) -> None:
+        """Send what a validator of the master lacks of what one of the slave chain has."""
+        world, random = self.world, self.world.random
+        pause_us = int(self.plan.unit_us * 0.3 * 12 ** random.random())
+        world.at(world.now_us + pause_us, self._anchor, slave)
+        share = world.now_us / self.plan.active_us
+        ledger = slave.ledger(random.randrange(100), share)
+        if share < 1 and random.random() < REWRITTEN:
+            ledger = ledger.rewritten(random.randint(0, ledger.height()))
+        try:
+            found = next_anchors(ledger, self.held(slave, random.choice(self._ledgers)))
+        except InputError:
+            return  # another validator will have what this one lacks
+        for body, payload in found:
+            for at_us in self._link.arrivals(world.now_us, random):
+                world.at(at_us, self._arrive, (slave.genesis.chain, body, payload))
+
+    def held(self, slave: SlaveRun, ledger: MasterLedger) -> SlaveChain:
+        """Return what a substation takes for anchored."""
+        return ledger.held(slave)
+
+    def _arrive(self, sent: tuple[str, AnchorBlocks, AnchorPayload]) -> None:
+        """Give an anchor to the leader; one that is busy refuses it."""
+        world, (sender, body, payload) = self.world, sent
+        sealed = sealed_payload(bytes(SALT_BYTES), payload)
+        self._nonce += 1
+        raw = unsigned_envelope(
+            sender=sender,
+            nonce=self._nonce,
+            kind=Kind.ANCHOR,
+            expiry_s=0,
+            body=body,
+            sealed=sealed,
+        )
+        for host in world.up():
+            host.pending[self._nonce] = True
+        leader = world.leader()
+        if leader and leader.paused_until_us <= world.now_us:
+            world.step(leader, Propose(self._nonce, msgspec.msgpack.encode((raw, sealed))))
+
+    def _follow(self, host: Host, _: Decide) -> None:
+        host.pending.clear()
+        self._ledgers[host.index].follow(self.watch.payloads[: host.count])
+
+    # After the faults
+
+    def _wait_until_anchored(self) -> None:
+        """Let all decided blocks be anchored but the last, which the next one would prove.
+
+        Raises:
+            Violation: it takes too long.
+        """
+        world, plan = self.world, self.plan
+        steps = traits_of(plan.protocol, plan.profile).live_units * PROBES_A_UNIT
+        while missing := self._missing():
+            if not steps:
+                raise Violation(LIVENESS, f"anchored after healing: {', '.join(missing)}")
+            steps -= 1
+            world.run(world.now_us + plan.unit_us // PROBES_A_UNIT)
+        self.clients.acknowledged = sum(self._ledgers[0].heights.values())
+
+    def _missing(self) -> list[str]:
+        """Return how far the chains are anchored that a validator of the master lacks blocks of."""
+        found = {}
+        for host, ledger in zip(self.world.hosts, self._ledgers, strict=True):
+            ledger.follow(self.watch.payloads[: host.count])
+            for chain, slave in self._slaves.items():
+                height, last = ledger.heights[chain], len(slave.records) - 1
+                if height < last:
+                    found[chain] = f"{slave.genesis.chain} to {height} of {last}"
+        return list(found.values())
+
+    def _rewrite(self, slave: SlaveRun) -> None:
+        """Change an anchored block, and compare the ledger with its anchors.
+
+        Raises:
+            Violation: the comparison does not name that block, or names one where none has changed.
+        """
+        random, last = self.world.random, len(slave.records) - 1
+        master = random.choice(self._ledgers)
+        sound = SlaveLedger(slave.genesis, slave.records, ())
+        changed = random.randint(1, max(1, last))
+        for ledger, words in ((sound, ""), (sound.rewritten(changed), f"block {changed} was")):
+            _, difference = compare_anchors(ledger, master)
+            if last > 0 and not (difference.startswith(words) if words else difference == ""):
+                found = f"{slave.genesis.chain}, block {changed}: {difference or 'no difference'}"
+                raise Violation("rewritten blocks are named", found)

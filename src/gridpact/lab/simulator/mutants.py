@@ -1,0 +1,117 @@
+"""Broken twins: protocols with one thing wrong, each of which the checkers must catch.
+
+A checker that no twin has ever set off proves nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+
+from gridpact.consensus.raft import ChangeAtApply, Profile
+from gridpact.lab.simulator.byzantine import two_faced
+from gridpact.lab.simulator.byzantine_mutants import HalfReplica, HastyDelegate, MajorityReplica
+from gridpact.lab.simulator.faults import Action
+from gridpact.lab.simulator.raft_mutants import (
+    Amnesiac,
+    BoastfulLeader,
+    CarelessFlexibleQuorum,
+    EagerTruncater,
+    ForgetfulVoter,
+    HalfQuorum,
+    HastyReader,
+    HastyReplica,
+    OldTermCounter,
+    OneStepChange,
+    TrustfulVoter,
+    with_rules,
+)
+from gridpact.lab.simulator.schedule import Plan, plan_of
+from gridpact.lab.simulator.subjects import MakeReplica
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenTwin:
+    """A protocol with one thing wrong."""
+
+    protocol: str
+    """The sound one."""
+    rule: Collection[str]
+    """The properties of which one must be found broken."""
+    seeds: int
+    """Within so many seeds from 0 on it must be caught."""
+    replica: MakeReplica | None = None
+    """Makes its replicas; None: the sound ones."""
+    cuts: tuple[tuple[int, int], ...] = ()
+    """Times at which the leader is cut off besides the faults of the seed: from and until, in
+    shortest election timeouts."""
+    liars: tuple[int, int] | None = None
+    """(liars, members), when liars with two faces are all that goes wrong; None: as a seed says."""
+
+    def plan(self, seed: int) -> Plan:
+        """Return the run of a seed."""
+        if self.liars is not None:
+            return two_faced(plan_of(self.protocol, Profile.HARDENED, seed, kinds=()), *self.liars)
+        plan = plan_of(self.protocol, Profile.HARDENED, seed)
+        unit_us = plan.unit_us
+        cuts = [Action(at * unit_us, to * unit_us, "partition", (0,)) for at, to in self.cuts]
+        return replace(plan, actions=(*plan.actions, *cuts))
+
+
+BROKEN = {
+    "vote not persisted": BrokenTwin(
+        "raft", {"votes are durable", "one leader per term"}, 3, ForgetfulVoter
+    ),
+    "nothing but entries persisted": BrokenTwin("raft", {"votes are durable"}, 3, Amnesiac),
+    "old-term entries counted": BrokenTwin(
+        "raft", {"own-term commits", "leader completeness"}, 40, OldTermCounter
+    ),
+    "matching entries truncated": BrokenTwin(
+        "raft", {"conflict-only truncation"}, 5, EagerTruncater
+    ),
+    "sent before durable": BrokenTwin(
+        "raft", {"votes are durable", "durable on a quorum"}, 10, HastyReplica
+    ),
+    "votes for whoever asks": BrokenTwin("raft", {"leader completeness"}, 40, TrustfulVoter),
+    "own entries counted too early": BrokenTwin(
+        "raft", {"durable on a quorum"}, 15, BoastfulLeader
+    ),
+    "reads without asking": BrokenTwin(
+        "raft", {"linearizability"}, 5, HastyReader, cuts=((4, 12), (14, 22))
+    ),
+    "weights count when applied": BrokenTwin(
+        "weighted-raft",
+        {"quorums meet", "leader completeness"},
+        15,
+        with_rules(change=ChangeAtApply()),
+    ),
+    "weights change in one step": BrokenTwin(
+        "weighted-raft",
+        {"quorums meet", "leader completeness"},
+        15,
+        with_rules(change=OneStepChange()),
+    ),
+    "half is enough": BrokenTwin(
+        "raft",
+        {"quorums meet", "leader completeness", "one leader per term"},
+        20,
+        with_rules(quorum=HalfQuorum()),
+    ),
+    "few commit and a majority elects": BrokenTwin(
+        "flexible-raft",
+        {"quorums meet", "leader completeness"},
+        15,
+        with_rules(quorum=CarelessFlexibleQuorum(1)),
+    ),
+    "one liar too many": BrokenTwin("pbft", {"state machine agreement"}, 5, liars=(2, 4)),
+    "more than half decides": BrokenTwin(
+        "pbft", {"decisions are proved"}, 5, MajorityReplica, liars=(1, 5)
+    ),
+    "half of the delegates decide": BrokenTwin(
+        "score-dpos", {"decisions are proved"}, 5, HalfReplica, liars=(1, 4)
+    ),
+    "blocks committed at once": BrokenTwin(
+        "sdbft", {"state machine agreement"}, 20, HastyDelegate, liars=(1, 3)
+    ),
+}
+"""Each with the properties of which one must be found broken, and the seeds that suffice."""

@@ -1,0 +1,96 @@
+"""All beginnings of a protocol, on all cores."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import as_completed
+from dataclasses import dataclass
+from time import perf_counter
+from typing import cast
+
+from gridpact.consensus.engines import protocol_of
+from gridpact.consensus.protocol import ConsensusProtocol
+from gridpact.consensus.raft import Profile
+from gridpact.lab.simulator.host import Violation
+from gridpact.lab.simulator.orders.search import Found, Search
+from gridpact.lab.simulator.orders.start_states import Beginning, beginnings_of
+from gridpact.lab.simulator.paper_protocols import PAPERS
+from gridpact.lab.simulator.trial import LIVENESS
+from gridpact.node.runtime.workers import worker_pool
+
+
+@dataclass(frozen=True, slots=True)
+class Orders:
+    """The result of all orders of up to so many events."""
+
+    protocol: str
+    profile: Profile
+    depth: int
+    seconds: float
+    found: dict[str, Found]
+    """By beginning."""
+
+    @property
+    def states(self) -> int:
+        """Return the number of states."""
+        return sum(found.states for found in self.found.values())
+
+    @property
+    def violations(self) -> dict[str, Found]:
+        """Return the beginnings after which a property other than liveness was broken."""
+        return {name: one for name, one in self.found.items() if one.rule not in {"", LIVENESS}}
+
+    @property
+    def liveness_failures(self) -> dict[str, Found]:
+        """Return the beginnings after which no new block was decided."""
+        return {name: one for name, one in self.found.items() if one.rule == LIVENESS}
+
+    def replay(self, found: Found) -> str:
+        """Return the shortest command that shows a finding again."""
+        words = ["gridpact simulate", self.protocol, "--profile", self.profile.value]
+        return " ".join((*words, "--orders", str(found.depth)))
+
+
+def search(protocol: ConsensusProtocol, beginning: Beginning, depth: int) -> Found:
+    """Try all orders of up to `depth` events after a beginning."""
+    try:
+        group, moment = beginning.begin(protocol)
+    except Violation as violation:
+        words = "the beginning alone is enough"
+        return Found(rule=violation.rule, words=violation.words, order=(words,))
+    return Search(group, moment).run(depth)
+
+
+def explore(
+    protocol: str,
+    profile: Profile,
+    depth: int,
+    progress: Callable[[int, int], None] = lambda _done, _total: None,
+) -> Orders:
+    """Try all orders of up to `depth` events from each beginning.
+
+    Args:
+        protocol: one that bears liars, by name.
+    """
+    started = perf_counter()
+    names = list(beginnings_of(_protocol(protocol, profile)))
+    found = {}
+    with worker_pool() as pool:
+        tasks = {pool.submit(_search, protocol, profile, name, depth): name for name in names}
+        for task in as_completed(tasks):
+            found[tasks[task]] = task.result()
+            progress(len(found), len(names))
+    ordered = {name: found[name] for name in names}
+    return Orders(protocol, profile, depth, perf_counter() - started, ordered)
+
+
+def _search(protocol: str, profile: Profile, beginning: str, depth: int) -> Found:
+    known = _protocol(protocol, profile)
+    return search(known, beginnings_of(known)[beginning], depth)
+
+
+def _protocol(name: str, profile: Profile) -> ConsensusProtocol:
+    """Return the protocol of a profile; most have the same for both."""
+    if name in PAPERS and profile is Profile.PAPER:
+        return cast(ConsensusProtocol, PAPERS[name])
+    return protocol_of(name)

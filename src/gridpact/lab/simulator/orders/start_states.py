@@ -1,0 +1,157 @@
+"""Moments at which the search for orders begins: those that were hard to get right.
+
+Replicas are `a`, `b`, `c` and so on; `a` leads first. Where it comes twice it lies: each of the two
+follows the protocol by itself, so that together they say and sign different things.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from hashlib import sha256
+
+from gridpact.consensus.pbft.messages import Commit, PrePrepare, ViewChange
+from gridpact.consensus.protocol import ConsensusProtocol
+from gridpact.consensus.sdbft.hardened.voting import SETTLE
+from gridpact.consensus.state_machine import Finality
+from gridpact.lab.simulator.orders.group import Group, Moment
+from gridpact.lab.simulator.orders.state_builder import Scene
+
+UNIT_MS = 20
+"""Of time: SDBFT relies on messages that take 50 ms at most, and here they take less than 40."""
+A, B, C, D = range(4)
+"""Places of the first replicas."""
+
+
+@dataclass(frozen=True, slots=True)
+class Beginning:
+    """A group and what has happened to it."""
+
+    names: str
+    """Of its replicas, one letter each."""
+    arrange: Callable[[Scene], None]
+    liar: str = ""
+    """See `Group`."""
+    cut: Collection[tuple[int, int]] = ()
+    """Pairs of places between which nothing is said, in neither direction."""
+    may_be_late: bool = False
+    """Whether messages take any time where the protocol relies on less."""
+
+    def begin(self, protocol: ConsensusProtocol) -> tuple[Group, Moment]:
+        """Return the group of a protocol, and where it is.
+
+        Raises:
+            Violation: a property does not hold on the way there.
+        """
+        in_time = protocol.finality is Finality.SYNCHRONOUS and not self.may_be_late
+        cut = {pair for one, other in self.cut for pair in ((one, other), (other, one))}
+        group = Group(protocol, self.names, self.liar, UNIT_MS, in_time=in_time, cut=cut)
+        scene = Scene(group)
+        self.arrange(scene)
+        return group, scene.moment
+
+
+def _nothing(_: Scene) -> None:
+    """Leave the group as it starts."""
+
+
+def _decide_at_one(scene: Scene) -> None:
+    """Let only `a` hear that all commit its block."""
+    scene.propose(A, b"one")
+    for _ in range(2):
+        scene.deliver(lambda kind, place: place == A or kind not in {"Commit", "Shown"})
+        scene.end(SETTLE)
+
+
+def _decided_by_one(scene: Scene) -> None:
+    """Let all commit a block, only `a` decide it, and the others leave the view."""
+    _decide_at_one(scene)
+    scene.leave(*scene.others)
+
+
+def _forgotten(scene: Scene) -> None:
+    """Let only `a` decide a block, and start the others again."""
+    _decide_at_one(scene)
+    scene.lose()
+    scene.restart(*scene.others)
+
+
+def _prepared_by_one(scene: Scene) -> None:
+    """Let only `c` learn that all have prepared a block, and then leave the view."""
+    scene.propose(A, b"one")
+    scene.deliver(lambda kind, place: kind == "PrePrepare" or (kind == "Prepare" and place == C))
+    scene.leave(*scene.others)
+
+
+def _views_apart(scene: Scene) -> None:
+    """Put `a` in the first view, `b` and `d` in the second, and let `c` leave that one too."""
+    _prepared_by_one(scene)
+    scene.lose(lambda kind, _: kind == "Prepare")
+    scene.deliver(lambda kind, place: place != A and kind in {"ViewChange", "Carried", "NewView"})
+    scene.leave(C)
+
+
+def _two_blocks(scene: Scene) -> None:
+    """Let `a` sign two blocks at one height."""
+    scene.propose(A, b"one")
+    scene.propose(len(scene.group.steps.names) - 1, b"other")
+
+
+def _signed_by_leader(scene: Scene) -> None:
+    """Stop `a` while two of its blocks, and its votes for both, are on their way to all."""
+    scene.stop(A)
+    for block in (b"one", b"other"):
+        digest = sha256(block).digest()
+        scene.say("a", PrePrepare(view=0, height=1, payload=block))
+        scene.say("a", Commit(view=0, height=1, digest=digest, subject=digest))
+    scene.say("a", ViewChange(view=1, height=0, tip=None, locked=None))
+
+
+def _left_by_one(scene: Scene) -> None:
+    """Let `b` leave the view with one face of `a`, and `c` nearly commit a block of the other."""
+    second = D
+    scene.propose(A, b"one")
+    scene.wait(8)  # three for the answers of two applications and the block, five until it commits
+    scene.leave(B, second)
+    for _ in range(2):
+        scene.deliver(lambda _, place: place in {B, second})
+        scene.propose(B, b"other")
+
+
+FIRST = "the first block"
+DECIDED = "one has decided, the others leave the view"
+FORGOTTEN = "one has decided, the others start again"
+PREPARED = "one knows that all have prepared"
+APART = "three views"
+TWO_BLOCKS = "two blocks of one leader"
+SIGNED = "all that a leader can sign"
+TWO_FACES = "a leader with two faces"
+LEFT = "one leaves the view, another one commits"
+
+ANY_TIME = {
+    FIRST: Beginning("abcd", _nothing),
+    DECIDED: Beginning("abcd", _decided_by_one),
+    FORGOTTEN: Beginning("abcd", _forgotten),
+    PREPARED: Beginning("abcd", _prepared_by_one),
+    APART: Beginning("abcd", _views_apart),
+    TWO_BLOCKS: Beginning("abcda", _two_blocks, "a"),
+    SIGNED: Beginning("abcd", _signed_by_leader, "a"),
+}
+"""For protocols whose messages may take any time."""
+IN_TIME = {
+    FIRST: Beginning("abc", _nothing),
+    TWO_BLOCKS: Beginning("abca", _two_blocks, "a"),
+    TWO_FACES: Beginning("abca", _two_blocks, "a", cut=((A, C), (B, D), (A, D))),
+    DECIDED: Beginning("abc", _decided_by_one, may_be_late=True),
+    FORGOTTEN: Beginning("abc", _forgotten, may_be_late=True),
+    PREPARED: Beginning("abc", _prepared_by_one, may_be_late=True),
+    LEFT: Beginning("abca", _left_by_one, "a", cut=((A, B), (C, D), (A, D))),
+}
+"""For protocols that bear liars only while messages are in time."""
+FIVE = Beginning("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
+"""The same two faces, where more than half are fewer than a quorum of PBFT."""
+
+
+def beginnings_of(protocol: ConsensusProtocol) -> dict[str, Beginning]:
+    """Return the beginnings that fit a protocol."""
+    return IN_TIME if protocol.finality is Finality.SYNCHRONOUS else ANY_TIME

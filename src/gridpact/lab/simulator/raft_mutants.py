@@ -1,0 +1,171 @@
+"""Rafts with one thing wrong each: see `twins`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+import msgspec
+
+from gridpact.consensus.configuration import Configuration, configuration_of
+from gridpact.consensus.quorum import CountedQuorum, QuorumRule, WeightMajority
+from gridpact.consensus.raft import JointChange, RaftReplica, Role, Rules
+from gridpact.consensus.raft.elections import Elections
+from gridpact.consensus.raft.follower import Following
+from gridpact.consensus.raft.leader import Leading
+from gridpact.consensus.raft.messages import Append, VoteRequest
+from gridpact.consensus.raft.records import Entries, RaftRecord, Vote, record_bytes
+from gridpact.consensus.state_machine import Effect, Event, Persist, ReadReady, Send
+from gridpact.lab.simulator.subjects import MakeReplica, with_parts
+
+_read_record = msgspec.msgpack.Decoder(RaftRecord).decode
+
+
+class ForgetfulVoter(RaftReplica):
+    """The vote is not durable."""
+
+    def step(self, event: Event, now_ms: int) -> list[Effect]:
+        """Take an event, and write votes without the name that they are for."""
+        return _saving(super().step(event, now_ms), lambda vote: (Vote(vote.term, ""),))
+
+
+class Amnesiac(RaftReplica):
+    """Nothing is made durable but entries: a restart goes back to an old term."""
+
+    def step(self, event: Event, now_ms: int) -> list[Effect]:
+        """Take an event, and write no votes."""
+        return _saving(super().step(event, now_ms), lambda _: ())
+
+
+def _saving(effects: list[Effect], instead: Callable[[Vote], Iterable[Vote]]) -> list[Effect]:
+    """Return the effects with other votes in their records."""
+    found: list[Effect] = []
+    for effect in effects:
+        if isinstance(effect, Persist):
+            records = []
+            for data in effect.records:
+                record = _read_record(data)
+                votes = instead(record) if isinstance(record, Vote) else None
+                records += [data] if votes is None else [record_bytes(vote) for vote in votes]
+            found.append(Persist(tuple(records), effect.token))
+        else:
+            found.append(effect)
+    return found
+
+
+class HastyReplica(RaftReplica):
+    """Messages leave before what they promise is durable."""
+
+    def step(self, event: Event, now_ms: int) -> list[Effect]:
+        """Take an event, and send messages before anything is durable."""
+        effects = super().step(event, now_ms)
+        return sorted(effects, key=lambda effect: not isinstance(effect, Send))
+
+
+class OldTermCounting(Leading):
+    """Entries of earlier terms are decided by counting. Source: Ongaro 2014, figure 3.7."""
+
+    def decide(self) -> None:
+        """See `Leading.decide`."""
+        matched = {peer: progress.matched for peer, progress in self.progress.items()}
+        matched[self._state.name] = min(self._state.durable, self._state.log.last_index)
+        reached = self._state.membership.reached(matched)
+        if reached > self._state.commit:
+            self._advance(reached)
+
+
+class BoastfulCounting(Leading):
+    """A leader counts its own entries before they are durable."""
+
+    def decide(self) -> None:
+        """See `Leading.decide`."""
+        self._state.durable = self._state.log.last_index
+        super().decide()
+
+
+class HastyReading(Leading):
+    """Never asks whether it still leads: reads are served at once, until another is heard of.
+
+    Raft without sections 6.2 and 6.4 of Ongaro 2014.
+    """
+
+    def on_read(self, token: int) -> None:
+        """See `Leading.on_read`."""
+        if self._state.role is Role.LEADER:
+            self._state.effects.append(ReadReady(token, self._state.commit))
+        else:
+            self._refuse(token)
+
+    def _is_heard(self) -> bool:
+        return True
+
+
+class EagerTruncating(Following):
+    """An append drops all later entries, whether they conflict or not."""
+
+    def on_append(self, peer: str, message: Append) -> None:
+        """See `Following.on_append`."""
+        state = self._state
+        first = message.previous_index + 1
+        known = state.log.term_at(message.previous_index) == message.previous_term
+        if message.term == state.term and message.entries and known and first > state.commit:
+            state.log.replace_from(first, [])
+            state.unsaved.append(Entries(first, []))
+        super().on_append(peer, message)
+
+
+class TrustfulVoting(Elections):
+    """Votes for the first candidate, up to date or not."""
+
+    def on_vote_request(self, peer: str, request: VoteRequest) -> None:
+        """See `Elections.on_vote_request`."""
+        super().on_vote_request(peer, msgspec.structs.replace(request, last_term=2**62))
+
+
+OldTermCounter = with_parts(RaftReplica, leading_kind=OldTermCounting)
+BoastfulLeader = with_parts(RaftReplica, leading_kind=BoastfulCounting)
+HastyReader = with_parts(RaftReplica, leading_kind=HastyReading)
+EagerTruncater = with_parts(RaftReplica, following_kind=EagerTruncating)
+TrustfulVoter = with_parts(RaftReplica, elections_kind=TrustfulVoting)
+
+
+def with_rules(**changed: object) -> MakeReplica:
+    """Return how replicas of a Raft are made that have other rules."""
+
+    def make(name: str, stored: object, rules: Rules, *rest: Any) -> RaftReplica:
+        return RaftReplica(name, stored, replace(rules, **changed), *rest)  # type: ignore[arg-type]
+
+    return make
+
+
+class OneStepChange(JointChange):
+    """New weights count from the log on, but without a joint configuration between."""
+
+    def next_step(
+        self, held: Configuration, weights: Mapping[str, int], rule: QuorumRule
+    ) -> Configuration:
+        """See `ChangeRule.next_step`."""
+        return configuration_of(held.number + 1, weights)
+
+
+@dataclass(frozen=True, slots=True)
+class HalfQuorum(WeightMajority):
+    """Half of the weight is enough."""
+
+    def elects(self, weight: int, count: int, total: int, members: int) -> bool:
+        """See `QuorumRule.elects`."""
+        return 2 * weight >= total
+
+    def commits(self, weight: int, count: int, total: int, members: int) -> bool:
+        """See `QuorumRule.commits`."""
+        return 2 * weight >= total
+
+
+@dataclass(frozen=True, slots=True)
+class CarelessFlexibleQuorum(CountedQuorum):
+    """Few acknowledgements commit, and yet a majority elects."""
+
+    def elects(self, weight: int, count: int, total: int, members: int) -> bool:
+        """See `QuorumRule.elects`."""
+        return 2 * count > members

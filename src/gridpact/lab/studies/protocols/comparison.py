@@ -1,0 +1,133 @@
+"""The comparison of all consensus protocols: runs on all cores, table, page, numbers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, as_completed
+from typing import Any
+
+from gridpact.consensus.state_machine import Finality
+from gridpact.lab.simulator.schedule import DPOS_NAME, PROTOCOLS
+from gridpact.lab.studies.page import Progress, Study, Table, short
+from gridpact.lab.studies.plots import Line, Plot, draw_lines
+from gridpact.lab.studies.protocols import faults, steady_state
+from gridpact.lab.studies.protocols.faults import Borne, play_faults
+from gridpact.lab.studies.protocols.steady_state import Cost, measure
+from gridpact.node.runtime.workers import worker_pool
+
+SIZES = (4, 7, 31, 100)
+PLAIN_MAX = 31
+"""Largest group of `dpos`: it decides after two turns of all, which takes minutes beyond."""
+SEED = 1
+NUMBERS = "consensus.json"
+COLOURS = "abcde"
+COST_HEAD = ("protocol", "members", "messages", "kB", "ms", "ms to all", "per s")
+COST_NOTES = (
+    "Per decision, between all members. ms: simulated time from a request until the member that "
+    "took it has executed it, then until all have; medians. per s: decisions in a simulated "
+    f"second, each of one request, while {steady_state.CLIENTS} clients send "
+    f"{steady_state.PAYLOAD_BYTES:,} "
+    "bytes each. Members of weighted-raft have 1, 2 or 3 votes; flexible-raft decides with a "
+    f"quarter of them. dpos has up to {PLAIN_MAX} members: it decides after two turns of all."
+)
+FAULT_HEAD = ("protocol", "final", "down", "liars", "late", "parted")
+FAULT_NOTES = (
+    "final: when a decision cannot be undone. down: so many may crash, the leader first, and the "
+    "others go on. liars: so many, of less than half, may tell two halves of the others different "
+    "things without a fork; in a Raft the leader does. late: the same liars, while messages "
+    f"between these halves take {faults.LATE_TIMES} times as long; sdbft counts on messages in "
+    f"time. parted: the leader and {faults.MEMBERS // 2 - 1} more are cut off. The group goes on, "
+    "waits until that is over, stops for good, or forks."
+)
+FINAL: dict[Finality | None, str] = {
+    Finality.CRASH: "at once",
+    Finality.BYZANTINE: "at once",
+    Finality.SYNCHRONOUS: "after 2 delta",
+    Finality.PROBABILISTIC: f"after {2 * faults.MEMBERS} blocks",
+}
+
+
+def compared(costs: Sequence[Cost], borne: Sequence[Borne]) -> Study:
+    """Put results together, both in the order of `PROTOCOLS`."""
+    finality = {cost.protocol: cost.finality for cost in costs}
+    cost_rows = [
+        (
+            cost.protocol,
+            str(cost.members),
+            short(cost.messages),
+            short(cost.sent_kb),
+            short(cost.latency_ms),
+            short(cost.everywhere_ms),
+            short(cost.per_s),
+        )
+        for cost in costs
+    ]
+    fault_rows = [
+        (
+            one.protocol,
+            FINAL.get(finality.get(one.protocol), "n/a"),
+            str(one.crashes),
+            str(one.liars),
+            one.late,
+            one.partition,
+        )
+        for one in borne
+    ]
+    return Study(
+        "consensus",
+        "Consensus protocols on one network",
+        "",
+        [
+            Table(
+                f"Faults that {faults.MEMBERS} members bear", FAULT_HEAD, fault_rows, FAULT_NOTES
+            ),
+            Table("What a decision costs", COST_HEAD, cost_rows, COST_NOTES),
+            _plot(costs, "messages", "Messages per decision", lambda cost: cost.messages),
+            _plot(costs, "bytes", "Kilobytes per decision", lambda cost: cost.sent_kb),
+            _plot(costs, "latency", "Milliseconds to a decision", lambda cost: cost.latency_ms),
+            _plot(costs, "throughput", "Decisions per second", lambda cost: cost.per_s),
+        ],
+        {
+            "seed": SEED,
+            "costs": costs,
+            "faults_members": faults.MEMBERS,
+            "faults": borne,
+        },
+        numbers_file=NUMBERS,
+    )
+
+
+def _plot(costs: Sequence[Cost], name: str, title: str, value: Callable[[Cost], float]) -> Plot:
+    lines = []
+    for place, protocol in enumerate(PROTOCOLS):
+        found = [cost for cost in costs if cost.protocol == protocol]
+        again, colour = divmod(place, len(COLOURS))
+        xs, ys = [cost.members for cost in found], [value(cost) for cost in found]
+        lines.append(Line(protocol, xs, ys, COLOURS[colour], dashed=bool(again), marks=True))
+    return draw_lines(name, title, "", ("members", title.lower()), lines, log_y=True)
+
+
+def compare_protocols(
+    sizes: Sequence[int] = SIZES,
+    protocols: Sequence[str] = PROTOCOLS,
+    progress: Progress = lambda *_: None,
+) -> Study:
+    """Measure all protocols; each process has one protocol in one size at a time."""
+    runs = [
+        (protocol, size)
+        for size in sorted(sizes, reverse=True)  # the longest first
+        for protocol in protocols
+        if protocol != DPOS_NAME or size <= PLAIN_MAX
+    ]
+    with worker_pool() as pool:
+        costs = [pool.submit(measure, protocol, size, SEED) for protocol, size in runs]
+        borne = [pool.submit(play_faults, protocol) for protocol in protocols]
+        tasks: list[Future[Any]] = [*costs, *borne]
+        for number, task in enumerate(as_completed(tasks), 1):
+            task.result()
+            progress(number, len(tasks))
+    order = {protocol: place for place, protocol in enumerate(protocols)}
+    found = sorted(
+        (each.result() for each in costs), key=lambda cost: (order[cost.protocol], cost.members)
+    )
+    return compared(found, [each.result() for each in borne])

@@ -1,0 +1,61 @@
+"""What allowances must come to at every barrier, computed from the state alone."""
+
+from __future__ import annotations
+
+from msgspec.structs import asdict
+
+from gridpact.core.codec import plus
+from gridpact.ledger.allowances.keys import NO_FLOWS, cycle_key
+from gridpact.ledger.allowances.types import AllowanceHolding, Cycle, CycleState, Scheme
+from gridpact.ledger.kernel import State
+
+
+def allowance_residuals(state: State) -> list[str]:
+    """Return every way in which allowances do not add up, in words; empty when they do.
+
+    allocated + carried = held + surrendered + cancelled, of each member with what it received and
+    sent, and over all; a cycle carries what the one before banked.
+    """
+    found = []
+    for key in sorted(state.group("allowance-scheme")):
+        scheme, held = key.split("/")[1], state.entries[key].value
+        if isinstance(held, Scheme):
+            found += _of_scheme(state, scheme, held.cycle)
+    return found
+
+
+def _of_scheme(state: State, scheme: str, last: int) -> list[str]:
+    found = []
+    banked, open_flows = 0, NO_FLOWS
+    for number in range(1, last + 1):
+        cycle = _cycle(state, scheme, number)
+        name = f"allowances of {scheme}, cycle {number}"
+        flows = cycle.flows
+        if flows.residual or flows.received != flows.sent:
+            found.append(f"{name}: {flows.residual} do not add up")
+        if flows.carried != banked:
+            found.append(f"{name}: {flows.carried} carried, {banked} were banked")
+        banked = flows.banked
+        if cycle.state != CycleState.CLOSED:
+            open_flows = flows
+    total = NO_FLOWS
+    for key in sorted(state.group(f"allowances/{scheme}")):
+        holding = state.entries[key].value
+        if isinstance(holding, AllowanceHolding):
+            if holding.flows.residual or not 0 <= holding.locked <= holding.flows.held:
+                found.append(f"{key}: {holding.flows.residual} allowances do not add up")
+            total = plus(total, **asdict(holding.flows))
+    carried = open_flows.carried if open_flows is not NO_FLOWS else banked
+    if (total.allocated, total.carried) != (open_flows.allocated, carried):
+        text = f"members have {total.allocated} + {total.carried}"
+        found.append(f"allowances of {scheme}: {text}, not {open_flows.allocated} + {carried}")
+    if total.received != total.sent:
+        found.append(f"allowances of {scheme}: {total.received} received, {total.sent} sent")
+    return found
+
+
+def _cycle(state: State, scheme: str, number: int) -> Cycle:
+    cycle = state.entries[cycle_key(scheme, number)].value
+    if not isinstance(cycle, Cycle):
+        raise TypeError(cycle_key(scheme, number))
+    return cycle

@@ -1,0 +1,95 @@
+"""Names of everything that the registry holds in the state."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.codec import plus
+from gridpact.ledger.allowances.types import (
+    AllocationPayload,
+    AllowanceHolding,
+    AllowanceStatement,
+    Cycle,
+    CycleState,
+    Duty,
+    EmissionsPayload,
+    Flows,
+    Scheme,
+)
+from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
+
+REGISTER = "allowances"
+"""As the order book names it."""
+NO_FLOWS = Flows(0, 0, 0, 0, 0, 0, 0, 0, 0)
+NO_DUTY = Duty(0, 0, 0, 0, 0, 0)
+NOTHING_HELD = AllowanceHolding(NO_FLOWS, 0, 0, NO_DUTY)
+
+
+def scheme_key(scheme: str) -> str:
+    """Name a scheme's policy and the number of its last cycle."""
+    return f"allowance-scheme/{scheme}"
+
+
+def cycle_key(scheme: str, cycle: int) -> str:
+    """Name a cycle's public sums."""
+    return f"allowance-cycle/{scheme}/{cycle}"
+
+
+def holding_key(owner: str, scheme: str) -> str:
+    """Name a member's allowances of one scheme."""
+    return f"allowances/{owner}/{scheme}"
+
+
+def statement_key(owner: str, scheme: str, cycle: int) -> str:
+    """Name what a closed cycle came to for one member."""
+    return f"allowance-statement/{owner}/{scheme}/{cycle}"
+
+
+def allocation_key(owner: str, scheme: str) -> str:
+    """Name a member's part of the cycle that is to be opened."""
+    return f"allocation/{owner}/{scheme}"
+
+
+def emissions_key(owner: str, scheme: str) -> str:
+    """Name what was stated of a member's emissions in the open cycle."""
+    return f"emissions/{owner}/{scheme}"
+
+
+def is_bound(holding: AllowanceHolding) -> bool:
+    """Whether the member is in a cycle, owes allowances, or has used those that it carried."""
+    flows = holding.flows
+    carried_only = msgspec.structs.replace(NO_FLOWS, carried=flows.held, held=flows.held)
+    return holding != AllowanceHolding(carried_only, 0, 0, NO_DUTY)
+
+
+def _lapse(draft: Draft, key: str) -> None:
+    """Let what a member banked lapse with its account, in the cycle that it was banked in."""
+    _, _, scheme = key.split("/")
+    left = draft.require(key, AllowanceHolding).flows.held
+    if not left:
+        return
+    number = draft.require(scheme_key(scheme), Scheme).cycle
+    cycle = draft.require(cycle_key(scheme, number), Cycle)
+    if cycle.state != CycleState.CLOSED:
+        flows = plus(cycle.flows, carried=-left, held=-left)
+        draft.put(cycle_key(scheme, number), msgspec.structs.replace(cycle, flows=flows))
+        number -= 1
+        cycle = draft.require(cycle_key(scheme, number), Cycle)
+    flows = plus(cycle.flows, lapsed=left, banked=-left)
+    draft.put(cycle_key(scheme, number), msgspec.structs.replace(cycle, flows=flows))
+
+
+ALLOWANCE_LEAVES = (
+    Leaf("allowance-scheme", Scheme, Privacy.PUBLIC, of_kind),
+    Leaf("allowance-cycle", Cycle, Privacy.PUBLIC, of_kind),
+    Leaf("allowances", AllowanceHolding, Privacy.OWNED, of_slot, keeps_open=is_bound, leave=_lapse),
+    Leaf("allowance-statement", AllowanceStatement, Privacy.OWNED, of_slot),
+    Leaf("allocation", AllocationPayload, Privacy.OWNED, of_slot),
+    Leaf("emissions", EmissionsPayload, Privacy.OWNED, of_slot),
+)
+
+
+def holding_of(draft: Draft, owner: str, scheme: str) -> AllowanceHolding:
+    """Return a member's allowances, nothing where it has never had any."""
+    return draft.get(holding_key(owner, scheme), AllowanceHolding) or NOTHING_HELD

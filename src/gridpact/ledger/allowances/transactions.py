@@ -1,0 +1,42 @@
+"""All that the ledger has to know of the allowance registry: its transactions, by kind."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Role
+from gridpact.ledger.allowances import cycle_close, emissions, schemes, transfers
+from gridpact.ledger.rules.interfaces import KindRule
+from gridpact.ledger.rules.transactions import Kind
+
+_AUTHORITY = Role.ALLOWANCE_AUTHORITY
+
+ALLOWANCE_KINDS: dict[int, KindRule] = {
+    # At a barrier a cycle closes before accounts do, and the next one opens after them, so that a
+    # member can leave between the two.
+    Kind.ALLOWANCE_RULES: KindRule(
+        _AUTHORITY, schemes.set_rules, effect=schemes.apply_set_rules, rank=131, since=5
+    ),
+    Kind.ALLOCATION: KindRule(
+        _AUTHORITY, schemes.allocate, effect=schemes.apply_allocate, rank=132, since=5
+    ),
+    Kind.OPEN_CYCLE: KindRule(
+        _AUTHORITY, schemes.open_cycle, effect=schemes.apply_open_cycle, rank=133, since=5
+    ),
+    Kind.EMISSIONS: KindRule(
+        _AUTHORITY,
+        emissions.state_emissions,
+        effect=emissions.apply_state_emissions,
+        rank=93,
+        since=5,
+    ),
+    Kind.VERIFY_CYCLE: KindRule(
+        _AUTHORITY, emissions.verify_cycle, effect=emissions.apply_verify_cycle, rank=94, since=5
+    ),
+    Kind.CLOSE_CYCLE: KindRule(
+        _AUTHORITY, cycle_close.close_cycle, effect=cycle_close.apply_close_cycle, rank=95, since=5
+    ),
+    Kind.SURRENDER: KindRule(Role.MEMBER, transfers.surrender, since=5),
+    Kind.ALLOWANCE_CANCEL: KindRule(Role.MEMBER, transfers.cancel, since=5),
+    Kind.ALLOWANCE_TRANSFER: KindRule(
+        Role.MEMBER, transfers.transfer, effect=transfers.apply_transfer, rank=91, since=5
+    ),
+}

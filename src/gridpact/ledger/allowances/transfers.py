@@ -1,0 +1,162 @@
+"""What members do with their allowances: surrender, cancel, give away, sell on the order book."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.codec import plus
+from gridpact.core.model import Verdict
+from gridpact.ledger.allowances.calculation import NANO_PER_MICRO
+from gridpact.ledger.allowances.emissions import judge_cycle
+from gridpact.ledger.allowances.keys import REGISTER, cycle_key, holding_key, holding_of, scheme_key
+from gridpact.ledger.allowances.types import (
+    AllowanceHolding,
+    AllowancesPayload,
+    CancelAllowances,
+    Cycle,
+    CycleState,
+    Scheme,
+    SurrenderAllowances,
+    SurrenderPayload,
+    TransferAllowances,
+)
+from gridpact.ledger.goods.registry import Register
+from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+
+TURNOVER_MAX_NANO = 2**62
+"""Sales beyond this limit do not change the cycle's average price or what members paid."""
+
+
+def surrender(call: Call, body: SurrenderAllowances, payload: SurrenderPayload) -> Verdict:
+    """Use allowances up for the sender's verified emissions.
+
+    Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG: closed, EMISSIONS_UNVERIFIED,
+    HOLDING_SHORT, SURRENDER_TOO_MUCH.
+    """
+    draft, quantity = call.draft, payload.quantity
+    verdict = judge_cycle(draft, body.scheme, body.cycle, CycleState.VERIFIED)
+    if verdict == Verdict.CYCLE_STATE_WRONG:
+        cycle = draft.require(cycle_key(body.scheme, body.cycle), Cycle)
+        return Verdict.EMISSIONS_UNVERIFIED if cycle.state == CycleState.OPEN else verdict
+    if verdict != Verdict.ACCEPTED:
+        return verdict
+    holding = holding_of(draft, call.sender, body.scheme)
+    if quantity > _free(holding):
+        return Verdict.HOLDING_SHORT
+    if quantity > holding.duty.due - holding.flows.surrendered:
+        return Verdict.SURRENDER_TOO_MUCH
+    flows = plus(holding.flows, held=-quantity, surrendered=quantity)
+    _put(draft, call.sender, body.scheme, msgspec.structs.replace(holding, flows=flows))
+    return Verdict.ACCEPTED
+
+
+def cancel(call: Call, body: CancelAllowances, payload: AllowancesPayload) -> Verdict:
+    """Take allowances out of use for good. Refusals: UNKNOWN_GOOD, HOLDING_SHORT."""
+    draft, quantity = call.draft, payload.quantity
+    if not _exists(draft, body.scheme):
+        return Verdict.UNKNOWN_GOOD
+    holding = holding_of(draft, call.sender, body.scheme)
+    if quantity > _free(holding):
+        return Verdict.HOLDING_SHORT
+    flows = plus(holding.flows, held=-quantity, cancelled=quantity)
+    _put(draft, call.sender, body.scheme, msgspec.structs.replace(holding, flows=flows))
+    return Verdict.ACCEPTED
+
+
+def transfer(call: Call, body: TransferAllowances, payload: AllowancesPayload) -> Verdict:
+    """Set allowances aside for another member. Refusals: UNKNOWN_GOOD, HOLDING_SHORT."""
+    if not _exists(call.draft, body.scheme):
+        return Verdict.UNKNOWN_GOOD
+    return lock(call.rules, call.draft, call.sender, body.scheme, payload.quantity)
+
+
+def apply_transfer(
+    claimed: Claimed, body: TransferAllowances, payload: AllowancesPayload
+) -> Verdict:
+    """Hand the allowances over, or give them back. Refusals: UNKNOWN_PARTY."""
+    draft, sender, quantity = claimed.draft, claimed.sender, payload.quantity
+    if draft.get(account_key(body.participant), Account) is None:
+        unlock(claimed.rules, draft, sender, body.scheme, quantity)
+        return Verdict.UNKNOWN_PARTY
+    _move(draft, sender, body.participant, body.scheme, quantity)
+    return Verdict.ACCEPTED
+
+
+def _exists(draft: Draft, scheme: str) -> bool:
+    return draft.get(scheme_key(scheme), Scheme) is not None
+
+
+def _free(holding: AllowanceHolding) -> int:
+    """Return what its owner may use: held, and neither offered nor on its way."""
+    return holding.flows.held - holding.locked
+
+
+def _put(draft: Draft, owner: str, scheme: str, holding: AllowanceHolding) -> None:
+    draft.put(holding_key(owner, scheme), holding)
+
+
+# What the order book asks
+
+
+def _unit_nano(_: Rules, draft: Draft, scheme: str) -> int | Verdict:
+    """Prices are micro-currency for one allowance. Refusals: UNKNOWN_GOOD."""
+    return NANO_PER_MICRO if _exists(draft, scheme) else Verdict.UNKNOWN_GOOD
+
+
+def lock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> Verdict:
+    """Set allowances aside. Refusals: HOLDING_SHORT."""
+    holding = holding_of(draft, owner, scheme)
+    if quantity > _free(holding):
+        return Verdict.HOLDING_SHORT
+    _put(draft, owner, scheme, plus(holding, locked=quantity))
+    return Verdict.ACCEPTED
+
+
+def unlock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> None:
+    """Give back what was set aside."""
+    holding = draft.require(holding_key(owner, scheme), AllowanceHolding)
+    _put(draft, owner, scheme, plus(holding, locked=-quantity))
+
+
+def _move(
+    draft: Draft, sender: str, receiver: str, scheme: str, quantity: int, paid_nano: int = 0
+) -> None:
+    """Hand over what the sender has set aside; both may be the same member."""
+    holding = draft.require(holding_key(sender, scheme), AllowanceHolding)
+    flows = plus(holding.flows, held=-quantity, sent=quantity)
+    paid = _within(holding.paid_nano - paid_nano)
+    _put(
+        draft,
+        sender,
+        scheme,
+        AllowanceHolding(flows, holding.locked - quantity, paid, holding.duty),
+    )
+    holding = holding_of(draft, receiver, scheme)
+    flows = plus(holding.flows, held=quantity, received=quantity)
+    paid = _within(holding.paid_nano + paid_nano)
+    _put(draft, receiver, scheme, AllowanceHolding(flows, holding.locked, paid, holding.duty))
+
+
+def _within(paid_nano: int) -> int:
+    """Return the sum as far as it is counted, so that no trade can fail for it."""
+    return max(-TURNOVER_MAX_NANO, min(TURNOVER_MAX_NANO, paid_nano))
+
+
+def _deliver(
+    _: Rules, draft: Draft, seller: str, buyer: str, scheme: str, quantity: int, paid_nano: int
+) -> None:
+    """Hand over what was sold, and count it for the average price of the cycle."""
+    _move(draft, seller, buyer, scheme, quantity, paid_nano)
+    key = cycle_key(scheme, draft.require(scheme_key(scheme), Scheme).cycle)
+    cycle = draft.get(key, Cycle)
+    if cycle is None or cycle.state == CycleState.CLOSED:
+        return
+    if cycle.turnover_nano + paid_nano <= TURNOVER_MAX_NANO:
+        draft.put(key, plus(cycle, traded=quantity, turnover_nano=paid_nano))
+
+
+ALLOWANCE_GOODS = Register(
+    name=REGISTER, unit_nano=_unit_nano, lock=lock, unlock=unlock, deliver=_deliver
+)
+"""Each scheme's allowances are a good of the order book."""

@@ -1,0 +1,82 @@
+"""What must balance at every barrier, computed from the state alone.
+
+The handlers keep these sums by construction; an auditor does not take their word for it.
+"""
+
+from __future__ import annotations
+
+from gridpact.core.model import Phase, SlotReadings, SlotState
+from gridpact.ledger.allowances.balance import allowance_residuals
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Account, Draft, State, owner_of
+from gridpact.ledger.rules.interfaces import Rules
+from gridpact.ledger.rules.keys import position_group, slot_key
+from gridpact.ledger.settlement import choose_readings, metered_net_wh
+
+
+def money_residual_nano(state: State) -> int:
+    """Add up all accounts, escrow included; 0 when no money appeared or vanished."""
+    total = 0
+    for group in ("system", "account"):
+        for key in state.group(group):
+            account = state.entries[key].value
+            if isinstance(account, Account):
+                total += account.available_nano + account.escrow_nano
+    return total
+
+
+def escrow_residual_nano(state: State) -> int:
+    """Compare the escrow of all accounts with what orders, contracts and others hold of it."""
+    held = sum(
+        account.escrow_nano
+        for key in state.group("account")
+        if isinstance(account := state.entries[key].value, Account)
+    )
+    for key, entry in state.entries.items():
+        leaf = LEAVES[key.partition("/")[0]]
+        if leaf.held_nano is not None:
+            phase = _slot_of(state, key).phase if leaf.of_a_slot else Phase.OPEN
+            held -= leaf.held_nano(entry.value, phase)
+    return held
+
+
+def _slot_of(state: State, key: str) -> SlotState:
+    _, _, market, start_s = key.split("/")
+    slot = state.entries[slot_key(market, int(start_s))].value
+    if not isinstance(slot, SlotState):
+        raise TypeError(key)
+    return slot
+
+
+def energy_residual_wh(
+    rules: Rules, state: State, market: str, start_s: int, slot: SlotState
+) -> int:
+    """Tell how far a slot's energy is from balancing; 0 when every Wh has two sides.
+
+    From clearing on, what was sold is what was bought. From settlement to `final`, what members fed
+    in net equals what the grid took in settlement minus what it gave.
+    """
+    mechanism, draft = rules.mechanism(market), Draft(state, 0)
+    residual = 0
+    if Phase.CLEARED <= slot.phase < Phase.FINAL:
+        residual += mechanism.residual_wh(draft, market, start_s, slot)
+    if slot.phase == Phase.SETTLED:
+        net_wh = 0
+        for key in draft.group(position_group("readings", market, start_s)):
+            readings = draft.require(key, SlotReadings)
+            chosen = readings.settled or choose_readings(readings.readings)
+            net_wh += metered_net_wh(chosen)
+            net_wh += mechanism.unmetered_wh(draft, market, start_s, owner_of(key), chosen)
+        residual += abs(net_wh - (slot.grid_export_wh - slot.grid_import_wh))
+    return residual
+
+
+def unbalanced(state: State) -> list[str]:
+    """Return every balance that does not hold, in words; empty when all do."""
+    found = []
+    if residual := money_residual_nano(state):
+        found.append(f"money: accounts sum to {residual} nano, not 0")
+    if residual := escrow_residual_nano(state):
+        found.append(f"escrow: accounts hold {residual} nano more than orders and contracts ask")
+    found += allowance_residuals(state)
+    return found

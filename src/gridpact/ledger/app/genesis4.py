@@ -1,0 +1,145 @@
+"""Genesis files of version 4: a market names its mechanism and nests that mechanism's rules.
+
+So a new mechanism or register never changes these shapes.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import asdict
+
+from gridpact.core.codec import Name, Natural, PositiveQuantity, Text, Wire, decode, encode
+from gridpact.core.model import CarbonRules, Role
+from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.rules import genesis as now
+from gridpact.ledger.rules.genesis import (
+    Currency,
+    FallbackRule,
+    GenesisParty,
+    Limits,
+    PreviousHash,
+    Validator,
+)
+from gridpact.ledger.rules.voting import (
+    BY_SCORE,
+    DELEGATED,
+    ELECTED_MIN,
+    ELECTIONS,
+    FIXED,
+    POLICIES,
+    WEIGHT_MAX,
+    are_safe,
+    first_weights,
+)
+
+RULES: dict[str, type[Wire]] = {
+    "carbon": CarbonRules,
+    "scores": now.Scoring,
+    **{mechanism.name: mechanism.rules for mechanism in MECHANISMS.values()},
+}
+"""Shape of the rules of each register and mechanism."""
+
+
+class Named(Wire, frozen=True):
+    """Rules of a mechanism or register, in the canonical bytes of their own shape."""
+
+    name: Name
+    rules: bytes
+
+
+class Market(Wire, frozen=True):
+    """One market."""
+
+    market: Name
+    slot_length_s: PositiveQuantity
+    mechanism: Named
+    registers: list[Named]
+    """By name."""
+
+
+class Genesis(Wire, frozen=True):
+    """The file."""
+
+    version: Natural
+    app_version: Natural
+    chain: Name
+    currency: Currency
+    network: Text
+    previous: PreviousHash
+    markets: list[Market]
+    parties: list[GenesisParty]
+    validators: list[Validator]
+    limits: Limits
+    fallback: FallbackRule
+    voting: Name
+
+
+def read(file: Genesis) -> now.Genesis:
+    """Return the file's content in the form that everything works with.
+
+    Raises:
+        CodecError: rules that are not those of their mechanism.
+    """
+    markets = [_read_market(market) for market in file.markets]
+    return now.Genesis(**asdict(file) | {"markets": markets})
+
+
+def write(genesis: now.Genesis) -> Genesis:
+    """Return the file of a genesis."""
+    same = {name: getattr(genesis, name) for name in Genesis.__struct_fields__}
+    return Genesis(**same | {"markets": [_write_market(market) for market in genesis.markets]})
+
+
+def problems(genesis: now.Genesis) -> list[str]:
+    """Return why validators could not decide, or members not elect them."""
+    found = []
+    roles = {party.party: Role(party.roles) for party in genesis.parties}
+    for validator in genesis.validators:
+        name, weight = validator.party, validator.weight
+        if name not in roles:
+            text = f"{name!r} is not among parties; add it there with the role {Role.VALIDATOR:d}"
+            found.append(f"validators: {text}")
+        elif Role.VALIDATOR not in roles[name]:
+            text = f"roles of {name!r} are {roles[name]:d}, without validator"
+            found.append(f"parties: {text}; add {Role.VALIDATOR:d}")
+        if weight > WEIGHT_MAX:
+            text = f"weight of {name!r} is {weight}, allowed are 1 to {WEIGHT_MAX}; lower it"
+            found.append(f"validators: {text}")
+    weights = first_weights(genesis)
+    if weights and not are_safe(weights):
+        text = f"with the weights {weights} a minority that fails could stop the others"
+        found.append(f"validators: {text}; bring them closer together, or make all 1")
+    if genesis.voting not in POLICIES:
+        found.append(f"voting is {genesis.voting!r}; known are {', '.join(POLICIES)}")
+    if genesis.voting in ELECTIONS and len(weights) <= ELECTED_MIN:
+        text = (
+            f"voting is {genesis.voting!r}, and of {len(weights)} validators at least {ELECTED_MIN}"
+        )
+        found.append(f"{text} decide: members have no choice; add validators, or take {FIXED!r}")
+    by_score = genesis.voting in {BY_SCORE, DELEGATED}
+    if by_score and not any(market.scores for market in genesis.markets):
+        text = f"voting is {genesis.voting!r}, and no market keeps scores"
+        found.append(f"{text}; add the register scores to one, or take {FIXED!r}")
+    return found
+
+
+def _read_market(market: Market) -> now.Market:
+    registers = {one.name: decode(RULES[one.name], one.rules) for one in market.registers}
+    carbon, scores = registers.get("carbon"), registers.get("scores")
+    return now.Market(
+        market.market,
+        market.slot_length_s,
+        market.mechanism.name,
+        decode(RULES[market.mechanism.name], market.mechanism.rules),
+        carbon if isinstance(carbon, CarbonRules) else None,
+        scores if isinstance(scores, now.Scoring) else None,
+    )
+
+
+def _write_market(market: now.Market) -> Market:
+    registers = [
+        Named(name, encode(rules))
+        for name, rules in (("carbon", market.carbon), ("scores", market.scores))
+        if rules is not None
+    ]
+    mechanism = Named(market.mechanism, encode(market.rules))
+    return Market(market.market, market.slot_length_s, mechanism, registers)

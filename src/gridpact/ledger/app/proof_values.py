@@ -1,0 +1,126 @@
+"""Opening proved values: from bytes back to bills, accounts and slots."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.core.codec import CodecError, Wire, decode
+from gridpact.core.model import Bill, BillLine, CarbonLine, CarbonStatement, CreditNote
+from gridpact.core.model.certificates import DailyUse, UseLine
+from gridpact.ledger.app.genesis_files import genesis_from_bytes, genesis_hash, genesis_to_bytes
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel.proofs import ProofError, ProofFile, StateClaim
+from gridpact.ledger.kernel.trees import Frontier, leaf_hash
+from gridpact.ledger.settlement.carbon import NO_CARBON, add_carbon
+
+if TYPE_CHECKING:
+    from gridpact.ledger.kernel.blocks import Record
+    from gridpact.ledger.rules.genesis import Genesis
+
+
+@dataclass(frozen=True, slots=True)
+class Statement:
+    """What a proved state entry says; lines that came with the proof were each checked."""
+
+    key: str
+    value: Wire | None
+    lines: tuple[BillLine, ...] = ()
+    """Of a bill or credit note."""
+    carbon: tuple[CarbonLine, ...] = ()
+    """Of a carbon statement."""
+    use: tuple[UseLine, ...] = ()
+    """Of a statement of use."""
+
+
+def open_claim(claim: StateClaim) -> Statement:
+    """Return the value of a state claim whose path has been checked.
+
+    A paper's lines are checked against the tree in it: none missing, none added, in order, and
+    they sum to what it says.
+
+    Raises:
+        ProofError: the value is not what the key's kind holds, or lines do not belong to it.
+    """
+    if claim.value is None:
+        return Statement(claim.key, None)
+    leaf = LEAVES.get(claim.key.partition("/")[0])
+    if leaf is None:
+        raise ProofError(f"{claim.key!r} is no kind of key that this release knows")
+    try:
+        value = decode(leaf.wire_type, claim.value)
+        if not claim.documents:
+            return Statement(claim.key, value)
+        paper = value.change if isinstance(value, CreditNote) else value
+        if isinstance(paper, CarbonStatement):
+            return Statement(claim.key, value, carbon=_carbon_lines(claim, paper))
+        if isinstance(paper, DailyUse):
+            return Statement(claim.key, value, use=_use_lines(claim, paper))
+        if isinstance(paper, Bill):
+            return Statement(claim.key, value, _bill_lines(claim, paper))
+    except CodecError as error:
+        raise ProofError(f"{claim.key!r}: {error}") from error
+    raise ProofError(f"{claim.key!r} is no bill or statement, but lines came with it")
+
+
+def with_genesis(proof: ProofFile, genesis: Genesis) -> ProofFile:
+    """Add the chain's genesis to a proof, so that who checks it knows the currency."""
+    return msgspec.structs.replace(proof, version=2, genesis=genesis_to_bytes(genesis))
+
+
+def currency_of(proof: ProofFile, record: Record) -> str:
+    """Return the currency of the chain; empty when the proof came without its genesis.
+
+    Args:
+        record: the block's, whose hash has been checked.
+    Raises:
+        ProofError: the genesis is not the one that the record names.
+    """
+    if not proof.genesis:
+        return ""
+    try:
+        genesis = genesis_from_bytes(proof.genesis)
+    except CodecError as error:
+        raise ProofError(f"the genesis cannot be read: {error}") from error
+    if genesis_hash(genesis) != record.genesis:
+        raise ProofError("the genesis is not that of the record's chain")
+    return genesis.currency
+
+
+def _bill_lines(claim: StateClaim, bill: Bill) -> tuple[BillLine, ...]:
+    lines = tuple(decode(BillLine, document.data) for document in claim.documents)
+    _check_tree(claim, bill.lines, bill.frontier)
+    if sum(line.amount_nano for line in lines) != bill.total_nano:
+        raise ProofError("the lines do not sum to the bill's total")
+    return lines
+
+
+def _carbon_lines(claim: StateClaim, statement: CarbonStatement) -> tuple[CarbonLine, ...]:
+    lines = tuple(decode(CarbonLine, document.data) for document in claim.documents)
+    _check_tree(claim, statement.lines, statement.frontier)
+    if add_carbon(NO_CARBON, lines, statement.frontier) != statement:
+        raise ProofError("the lines do not sum to the statement")
+    return lines
+
+
+def _use_lines(claim: StateClaim, statement: DailyUse) -> tuple[UseLine, ...]:
+    lines = tuple(decode(UseLine, document.data) for document in claim.documents)
+    _check_tree(claim, statement.lines, statement.frontier)
+    retired_wh = [0] * len(statement.starts_s)
+    for line in lines:
+        if line.retired is not None and line.retired.storage is None:
+            for place, energy_wh in enumerate(line.retired.energy_wh[: len(retired_wh)]):
+                retired_wh[place] += energy_wh
+    if retired_wh != statement.retired_wh:
+        raise ProofError("the lines do not sum to what the statement says was retired")
+    return lines
+
+
+def _check_tree(claim: StateClaim, count: int, hashes: list[bytes]) -> None:
+    frontier = Frontier()
+    for document in claim.documents:
+        frontier = frontier.append(leaf_hash(document.salt + document.data))
+    if frontier.count != count or list(frontier.hashes) != hashes:
+        raise ProofError(f"the {frontier.count} lines are not the {count} of {claim.key!r}")

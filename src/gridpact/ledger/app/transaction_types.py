@@ -1,0 +1,220 @@
+"""The table of all kinds: tag -> shapes, roles, handler, effect. All else looks it up here."""
+
+from __future__ import annotations
+
+from gridpact.core.errors import invariant
+from gridpact.core.model import Role
+from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
+from gridpact.ledger.allowances.scoring import score_cycles
+from gridpact.ledger.allowances.transactions import ALLOWANCE_KINDS
+from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
+from gridpact.ledger.anchoring.instructions import INSTRUCTION_KINDS, INSTRUCTION_LEAVES
+from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LEAVES
+from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
+from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
+from gridpact.ledger.certificates.measurements import keep_final_slots
+from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS
+from gridpact.ledger.certificates.scoring import score_certificates
+from gridpact.ledger.goods.registry import Register
+from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
+from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.rules import (
+    account_closure,
+    cancellation,
+    carbon_allocation,
+    money,
+    participation,
+    paths,
+    phases,
+    preferences,
+    readings,
+    registry,
+    tariffs,
+    tracing_jobs,
+    upgrades,
+    voting,
+)
+from gridpact.ledger.rules.calendar import Calendar
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.interfaces import KindRule, Rules
+from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
+from gridpact.ledger.rules.transactions import Kind
+
+ANYBODY = Role(0)
+
+CORE_KINDS: dict[int, KindRule] = {
+    Kind.REGISTER_PARTICIPANT: KindRule(
+        Role.OPERATOR,
+        registry.register_participant,
+        effect=registry.apply_register_participant,
+        rank=50,
+        enters=registry.enter_participant,
+    ),
+    Kind.REGISTER_METER: KindRule(
+        Role.OPERATOR | Role.METERING_OPERATOR,
+        registry.register_meter,
+        effect=registry.apply_register_meter,
+        rank=60,
+        enters=registry.enter_meter,
+    ),
+    Kind.GRANT_ROLE: KindRule(
+        Role.OPERATOR,
+        registry.grant_role,
+        effect=registry.apply_grant_role,
+        rank=70,
+        enters=registry.enter_role,
+    ),
+    Kind.ROTATE_KEY: KindRule(
+        ANYBODY,
+        registry.rotate_key,
+        effect=registry.apply_rotate_key,
+        rank=80,
+        enters=registry.enter_key,
+    ),
+    Kind.CLOSE_ACCOUNT: KindRule(
+        Role.OPERATOR,
+        account_closure.close_account,
+        effect=account_closure.apply_close_account,
+        rank=110,
+        enters=account_closure.enter_closure,
+    ),
+    Kind.DEPOSIT: KindRule(Role.OPERATOR, money.deposit, effect=money.apply_deposit, rank=100),
+    Kind.WITHDRAW: KindRule(Role.MEMBER, money.withdraw, effect=money.apply_withdraw, rank=90),
+    Kind.PAYOUT: KindRule(
+        Role.OPERATOR, money.pay_out, effect=money.apply_payout, rank=101, since=5
+    ),
+    Kind.TARIFF: KindRule(
+        Role.PRICE_AUTHORITY, tariffs.set_tariff, effect=tariffs.apply_set_tariff, rank=40
+    ),
+    Kind.DAY_TARIFF: KindRule(
+        Role.PRICE_AUTHORITY,
+        tariffs.set_day_tariff,
+        effect=tariffs.apply_set_tariff,
+        rank=45,
+        since=5,
+    ),
+    Kind.RAISE_RULES: KindRule(
+        Role.OPERATOR, upgrades.raise_rules, effect=upgrades.apply_raise_rules, rank=120, since=5
+    ),
+    Kind.ROUTES: KindRule(
+        Role.OPERATOR | Role.GRID_COMPANY,
+        paths.set_routes,
+        effect=paths.apply_set_routes,
+        rank=55,
+        since=5,
+        names=paths.members_of,
+    ),
+    Kind.PATHS: KindRule(
+        Role.OPERATOR | Role.GRID_COMPANY,
+        paths.state_paths,
+        effect=paths.apply_state_paths,
+        rank=12,
+        since=5,
+        contradicts=paths.contradicts,
+    ),
+    Kind.BALLOT: KindRule(Role.MEMBER, voting.cast_ballot, since=5),
+    Kind.PARTICIPATION: KindRule(
+        Role.OPERATOR | Role.VALIDATOR,
+        participation.report_participation,
+        effect=participation.apply_report_participation,
+        rank=140,
+        since=5,
+    ),
+    Kind.PREFERENCE: KindRule(
+        Role.MEMBER | Role.OPERATOR,
+        preferences.state_preference,
+        effect=preferences.apply_state_preference,
+        rank=57,
+        since=5,
+    ),
+    Kind.CANCEL: KindRule(Role.MEMBER, cancellation.cancel_order),
+    Kind.PHASE: KindRule(Role.OPERATOR | Role.VALIDATOR, phases.move_phase),
+    Kind.BARRIER: KindRule(Role.OPERATOR, phases.pass_barrier, since=5),
+    Kind.READING_BATCH: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_batch),
+    Kind.READING: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_reading),
+    Kind.MEMBER_CARBON: KindRule(
+        Role.OPERATOR | Role.GRID_COMPANY,
+        carbon_allocation.allot_member_carbon,
+        effect=carbon_allocation.apply_member_carbon,
+        rank=20,
+    ),
+    Kind.SLOT_CARBON: KindRule(
+        Role.OPERATOR | Role.GRID_COMPANY,
+        carbon_allocation.allot_slot_carbon,
+        effect=carbon_allocation.apply_slot_carbon,
+        rank=30,
+    ),
+    Kind.TRACE_REQUEST: KindRule(Role.GRID_COMPANY, tracing_jobs.request_trace),
+    Kind.TRACE_PACKAGE: KindRule(Role.SUBSTATION, tracing_jobs.send_package),
+    Kind.TRACE_RESULT: KindRule(Role.CLOUD_PROVIDER | Role.GRID_COMPANY, tracing_jobs.send_result),
+    Kind.TRACE_JUDGEMENT: KindRule(Role.GRID_COMPANY, tracing_jobs.judge_results),
+    Kind.TRACE_RATES: KindRule(Role.GRID_COMPANY, tracing_jobs.publish_rates),
+}
+"""Of every chain, whatever its markets."""
+
+
+GOODS: dict[str, Register] = {one.name: one for one in (ALLOWANCE_GOODS, CERTIFICATE_GOODS)}
+"""Registers whose goods are sold on the order book of goods, by name."""
+
+REGISTER_KINDS = (
+    CERTIFICATE_KINDS,
+    ALLOWANCE_KINDS,
+    book_kinds(GOODS),
+    ANCHORING_KINDS,
+    INSTRUCTION_KINDS,
+)
+"""Of registers that go with any market."""
+REGISTER_LEAVES = (
+    paths.LEAVES,
+    CERTIFICATE_LEAVES,
+    ALLOWANCE_LEAVES,
+    BOOK_LEAVES,
+    ANCHORING_LEAVES,
+    INSTRUCTION_LEAVES,
+)
+BEFORE_FINAL = (keep_final_slots,)
+"""What registers keep of a slot before its readings leave the state."""
+
+SCORE_PARTS = (score_certificates, score_cycles)
+"""What registers give to members' scores."""
+
+
+def _all_kinds() -> dict[int, KindRule]:
+    """Join the kinds of core and mechanisms; markets of one family share theirs."""
+    found: dict[int, KindRule] = {}
+    for kinds in (
+        CORE_KINDS,
+        *REGISTER_KINDS,
+        *(mechanism.kinds for mechanism in MECHANISMS.values()),
+    ):
+        for kind, rule in kinds.items():
+            invariant(found.get(kind, rule) is rule, f"kind {kind} is registered twice")
+            found[int(kind)] = rule
+    ranks = [rule.rank for rule in found.values() if rule.effect is not None]
+    invariant(len(set(ranks)) == len(ranks), "two kinds have the same rank at a barrier")
+    return found
+
+
+def _all_leaves() -> dict[str, Leaf]:
+    found: dict[str, Leaf] = {}
+    calendar = Leaf("calendar", Calendar, Privacy.PUBLIC)
+    for leaves in (
+        (*CORE_LEAVES, calendar),
+        *REGISTER_LEAVES,
+        *(mechanism.leaves for mechanism in MECHANISMS.values()),
+    ):
+        for leaf in leaves:
+            invariant(found.get(leaf.name, leaf) is leaf, f"leaf {leaf.name} is registered twice")
+            found[leaf.name] = leaf
+    return found
+
+
+KINDS = _all_kinds()
+LEAVES = _all_leaves()
+"""Every kind of state entry, by the first part of its key."""
+
+
+def rules_of(genesis: Genesis) -> Rules:
+    """Return the rules of a chain."""
+    return Rules(genesis, KINDS, MECHANISMS, LEAVES, BEFORE_FINAL, SCORE_PARTS)

@@ -1,0 +1,67 @@
+"""The table of transactions about certificates."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Role
+from gridpact.ledger.certificates import (
+    corrections,
+    device_readings,
+    devices,
+    holdings,
+    issuance,
+    locks,
+    premiums,
+    retirement,
+    zones,
+)
+from gridpact.ledger.rules.interfaces import KindRule
+from gridpact.ledger.rules.transactions import Kind
+
+CERTIFICATE_KINDS: dict[int, KindRule] = {
+    Kind.OPEN_ZONE: KindRule(
+        Role.OPERATOR, zones.open_zone, effect=zones.apply_open_zone, rank=72, since=5
+    ),
+    Kind.REGISTER_DEVICE: KindRule(
+        Role.ISSUER, devices.register_device, effect=devices.apply_register_device, rank=74, since=5
+    ),
+    Kind.DEVICE_READINGS: KindRule(
+        Role.METER | Role.METERING_OPERATOR, device_readings.report_device, since=5
+    ),
+    Kind.ISSUE_CERTIFICATES: KindRule(
+        Role.ISSUER,
+        issuance.issue_certificates,
+        effect=issuance.apply_issue_certificates,
+        rank=106,
+        since=5,
+    ),
+    Kind.TRANSFER_CERTIFICATES: KindRule(
+        Role.MEMBER,
+        holdings.transfer_certificates,
+        effect=holdings.apply_transfer,
+        rank=102,
+        since=5,
+    ),
+    Kind.RETIRE_CERTIFICATES: KindRule(Role.MEMBER, retirement.retire_certificates, since=5),
+    Kind.LOCK_CERTIFICATES: KindRule(Role.MEMBER, locks.lock_certificates, since=5),
+    Kind.FREE_CERTIFICATES: KindRule(Role.MEMBER, locks.free_certificates, since=5),
+    Kind.CERTIFICATE_PREMIUM: KindRule(Role.MEMBER, premiums.state_premium, since=5),
+    Kind.CORRECT_READING: KindRule(
+        Role.METER | Role.METERING_OPERATOR,
+        corrections.correct_reading,
+        effect=corrections.apply_correction,
+        rank=104,
+        since=5,
+    ),
+    Kind.REPORT_OFFICIAL: KindRule(
+        Role.ISSUER,
+        corrections.report_official,
+        effect=corrections.apply_official,
+        rank=105,
+        since=5,
+    ),
+    Kind.EXPIRE_CERTIFICATES: KindRule(
+        Role.ISSUER, locks.expire_certificates, effect=locks.apply_expiry, rank=107, since=5
+    ),
+}
+"""Effects come after those of parties and money and before accounts close: a transfer first, then
+corrections, then what they leave to issue."""

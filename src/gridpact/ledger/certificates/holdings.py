@@ -1,0 +1,131 @@
+"""What a member holds: which of it may be used, and how it passes to another member."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from gridpact.core.model import Clock, Verdict
+from gridpact.core.model.certificates import FREE, Bundle, FinalSlots, Holding, Zone
+from gridpact.ledger.certificates.bundles import merged, take
+from gridpact.ledger.certificates.keys import final_slots_key, holding_key
+from gridpact.ledger.certificates.own_generation import count_own
+from gridpact.ledger.certificates.transactions import Pick, TransferCertificates, TransferPayload
+from gridpact.ledger.certificates.zones import DAY_S, certified_market, require_zone
+from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.keys import CLOCK
+
+
+def transfer_certificates(
+    call: Call, body: TransferCertificates, payload: TransferPayload
+) -> Verdict:
+    """Lock certificates and ask to deliver them.
+
+    Refusals: UNKNOWN_PARTY, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    TRANSFERS_EXHAUSTED.
+    """
+    if call.draft.get(account_key(payload.receiver), Account) is None:
+        return Verdict.UNKNOWN_PARTY
+    return lock_picks(call, payload.picks)
+
+
+def lock_picks(call: Call, picks: Sequence[Pick]) -> Verdict:
+    """Lock certificates of the sender under the nonce of the transaction, all or none.
+
+    Refusals: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    TRANSFERS_EXHAUSTED; of several the one with the smallest number.
+    """
+    refused = [verdict for pick in picks if (verdict := _lock(call, pick)) != Verdict.ACCEPTED]
+    return min(refused, default=Verdict.ACCEPTED)
+
+
+def _lock(call: Call, pick: Pick) -> Verdict:
+    draft, held = call.draft, bundles_of(call.draft, call.sender, pick.day)
+    taken, left = take(held, pick.device, pick.counts)
+    if not is_enough(taken, pick.counts):
+        return shortage(held, pick)
+    for bundle in taken:
+        zone = known_zone(call.rules, draft, bundle)
+        if is_expired(call.rules, draft, zone, pick.day):
+            return Verdict.CERTIFICATES_EXPIRED
+        if zone.scheme.transfers_max and bundle.transfers >= zone.scheme.transfers_max:
+            return Verdict.TRANSFERS_EXHAUSTED
+    nonce = call.envelope.nonce
+    locked = [msgspec.structs.replace(bundle, locked_by=nonce) for bundle in taken]
+    put_bundles(draft, call.sender, pick.day, [*left, *locked])
+    return Verdict.ACCEPTED
+
+
+def apply_transfer(claimed: Claimed, _: TransferCertificates, payload: TransferPayload) -> Verdict:
+    """Deliver what the transaction locked, or free it. Refusals: UNKNOWN_PARTY.
+
+    A correction at the same barrier comes later: what was sold before is the buyer's.
+    """
+    draft, receiver = claimed.draft, payload.receiver
+    is_known = draft.get(account_key(receiver), Account) is not None
+    for day in sorted({pick.day for pick in payload.picks}):
+        held = bundles_of(draft, claimed.sender, day)
+        moving = [bundle for bundle in held if bundle.locked_by == claimed.nonce]
+        left = [bundle for bundle in held if bundle.locked_by != claimed.nonce]
+        if not is_known:
+            freed = [msgspec.structs.replace(bundle, locked_by=FREE) for bundle in moving]
+            put_bundles(draft, claimed.sender, day, [*left, *freed])
+            continue
+        put_bundles(draft, claimed.sender, day, left)
+        delivered = [
+            msgspec.structs.replace(bundle, locked_by=FREE, transfers=bundle.transfers + 1)
+            for bundle in moving
+        ]
+        put_bundles(draft, receiver, day, [*bundles_of(draft, receiver, day), *delivered])
+    return Verdict.ACCEPTED if is_known else Verdict.UNKNOWN_PARTY
+
+
+def bundles_of(draft: Draft, owner: str, day: str) -> list[Bundle]:
+    """Return what a member holds of a day of production."""
+    held = draft.get(holding_key(owner, day), Holding)
+    return held.bundles if held is not None else []
+
+
+def put_bundles(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -> None:
+    """Write what a member holds of a day after certificates came or went."""
+    count_own(draft, owner, day, bundles_of(draft, owner, day), bundles)
+    put_unretired(draft, owner, day, bundles)
+
+
+def put_unretired(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -> None:
+    """Write what a member holds of a day after it has retired some, which stay its own.
+
+    Bundles are joined as far as possible; nothing leaves no entry.
+    """
+    held = Holding(merged(bundles)) if bundles else None
+    draft.put_or_delete(holding_key(owner, day), held)
+
+
+def is_enough(taken: Sequence[Bundle], counts: Sequence[int]) -> bool:
+    """Tell whether that many certificates were found; where no number was asked for, any."""
+    found = sum(sum(bundle.counts) for bundle in taken)
+    return found == sum(counts) and found > 0 if counts else found > 0
+
+
+def shortage(held: Sequence[Bundle], pick: Pick) -> Verdict:
+    """Return why a pick finds too few certificates."""
+    freed = [msgspec.structs.replace(bundle, locked_by=FREE) for bundle in held]
+    taken, _ = take(freed, pick.device, pick.counts)
+    are_there = is_enough(taken, pick.counts)
+    return Verdict.CERTIFICATES_LOCKED if are_there else Verdict.CERTIFICATES_NOT_HELD
+
+
+def known_zone(rules: Rules, draft: Draft, bundle: Bundle) -> Zone:
+    """Return the zone of certificates, which is there as long as they are."""
+    return require_zone(rules, draft, bundle.origin.zone)
+
+
+def is_expired(rules: Rules, draft: Draft, zone: Zone, day: str) -> bool:
+    """Tell whether certificates of a day are too old, by market time."""
+    final, clock = draft.get(final_slots_key(day), FinalSlots), draft.require(CLOCK, Clock)
+    if final is None:
+        return False
+    closed_s = clock.closed_s[rules.places[certified_market(rules, draft) or ""]]
+    return closed_s > max(final.starts_s) + zone.scheme.valid_days * DAY_S

@@ -1,0 +1,102 @@
+"""State keys of certificates."""
+
+from __future__ import annotations
+
+from gridpact.core.model import SlotReadings
+from gridpact.core.model.certificates import (
+    DailyUse,
+    Device,
+    FinalSlots,
+    Holding,
+    ListedDevice,
+    MeasuredDay,
+    OwnCertificates,
+    Premiums,
+    Zone,
+    ZoneDay,
+)
+from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot, of_zone
+
+DEVICE_READINGS = "device-readings"
+PREMIUM = "certificate-premium"
+
+
+def zone_key(market: str, zone: str) -> str:
+    """Return the key of a zone's issuer and scheme."""
+    return f"zone/{market}/{zone}"
+
+
+def listed_key(device: str) -> str:
+    """Return the key of what everybody may know of a device."""
+    return f"listed-device/{device}"
+
+
+def device_key(owner: str, device: str) -> str:
+    """Return the key of a member's device."""
+    return f"device/{owner}/{device}"
+
+
+def final_slots_key(day: str) -> str:
+    """Return the key of the list to which all numbers of a day belong."""
+    return f"final-slots/{day}"
+
+
+def measured_key(owner: str, day: str) -> str:
+    """Return the key of a member's final readings of a day."""
+    return f"measured/{owner}/{day}"
+
+
+def holding_key(owner: str, day: str) -> str:
+    """Return the key of what a member holds of a day of production."""
+    return f"certificates/{owner}/{day}"
+
+
+def own_key(owner: str, zone: str) -> str:
+    """Return the key of how many certificates of a zone count for a member."""
+    return f"own-certificates/{owner}/{zone}"
+
+
+def premium_key(owner: str) -> str:
+    """Return the key of what a member pays on top for certified energy."""
+    return f"{PREMIUM}/{owner}"
+
+
+def use_key(owner: str, day: str) -> str:
+    """Return the key of a member's use of a day, with what was retired for it."""
+    return f"use/{owner}/{day}"
+
+
+def zone_day_key(zone: str, day: str) -> str:
+    """Return the key of a zone's sums of a day of production."""
+    return f"zone-day/{zone}/{day}"
+
+
+def month_of(day: str) -> str:
+    """Return the month of a day, such as 2024-03."""
+    return day[: len("2024-03")]
+
+
+def month_group(month: str) -> str:
+    """Name the set of all days of a month that have final slots."""
+    return f"final-slots/{month}"
+
+
+def _of_month(key: str) -> str:
+    return month_group(month_of(key.partition("/")[2]))
+
+
+LEAVES = (
+    Leaf("zone", Zone, Privacy.PUBLIC, of_zone),
+    Leaf("listed-device", ListedDevice, Privacy.PUBLIC),
+    Leaf("device", Device, Privacy.OWNED, of_kind),
+    Leaf(DEVICE_READINGS, SlotReadings, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf("final-slots", FinalSlots, Privacy.PUBLIC, _of_month),
+    Leaf("measured", MeasuredDay, Privacy.OWNED, of_slot),
+    Leaf("certificates", Holding, Privacy.OWNED, of_slot),
+    Leaf("own-certificates", OwnCertificates, Privacy.OWNED, of_slot),
+    Leaf(PREMIUM, Premiums, Privacy.OWNED, of_kind),
+    Leaf("use", DailyUse, Privacy.OWNED, of_slot),
+    Leaf("zone-day", ZoneDay, Privacy.PUBLIC, of_slot),
+)
+"""What certificates keep in the state."""

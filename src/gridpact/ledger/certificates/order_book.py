@@ -1,0 +1,221 @@
+"""Certificates as goods of the order book: who buys says what kind, not whose.
+
+A good is `ZONE/TECHNOLOGY/PERIOD`, so that all its certificates do the same for a buyer. Where they
+cover use in the slot of production alone, the period is that slot, named by its start. Elsewhere it
+is a month, since a home's plant takes weeks for a certificate of 1 MWh. Each certificate belongs to
+one good.
+
+Certificates on offer are locked: their owner can neither retire nor transfer them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+import msgspec
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import SlotState, Verdict
+from gridpact.core.model.certificates import FREE, ON_OFFER, Bundle, FinalSlots, Zone
+from gridpact.core.units import INT64_MAX
+from gridpact.ledger.certificates.bundles import first_come, split
+from gridpact.ledger.certificates.holdings import bundles_of, is_expired, put_bundles
+from gridpact.ledger.certificates.keys import final_slots_key, month_group, month_of
+from gridpact.ledger.certificates.zones import certified_market, zone_of
+from gridpact.ledger.goods.registry import Register
+from gridpact.ledger.goods.trading import cut_offers, empty_book, orders_key
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.interfaces import Rules
+from gridpact.ledger.rules.keys import slot_key
+
+REGISTER = "certificates"
+"""As the order book names it."""
+Taken = dict[str, list[Bundle]]
+"""By day of production."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Good:
+    """What a good's name says, and where its certificates are."""
+
+    zone_name: str
+    zone: Zone
+    technology: str
+    days: list[str]
+    """Final days of production, the oldest first."""
+    place: int | None
+    """Of the slot in its day; None for all slots."""
+
+    def counts(self, bundle: Bundle, most: int) -> list[int]:
+        """Return how many certificates of a bundle are of this good, in each slot; at most `most`.
+
+        None of another source, whose bundle is left alone.
+        """
+        if (bundle.origin.zone, bundle.origin.technology) != (self.zone_name, self.technology):
+            return []
+        counts = [
+            count if self.place in (None, place) else 0 for place, count in enumerate(bundle.counts)
+        ]
+        return first_come(most, counts)
+
+
+def good_name(zone_name: str, zone: Zone, technology: str, day: str, start_s: int) -> str:
+    """Return the good to which certificates of a slot belong."""
+    period = str(start_s) if zone.scheme.same_slot else month_of(day)
+    return f"{zone_name}/{technology}/{period}"
+
+
+def _find(rules: Rules, draft: Draft, name: str) -> _Good | None:
+    """Return a good by its name; None where no slot of its period is final."""
+    zone_name, _, rest = name.partition("/")
+    technology, _, period = rest.partition("/")
+    zone, market = zone_of(rules, draft, zone_name), certified_market(rules, draft)
+    if zone is None or market is None or technology not in zone.scheme.technologies:
+        return None
+    if not zone.scheme.same_slot:
+        days = [key.partition("/")[2] for key in draft.group(month_group(period))]
+        return _Good(zone_name, zone, technology, days, None) if days else None
+    # A start that is written another way, as with a zero before it, names no slot.
+    start_s = int(period) if period.isdecimal() and str(int(period)) == period else -1
+    slot = draft.get(slot_key(market, start_s), SlotState)
+    if slot is None:
+        return None
+    day = slot.tariff.billing_day
+    final = draft.get(final_slots_key(day), FinalSlots)
+    if final is None or start_s not in final.starts_s:
+        return None
+    return _Good(zone_name, zone, technology, [day], final.starts_s.index(start_s))
+
+
+def _known(rules: Rules, draft: Draft, name: str) -> _Good:
+    """Return a good that somebody has ordered, which stays known for ever."""
+    good = _find(rules, draft, name)
+    if good is None:
+        raise InvariantError(f"there is no good {name}")
+    return good
+
+
+def _unit_nano(rules: Rules, draft: Draft, name: str) -> int | Verdict:
+    """Prices are micro-currency for a kWh, so that a Wh costs as many nano.
+
+    All certificates of a good are sold until the first of them expire.
+
+    Refusals: CERTIFICATES_EXPIRED, UNKNOWN_GOOD.
+    """
+    good = _find(rules, draft, name)
+    if good is None:
+        return Verdict.UNKNOWN_GOOD
+    if is_expired(rules, draft, good.zone, good.days[0]):
+        return Verdict.CERTIFICATES_EXPIRED
+    return good.zone.scheme.certificate_wh
+
+
+def _lock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) -> Verdict:
+    """Lock certificates for an offer.
+
+    Refusals: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, TRANSFERS_EXHAUSTED.
+    """
+    good = _known(rules, draft, name)
+    most = good.zone.scheme.transfers_max or INT64_MAX
+    taken = _take(
+        draft, good, owner, quantity, lambda one: one.locked_by == FREE and one.transfers < most
+    )
+    missing = quantity - _count(taken)
+    if missing > _held(draft, good, owner, lambda _: True):
+        return Verdict.CERTIFICATES_NOT_HELD
+    if missing > _held(draft, good, owner, lambda one: one.locked_by == FREE):
+        return Verdict.CERTIFICATES_LOCKED
+    if missing:
+        return Verdict.TRANSFERS_EXHAUSTED
+    _put(draft, owner, taken, locked_by=ON_OFFER)
+    return Verdict.ACCEPTED
+
+
+def _unlock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) -> None:
+    taken = _take(draft, _known(rules, draft, name), owner, quantity, _is_on_offer)
+    _put(draft, owner, taken, locked_by=FREE)
+
+
+def _deliver(
+    rules: Rules, draft: Draft, seller: str, buyer: str, name: str, quantity: int, _: int
+) -> None:
+    """Give the buyer certificates that the seller has on offer."""
+    taken = _take(draft, _known(rules, draft, name), seller, quantity, _is_on_offer)
+    if _count(taken) != quantity:
+        raise InvariantError(f"{seller} has {_count(taken)} of {quantity} {name} on offer")
+    _put(draft, buyer, taken, locked_by=FREE, sold=1)
+
+
+CERTIFICATE_GOODS = Register(
+    name=REGISTER, unit_nano=_unit_nano, lock=_lock, unlock=_unlock, deliver=_deliver
+)
+
+
+def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: str) -> None:
+    """Cut a member's offers to the certificates that it still holds, after some were withdrawn."""
+    for name in _goods_of(rules, draft, zone_name, day):
+        key = orders_key(owner, REGISTER, name)
+        if draft.entry(key) is not None:
+            cut_offers(draft, key, _held(draft, _known(rules, draft, name), owner, _is_on_offer))
+
+
+def empty_books(rules: Rules, draft: Draft, zone_name: str, day: str) -> None:
+    """Give back all orders for certificates of a day, which have expired."""
+    for name in _goods_of(rules, draft, zone_name, day):
+        empty_book(rules, draft, CERTIFICATE_GOODS, name)
+
+
+def _goods_of(rules: Rules, draft: Draft, zone_name: str, day: str) -> Iterator[str]:
+    zone, final = zone_of(rules, draft, zone_name), draft.get(final_slots_key(day), FinalSlots)
+    if zone is not None and final is not None:
+        starts_s = final.starts_s if zone.scheme.same_slot else final.starts_s[:1]
+        for technology in zone.scheme.technologies:
+            for start_s in starts_s:
+                yield good_name(zone_name, zone, technology, day, start_s)
+
+
+def _is_on_offer(bundle: Bundle) -> bool:
+    return bundle.locked_by == ON_OFFER
+
+
+def _count(taken: Taken) -> int:
+    return sum(sum(bundle.counts) for bundles in taken.values() for bundle in bundles)
+
+
+def _held(draft: Draft, good: _Good, owner: str, fits: Callable[[Bundle], bool]) -> int:
+    """Count the certificates of a good that a member holds, of the bundles that fit."""
+    return sum(
+        sum(good.counts(bundle, INT64_MAX))
+        for day in good.days
+        for bundle in bundles_of(draft, owner, day)
+        if fits(bundle)
+    )
+
+
+def _take(
+    draft: Draft, good: _Good, owner: str, quantity: int, fits: Callable[[Bundle], bool]
+) -> Taken:
+    """Take certificates out of the bundles that fit, the oldest first; fewer where there are."""
+    taken: Taken = {}
+    for day in good.days:
+        left = []
+        for bundle in bundles_of(draft, owner, day):
+            part = good.counts(bundle, quantity) if fits(bundle) else []
+            mine, rest = split(bundle, part)
+            if mine is not None:
+                taken.setdefault(day, []).append(mine)
+                quantity -= sum(mine.counts)
+            left += [rest] if rest is not None else []
+        if day in taken:
+            put_bundles(draft, owner, day, left)
+    return taken
+
+
+def _put(draft: Draft, owner: str, taken: Taken, *, locked_by: int, sold: int = 0) -> None:
+    for day, bundles in taken.items():
+        changed = [
+            msgspec.structs.replace(one, locked_by=locked_by, transfers=one.transfers + sold)
+            for one in bundles
+        ]
+        put_bundles(draft, owner, day, [*bundles_of(draft, owner, day), *changed])

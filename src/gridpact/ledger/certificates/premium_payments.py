@@ -1,0 +1,105 @@
+"""Pay premiums when certificates are issued: on credit notes, since bills have been issued."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from gridpact.core.model import BillLine, LineKind, SlotState
+from gridpact.core.model.certificates import SHARED, FinalSlots
+from gridpact.core.units import ceil_divide, fits_int64, money_nano
+from gridpact.ledger.certificates.keys import final_slots_key
+from gridpact.ledger.certificates.premiums import premiums_on
+from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.settlement import trade_id
+from gridpact.ledger.settlement.sharing import shared_id
+
+
+@dataclass(slots=True)
+class PremiumPostings:
+    """Premiums for certificates of one day, until they are posted as one balanced set."""
+
+    draft: Draft
+    market: str
+    day: str
+    starts_s: Sequence[int]
+    premiums: dict[str, int]
+    """Of the day, by member."""
+    lines: dict[str, list[BillLine]] = field(default_factory=lambda: defaultdict(list))
+    paid_nano: Counter[str] = field(default_factory=Counter)
+    received_nano: Counter[str] = field(default_factory=Counter)
+
+    @classmethod
+    def of(cls, draft: Draft, market: str, day: str) -> PremiumPostings:
+        """Open them for a day with final slots."""
+        starts_s = draft.require(final_slots_key(day), FinalSlots).starts_s
+        return cls(draft, market, day, starts_s, premiums_on(draft, day))
+
+    def pay(
+        self, place: int, trade: int, energy_wh: int, *, payer: str, giver: str, seller: str
+    ) -> bool:
+        """Note what a member pays for certificates that come with another's trade.
+
+        Who gives them up gets the middle of both premiums, as in the auction, and who generated the
+        energy gets the rest.
+
+        Args:
+            trade: number of the trade, or `SHARED`.
+            payer: gets the certificates.
+            giver: bought the energy.
+            seller: generated the energy.
+        Returns:
+            False, and nothing is noted, when the payer cannot pay or a balance would be too large.
+        """
+        most, least = self.premiums.get(payer, 0), self.premiums.get(giver, 0)
+        if most <= least:  # premiums of a final day change where days do not follow each other
+            return False
+        price_sum = most + least
+        whole_nano = money_nano(most, energy_wh)
+        given_nano = ceil_divide(price_sum * energy_wh, 2)
+        parts = (
+            (giver, price_sum, given_nano),
+            (seller, 2 * most - price_sum, whole_nano - given_nano),
+        )
+        account = self.draft.get(account_key(payer), Account)
+        if account is None or not account.can_hold(self.paid_nano[payer] + whole_nano):
+            return False
+        if not all(self._can_get(owner, whole_nano) for owner, _, _ in parts):
+            return False
+        self.paid_nano[payer] += whole_nano
+        for owner, double_price, amount_nano in (*parts, (payer, 2 * most, -whole_nano)):
+            self.received_nano[owner] += max(0, amount_nano)
+            self._add(owner, place, trade, energy_wh, double_price, amount_nano)
+        return True
+
+    def _can_get(self, owner: str, amount_nano: int) -> bool:
+        account = self.draft.get(account_key(owner), Account)
+        if account is None:
+            return False
+        balance_nano = account.available_nano + max(0, account.escrow_nano)
+        return fits_int64(balance_nano + self.received_nano[owner] + amount_nano)
+
+    def _add(
+        self, owner: str, place: int, trade: int, energy_wh: int, price_sum: int, amount_nano: int
+    ) -> None:
+        if amount_nano:
+            start_s = self.starts_s[place]
+            if trade == SHARED:
+                reference = shared_id(self.market, start_s)
+            else:
+                reference = trade_id(self.market, start_s, trade)
+            self.lines[owner].append(
+                BillLine(start_s, LineKind.PREMIUM, 0, reference, energy_wh, price_sum, amount_nano)
+            )
+
+    def close(self) -> None:
+        """Write the credit notes and post the amounts."""
+        if self.lines:
+            key = slot_key(self.market, self.starts_s[0])
+            postings = SlotPostings(self.draft, self.draft.require(key, SlotState).tariff)
+            for owner in sorted(self.lines):
+                postings.correct(owner, self.lines[owner])
+            postings.close()

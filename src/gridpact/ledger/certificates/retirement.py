@@ -1,0 +1,218 @@
+"""Retire certificates for what their owner used, so that nobody can claim the energy again.
+
+A claim is covered twice: by certificates, which leave the member's holding for ever, and by use
+that its meters saw and no other claim covers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+import msgspec
+
+from gridpact.core.model import Verdict
+from gridpact.core.model.certificates import (
+    Bundle,
+    DailyUse,
+    Device,
+    MeasuredDay,
+    Registers,
+    Retired,
+    UseLine,
+)
+from gridpact.core.units import floor_divide
+from gridpact.ledger.certificates.bundles import first_come, fitted, split, take
+from gridpact.ledger.certificates.holdings import (
+    bundles_of,
+    is_enough,
+    is_expired,
+    known_zone,
+    put_bundles,
+    put_unretired,
+    shortage,
+)
+from gridpact.ledger.certificates.issuance import put_register
+from gridpact.ledger.certificates.keys import device_key, measured_key, use_key
+from gridpact.ledger.certificates.storage import is_closed
+from gridpact.ledger.certificates.transactions import Pick, RetireCertificates, RetirePayload
+from gridpact.ledger.certificates.usage import write_use
+from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
+from gridpact.ledger.certificates.zones import certified_market
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.interfaces import Call
+
+
+class _Covered(NamedTuple):
+    """Certificates for which there is use, and that use."""
+
+    counts: list[int]
+    covered_wh: dict[str, list[int]]
+    """By day, slot by slot."""
+
+
+@dataclass(slots=True)
+class _Room:
+    """Use of the sender that no certificates cover yet, by day, while a transaction is judged."""
+
+    draft: Draft
+    sender: str
+    storage: str | None
+    free_wh: dict[str, list[int]] = field(default_factory=dict)
+
+    def of(self, day: str) -> list[int]:
+        """Return what is free in each slot of a day; empty before one is final."""
+        if day not in self.free_wh:
+            self.free_wh[day] = self._read(day)
+        return self.free_wh[day]
+
+    def _read(self, day: str) -> list[int]:
+        if self.storage is None:
+            use = self.draft.get(use_key(self.sender, day), DailyUse)
+            whole, gone = (use.used_wh, use.retired_wh) if use is not None else ([], [])
+        else:
+            device = self.draft.require(device_key(self.sender, self.storage), Device)
+            seen = storage_register(self.draft, self.sender, self.storage, day)
+            if seen is not None and is_closed(device, day):
+                return [0] * len(seen.taken_wh)
+            whole, gone = (seen.taken_wh, seen.charged_wh) if seen is not None else ([], [])
+        return [max(0, wh - retired) for wh, retired in zip(whole, gone, strict=True)]
+
+    def cover(self, day: str, energies_wh: Sequence[int]) -> None:
+        """Use up room in the slots of a day."""
+        self.free_wh[day] = [
+            free - energy_wh for free, energy_wh in zip(self.of(day), energies_wh, strict=True)
+        ]
+
+
+def retire_certificates(call: Call, _: RetireCertificates, payload: RetirePayload) -> Verdict:
+    """Take certificates out of the sender's holding and write them on its statements of use.
+
+    Refusals: UNKNOWN_DEVICE, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    USE_MISSING.
+    """
+    if payload.storage is not None:
+        device = call.draft.get(device_key(call.sender, payload.storage), Device)
+        if device is None or not device.terms.efficiency_ppm:
+            return Verdict.UNKNOWN_DEVICE
+    room = _Room(call.draft, call.sender, payload.storage)
+    refused = [
+        verdict for pick in payload.picks if (verdict := _retire(call, pick, payload, room)) != 0
+    ]
+    return min(refused) if refused else Verdict.ACCEPTED
+
+
+def _retire(call: Call, pick: Pick, payload: RetirePayload, room: _Room) -> Verdict:
+    draft, held = call.draft, bundles_of(call.draft, call.sender, pick.day)
+    taken, left = take(held, pick.device, pick.counts)
+    if not is_enough(taken, pick.counts):
+        return shortage(held, pick)
+    retired = uncovered = 0
+    for bundle in taken:
+        zone = known_zone(call.rules, draft, bundle)
+        if is_expired(call.rules, draft, zone, pick.day):
+            return Verdict.CERTIFICATES_EXPIRED
+        scheme = zone.scheme
+        days = [pick.day] if scheme.same_slot else payload.used
+        found = (_slot_by_slot if scheme.same_slot else _over_days)(
+            bundle.counts, scheme.certificate_wh, days, room
+        )
+        mine, rest = split(bundle, found.counts)
+        if rest is not None:
+            uncovered += sum(rest.counts)
+            left.append(rest)
+        if mine is None:
+            continue
+        for day, energies_wh in found.covered_wh.items():
+            room.cover(day, energies_wh)
+            _write(call, mine, pick.day, day, energies_wh, payload.storage)
+        retired += sum(mine.counts)
+        origin, change = bundle.origin, Change(retired=sum(mine.counts))
+        add_to_sums(draft, origin.zone, pick.day, origin.technology, change)
+    if not retired or (pick.counts and uncovered):
+        return Verdict.USE_MISSING
+    # What charges a storage comes back as certificates of its output, and counts then.
+    write = put_unretired if payload.storage is None else put_bundles
+    write(draft, call.sender, pick.day, left)
+    return Verdict.ACCEPTED
+
+
+def _slot_by_slot(counts: Sequence[int], unit_wh: int, days: list[str], room: _Room) -> _Covered:
+    """Cover use in the slots of production alone."""
+    free_wh = fitted(room.of(days[0]), len(counts))
+    found = [
+        min(count, floor_divide(energy_wh, unit_wh))
+        for count, energy_wh in zip(counts, free_wh, strict=True)
+    ]
+    covered_wh = [count * unit_wh for count in found]
+    return _Covered(found, {days[0]: fitted(covered_wh, len(room.of(days[0])))})
+
+
+def _over_days(counts: Sequence[int], unit_wh: int, days: list[str], room: _Room) -> _Covered:
+    """Cover use from the first slot of the first day on, whenever the energy was generated."""
+    days = list(dict.fromkeys(days))
+    most = floor_divide(sum(sum(room.of(day)) for day in days), unit_wh)
+    found = first_come(most, counts)
+    energy_wh = sum(found) * unit_wh
+    covered_wh = {}
+    for day in days:
+        covered = first_come(energy_wh, room.of(day))
+        energy_wh -= sum(covered)
+        if any(covered):
+            covered_wh[day] = covered
+    return _Covered(found, covered_wh)
+
+
+def _write(
+    call: Call,
+    bundle: Bundle,
+    produced: str,
+    day: str,
+    energies_wh: list[int],
+    storage: str | None,
+) -> None:
+    """Write a line on the sender's statement of a day, and count the energy as covered."""
+    draft = call.draft
+    use = draft.require(use_key(call.sender, day), DailyUse)
+    retired_wh = use.retired_wh
+    if storage is None:
+        retired_wh = [sum(pair) for pair in zip(retired_wh, energies_wh, strict=True)]
+    else:
+        _charge(call, storage, day, energies_wh)
+    retired = Retired(
+        produced=produced,
+        origin=bundle.origin,
+        firsts=bundle.firsts,
+        counts=bundle.counts,
+        trades=bundle.trades,
+        lineage=bundle.lineage,
+        storage=storage,
+        energy_wh=energies_wh,
+    )
+    write_use(
+        draft,
+        call.rules.markets[certified_market(call.rules, draft) or ""],
+        call.sender,
+        day,
+        starts_s=use.starts_s,
+        used_wh=use.used_wh,
+        retired_wh=retired_wh,
+        line=UseLine(retired, None),
+    )
+
+
+def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
+    """Note that a storage was charged with certified energy."""
+    seen = storage_register(call.draft, call.sender, storage, day)
+    if seen is not None:
+        charged_wh = [sum(pair) for pair in zip(seen.charged_wh, energies_wh, strict=True)]
+        changed = msgspec.structs.replace(seen, charged_wh=charged_wh)
+        put_register(call.draft, call.sender, day, changed)
+
+
+def storage_register(draft: Draft, owner: str, storage: str, day: str) -> Registers | None:
+    """Return what a storage took in and gave back on a day."""
+    measured = draft.get(measured_key(owner, day), MeasuredDay)
+    registers = measured.registers if measured is not None else []
+    return next((one for one in registers if one.register == f"device/{storage}"), None)

@@ -1,0 +1,50 @@
+"""A member's statement of a day: what it used, what certificates cover, and the carbon of both."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from gridpact.core.model.certificates import DailyUse, UseLine
+from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.settlement.carbon import contractual_ug, covered_wh
+
+NO_USE = DailyUse([], [], [], 0, 0, [])
+"""A day before its first final slot."""
+
+
+def write_use(
+    draft: Draft,
+    market: Market,
+    owner: str,
+    day: str,
+    *,
+    starts_s: Sequence[int],
+    used_wh: Sequence[int],
+    retired_wh: Sequence[int],
+    line: UseLine | None = None,
+) -> None:
+    """Write the statement with these numbers, and with one more line if there is one."""
+    key = use_key(owner, day)
+    held = draft.get(key, DailyUse) or NO_USE
+    more = () if line is None else (line,)
+    frontier = draft.extend(owner, key, held.lines, held.frontier, more)
+    draft.put(
+        key,
+        DailyUse(
+            list(starts_s),
+            list(used_wh),
+            list(retired_wh),
+            carbon_of_use_ug(market, used_wh, retired_wh),
+            held.lines + len(more),
+            frontier,
+        ),
+    )
+
+
+def carbon_of_use_ug(market: Market, used_wh: Sequence[int], retired_wh: Sequence[int]) -> int:
+    """Return the contractual carbon of a day; 0 where the market has no carbon rules."""
+    if market.carbon is None:
+        return 0
+    return sum(contractual_ug(*covered_wh(used_wh, retired_wh), market.carbon))

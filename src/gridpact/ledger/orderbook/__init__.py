@@ -1,0 +1,1 @@
+"""Order matching in integers, shared by energy markets, certificates and allowances."""

@@ -1,0 +1,206 @@
+"""Matching a book at its quotes: the step that all order-book markets begin with.
+
+Trades come out as parallel integer arrays. At what price a market settles them, and what happens
+to them afterwards, is not known here.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, fields, replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import TieRule
+from gridpact.ledger.orderbook.orders import Orders, both_columns, check_books
+from gridpact.ledger.settlement.partners import partners
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import IntArray
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Trades:
+    """Matched pairs in the order in which they were made: parallel int64 arrays."""
+
+    stage: IntArray
+    """1, or 2 in the second stage of the auction."""
+    offer: IntArray
+    """Row of the seller's order in the offers."""
+    bid: IntArray
+    """Row of the buyer's order in the bids."""
+    energy_wh: IntArray
+    """Traded energy, >= 1."""
+    price_sum_micro_per_kwh: IntArray
+    """Twice the price, so that the midpoint of two quotes is exact."""
+
+    def __len__(self) -> int:
+        return len(self.stage)
+
+    @property
+    def payment_nano(self) -> IntArray:
+        """What each buyer pays: price times energy, the ceiling on a half nano."""
+        return self.income_nano + (self.price_sum_micro_per_kwh & self.energy_wh & 1)
+
+    @property
+    def income_nano(self) -> IntArray:
+        """What each seller gets: price times energy, the floor on a half nano."""
+        # A price sum is below 2^32 and an energy below 2^31, so their product fits 63 bits.
+        return self.price_sum_micro_per_kwh * self.energy_wh // 2
+
+    def followed_by(self, later: Trades) -> Trades:
+        """Return these trades and later ones in one table."""
+        return Trades(
+            np.concatenate((self.stage, later.stage)),
+            np.concatenate((self.offer, later.offer)),
+            np.concatenate((self.bid, later.bid)),
+            np.concatenate((self.energy_wh, later.energy_wh)),
+            np.concatenate((self.price_sum_micro_per_kwh, later.price_sum_micro_per_kwh)),
+        )
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Trades):
+            return NotImplemented
+        return all(
+            np.array_equal(getattr(self, field.name), getattr(other, field.name))
+            for field in fields(self)
+        )
+
+    __hash__ = None  # type: ignore[assignment]  # arrays can change
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Matching:
+    """What a market made of one book."""
+
+    trades: Trades
+    remaining_offer_wh: IntArray
+    """Energy left of each offer, in the rows of the offers."""
+    remaining_bid_wh: IntArray
+    """Energy left of each bid, in the rows of the bids."""
+
+    @property
+    def reference_price_micro_per_kwh(self) -> int | None:
+        """Mean price of the first stage; None without a trade.
+
+        Ours: each trade counts once whatever its energy, and the mean is rounded down.
+        """
+        sums = self.trades.price_sum_micro_per_kwh[self.trades.stage == 1]
+        return int(sums.sum()) // (2 * len(sums)) if len(sums) else None
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Matching):
+            return NotImplemented
+        return (
+            self.trades == other.trades
+            and np.array_equal(self.remaining_offer_wh, other.remaining_offer_wh)
+            and np.array_equal(self.remaining_bid_wh, other.remaining_bid_wh)
+        )
+
+    __hash__ = None  # type: ignore[assignment]  # arrays can change
+
+
+def match_quotes(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
+    """Match a book in merit order, every trade at the midpoint of its two quotes.
+
+    Offers queue by ascending price, bids by descending price, and the heads trade as long as the
+    offer asks no more than the bid pays. That is the largest volume at which supply and demand
+    meet at one price, and the cheapest offers serve the highest bids.
+
+    `tie` orders a queue within one price: `PRO_RATA` by rank, `TIME` by submission and then rank.
+    Where a price level is not filled whole, `TIME` serves its queue from the front and `PRO_RATA`
+    splits what there is in proportion to energy, by largest remainder, equal remainders by rank.
+
+    Args:
+        bids: orders to buy; every limit is at least the order's price.
+        offers: orders to sell; every limit is at most the order's price.
+        tie: who is served first among equal prices.
+    Returns:
+        trades in queue order, all of stage 1, and what is left of every order. The result depends
+        on nothing but the arguments, and rows that come in another order give the same trades
+        under other row numbers.
+    Raises:
+        InputError: all rows that break the rules of `Orders`, or a side with too much energy.
+    """
+    matching = _matched(bids, offers, tie, by_turn=False)
+    # Whatever trades asks no more than whatever trades pays, so all can change partners.
+    return replace(matching, trades=preferred(bids, offers, matching.trades))
+
+
+def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
+    """Let buyers choose from a list of offers, every trade at the midpoint of its two quotes.
+
+    The earliest bid takes the cheapest offers that it can pay, then the next one chooses from what
+    is left; bids of the same moment go by rank. `tie` is about offers of one price, as in
+    `match_quotes`, which has the same arguments, result and errors.
+    """
+    matching = _matched(bids, offers, tie, by_turn=True)
+    posted = offers.price_micro_per_kwh[matching.trades.offer]
+    return replace(matching, trades=preferred(bids, offers, matching.trades, posted))
+
+
+def preferred(
+    bids: Orders, offers: Orders, trades: Trades, alike: IntArray | None = None
+) -> Trades:
+    """Let buyers have the partners that they would rather buy from.
+
+    Every order trades as much as before; a new pair trades at the midpoint of its quotes.
+
+    Args:
+        trades: of one stage.
+        alike: a number for each trade; only trades of the same one exchange partners.
+    """
+    if bids.senders is None or offers.senders is None or not bids.senders.members:
+        return trades
+    buyers, sellers, members = bids.senders.names, offers.senders.names, bids.senders.members
+    groups: defaultdict[int, tuple[Counter[int], Counter[int]]]
+    groups = defaultdict(lambda: (Counter(), Counter()))
+    numbers = [0] * len(trades) if alike is None else alike.tolist()
+    rows = zip(
+        numbers, trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist(), strict=True
+    )
+    for number, offer, bid, energy_wh in rows:
+        sold_wh, bought_wh = groups[number]
+        sold_wh[offer] += energy_wh
+        bought_wh[bid] += energy_wh
+    found = []
+    for sold_wh, bought_wh in groups.values():
+        selling, buying = list(sold_wh.items()), list(bought_wh.items())
+        found += [
+            (1, selling[seller][0], buying[buyer][0], energy_wh)
+            for seller, buyer, energy_wh in partners(
+                [(sellers[offer], energy_wh) for offer, energy_wh in selling],
+                [(buyers[bid], energy_wh) for bid, energy_wh in buying],
+                members,
+            )
+        ]
+    stage, offer_rows, bid_rows, energies_wh = np.array(found, np.int64).reshape(-1, 4).T.copy()
+    sums = offers.price_micro_per_kwh[offer_rows] + bids.price_micro_per_kwh[bid_rows]
+    return Trades(stage, offer_rows, bid_rows, energies_wh, sums.astype(np.int64))
+
+
+def _matched(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool) -> Matching:
+    # Loading the compiled code takes a while; importing this module must not.
+    from gridpact.ledger.orderbook import kernels
+
+    bid_columns, offer_columns = both_columns(bids, offers)
+    both, longer = len(bids) + len(offers), max(len(bids), len(offers))
+    # One piece of memory, because the C library keeps it for the next clearing. Several smaller
+    # ones it gives back to the system: that was half the time at 100,000 + 100,000 orders.
+    memory = np.empty(5 * both + kernels.WORK_FACTOR * longer, np.int64)
+    table = memory[: 4 * both].reshape(4, both)
+    left, work = memory[4 * both : 5 * both], memory[5 * both :]
+    bid_left, offer_left = left[: len(bids)], left[len(bids) :]
+    pro_rata = tie == TieRule.PRO_RATA
+    columns = bid_columns, offer_columns, by_turn, pro_rata
+    count = kernels.match(*columns, table, bid_left, offer_left, work)
+    if count == kernels.REFUSED:
+        check_books(bids, offers)
+        raise InvariantError("the kernel refused a book that keeps all rules")
+    return Matching(
+        trades=Trades(np.ones(count, np.int64), *table[:, :count]),
+        remaining_offer_wh=offer_left,
+        remaining_bid_wh=bid_left,
+    )

@@ -1,0 +1,241 @@
+"""The orders of one side of a book as parallel integer arrays, and the rules that they keep.
+
+What an order is worth to its sender is not known here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.preferences import SellerChoice
+from gridpact.core.units import INT64_MAX, QUANTITY_MAX
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from gridpact.core.model import Order, PlacedOrder
+    from gridpact.core.quantize import IntArray
+
+    BoolArray: TypeAlias = NDArray[np.bool_]
+    Columns: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
+
+ORDERS_MAX = 2**24
+"""Most orders of one side in one clearing. Keeps sums of prices and of numbers below 2^63."""
+
+ENERGY_TOTAL_MAX = 2**52 - 1
+"""Most energy of one side in one clearing, in Wh. Keeps the pro rata division exact in 64 bits."""
+
+LISTED_MAX = 100
+"""Most rows that one refusal lists by number; further ones are counted."""
+
+
+class Senders(NamedTuple):
+    """Who sent the orders of one side, for markets that treat all orders of a member alike."""
+
+    book: str
+    """Name that no other book has, so that lots fall differently in each."""
+    names: Sequence[str]
+    """By row; both sides use the same ones."""
+    members: Mapping[str, SellerChoice] = MappingProxyType({})
+    """From whom they would rather buy; who is missing does not mind."""
+
+    def at(self, rows: IntArray) -> Senders:
+        """Return the senders of some rows."""
+        return self._replace(names=[self.names[row] for row in rows.tolist()])
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Orders:
+    """One side of the book of one slot: parallel int64 arrays, one row per order."""
+
+    price_micro_per_kwh: IntArray
+    """The quote, 0..2^31-1."""
+    energy_wh: IntArray
+    """1..2^31-1."""
+    limit_micro_per_kwh: IntArray
+    """Private limit, 0..2^31-1: a seller's least price, at most its quote; a buyer's highest, at
+    least its quote. Used by the second stage of the auction only."""
+    submitted_ms: IntArray
+    """Signed time of submission, milliseconds since 1970-01-01 UTC, >= 0."""
+    rank: IntArray
+    """Position of the order's id among all ids: unique in a side, the smaller id first."""
+    senders: Senders | None = None
+    """Without it every order counts as that of another member."""
+
+    @classmethod
+    def of(
+        cls,
+        *,
+        price_micro_per_kwh: Sequence[int],
+        energy_wh: Sequence[int],
+        limit_micro_per_kwh: Sequence[int] | None = None,
+        submitted_ms: Sequence[int] | None = None,
+        rank: Sequence[int] | None = None,
+        senders: Senders | None = None,
+    ) -> Orders:
+        """Orders from Python numbers.
+
+        Without limits each quote is its own limit, without times all came at once, without ranks
+        the ids are in the order given.
+
+        >>> Orders.of(price_micro_per_kwh=[450_000], energy_wh=[1_000]).limit_micro_per_kwh
+        array([450000])
+
+        Raises:
+            InputError: a number is beyond 64 bits or not a whole number.
+        """
+        count = len(price_micro_per_kwh)
+        columns = {
+            "price_micro_per_kwh": price_micro_per_kwh,
+            "energy_wh": energy_wh,
+            "limit_micro_per_kwh": (
+                price_micro_per_kwh if limit_micro_per_kwh is None else limit_micro_per_kwh
+            ),
+            "submitted_ms": [0] * count if submitted_ms is None else submitted_ms,
+            "rank": range(count) if rank is None else rank,
+        }
+        problems = [
+            Problem(
+                f"{name}[{row}]",
+                f"{value!r} is not a whole number of 64 bits; give an int from 0 to {INT64_MAX}",
+            )
+            for name, values in columns.items()
+            for row, value in enumerate(values)
+            if not (type(value) is int and 0 <= value <= INT64_MAX) and not _is_int64(value)
+        ]
+        if problems:
+            raise InputError(problems)
+        arrays = {name: np.array(values, np.int64) for name, values in columns.items()}
+        return cls(**arrays, senders=senders)
+
+    @classmethod
+    def placed(
+        cls,
+        orders: Sequence[Order | PlacedOrder],
+        senders: Senders,
+        rank: Sequence[int] | None = None,
+    ) -> Orders:
+        """Return orders as columns, ranked as they come unless it is said otherwise."""
+        return cls.of(
+            price_micro_per_kwh=[order.price_micro_per_kwh for order in orders],
+            energy_wh=[order.energy_wh for order in orders],
+            limit_micro_per_kwh=[order.limit_micro_per_kwh for order in orders],
+            submitted_ms=[order.submitted_ms for order in orders],
+            rank=rank,
+            senders=senders,
+        )
+
+    def __len__(self) -> int:
+        return len(self.price_micro_per_kwh)
+
+
+def _is_int64(value: object) -> bool:
+    """Whether this is a whole number that an int64 array holds."""
+    return isinstance(value, int | np.integer) and abs(int(value)) <= INT64_MAX
+
+
+_BOUNDS = (
+    ("price_micro_per_kwh", 0, QUANTITY_MAX, "give micro-currency per kWh"),
+    ("energy_wh", 1, QUANTITY_MAX, "leave out an order of nothing, split one that is larger"),
+    ("limit_micro_per_kwh", 0, QUANTITY_MAX, "give micro-currency per kWh"),
+    ("submitted_ms", 0, INT64_MAX, "give milliseconds since 1970-01-01 UTC"),
+    ("rank", 0, QUANTITY_MAX, "number the orders by their sorted ids, from 0"),
+)
+"""Column, least and largest value, what to do about another one."""
+
+
+def check_books(bids: Orders, offers: Orders) -> None:
+    """Check both sides against all rules of `Orders`.
+
+    The kernel checks the same in one pass (`kernels.within_bounds`, `kernels.sort_by_rank`) and
+    comes here only for the words.
+
+    Raises:
+        InputError: every rule that either side breaks, at once.
+    """
+    bid_columns, offer_columns = both_columns(bids, offers)
+    problems: list[Problem] = []
+    _check_values("bids", bid_columns, problems)
+    _check_values("offers", offer_columns, problems)
+    if problems:
+        raise InputError(problems)
+
+
+def both_columns(bids: Orders, offers: Orders) -> tuple[Columns, Columns]:
+    """Return the columns of both sides as contiguous int64, their values unchecked.
+
+    Raises:
+        InputError: columns of another type or shape.
+    """
+    problems: list[Problem] = []
+    bid_columns = _columns("bids", bids, problems)
+    offer_columns = _columns("offers", offers, problems)
+    if bid_columns is None or offer_columns is None:
+        raise InputError(problems)
+    return bid_columns, offer_columns
+
+
+def _columns(side: str, orders: Orders, problems: list[Problem]) -> Columns | None:
+    """Return the five columns as contiguous int64, or None after noting problems."""
+    count = np.size(orders.price_micro_per_kwh)
+    if count > ORDERS_MAX:
+        fact = f"{count} orders; at most {ORDERS_MAX} fit one clearing"
+        problems.append(Problem(side, f"{fact}: split the book"))
+        return None
+    columns: list[IntArray] = []
+    for name, _, _, _ in _BOUNDS:
+        column = getattr(orders, name)
+        where = f"{side}.{name}"
+        if not isinstance(column, np.ndarray) or column.ndim != 1:
+            problems.append(Problem(where, "is not a one-dimensional numpy array; use Orders.of"))
+        elif column.dtype.kind not in "iu" or column.dtype == np.uint64:
+            problems.append(Problem(where, f"has type {column.dtype}; convert it to int64"))
+        elif len(column) != count:
+            fact = f"has {len(column)} rows, price_micro_per_kwh has {count}"
+            problems.append(Problem(where, f"{fact}; give every order one row in every column"))
+        else:
+            columns.append(np.ascontiguousarray(column, np.int64))
+    if problems:
+        return None
+    price, energy, limit, submitted, rank = columns
+    return price, energy, limit, submitted, rank
+
+
+def _check_values(side: str, columns: Columns, problems: list[Problem]) -> None:
+    """Note every row of one side that breaks a rule, and too much energy altogether."""
+    price, energy, limit, _, rank = columns
+    for (name, low, high, remedy), values in zip(_BOUNDS, columns, strict=True):
+        why = f"is not in {low}..{high}; {remedy}"
+        _list_rows(f"{side}.{name}", values, (values < low) | (values > high), why, problems)
+    if side == "bids":
+        worse = limit < price
+        why = "is below the bid's price, but is the most it may pay; raise it or lower the price"
+    else:
+        worse = limit > price
+        why = "is above the offer's price, but is the least it takes; lower it or raise the price"
+    _list_rows(f"{side}.limit_micro_per_kwh", limit, worse, why, problems)
+    in_order = np.argsort(rank, kind="stable")
+    repeated = np.zeros(len(rank), np.bool_)
+    repeated[in_order[1:]] = rank[in_order[1:]] == rank[in_order[:-1]]
+    why = "is the rank of another order of this side; give every order its own"
+    _list_rows(f"{side}.rank", rank, repeated, why, problems)
+    total = sum(energy.tolist())
+    if total > ENERGY_TOTAL_MAX:
+        fact = f"{total} Wh altogether; at most {ENERGY_TOTAL_MAX} Wh fit one clearing"
+        problems.append(Problem(f"{side}.energy_wh", f"{fact}: split the book"))
+
+
+def _list_rows(
+    where: str, values: IntArray, wrong: BoolArray, why: str, problems: list[Problem]
+) -> None:
+    """Note every wrong row of one column, the first `LISTED_MAX` of them by number."""
+    rows = np.flatnonzero(wrong)
+    problems.extend(Problem(f"{where}[{row}]", f"{values[row]} {why}") for row in rows[:LISTED_MAX])
+    if len(rows) > LISTED_MAX:
+        problems.append(Problem(where, f"the same in {len(rows) - LISTED_MAX} further rows"))

@@ -1,0 +1,154 @@
+"""Matching in plain Python: the oracle of the tests and the baseline of the bench.
+
+Written to be read beside the rules, with lists, dictionaries and Python integers, and to share
+nothing with the compiled version but the check of the orders.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass
+from itertools import groupby
+
+import numpy as np
+
+from gridpact.core.model import TieRule
+from gridpact.core.units import split_by_largest_remainder
+from gridpact.ledger.orderbook.matching import Matching, Trades
+from gridpact.ledger.orderbook.orders import Orders, check_books
+
+
+@dataclass(slots=True)
+class Quote:
+    """One order while it is matched."""
+
+    row: int
+    """Row of the order in its side."""
+    price_micro_per_kwh: int
+    limit_micro_per_kwh: int
+    turn: tuple[int, int]
+    """Its place among quotes of one price."""
+    energy_wh: int
+    """What it has not traded yet."""
+
+
+@dataclass(slots=True)
+class Trade:
+    """One matched pair."""
+
+    stage: int
+    seller: Quote
+    buyer: Quote
+    energy_wh: int
+    price_sum_micro_per_kwh: int
+
+
+def quotes(bids: Orders, offers: Orders, tie: TieRule) -> tuple[list[Quote], list[Quote]]:
+    """Check a book; return the quotes of its sellers and of its buyers, row by row."""
+    check_books(bids, offers)
+    return _quotes(offers, tie), _quotes(bids, tie)
+
+
+def matching(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Matching:
+    """Return trades, and what the quotes have left, as arrays."""
+    rows = [
+        (t.stage, t.seller.row, t.buyer.row, t.energy_wh, t.price_sum_micro_per_kwh) for t in trades
+    ]
+    table = np.array(rows, np.int64).reshape(-1, 5)
+    return Matching(
+        trades=Trades(*(np.ascontiguousarray(column) for column in table.T)),
+        remaining_offer_wh=np.array([quote.energy_wh for quote in sellers], np.int64),
+        remaining_bid_wh=np.array([quote.energy_wh for quote in buyers], np.int64),
+    )
+
+
+def match_stage(
+    sellers: list[Quote], buyers: list[Quote], tie: TieRule, *, stage: int
+) -> list[Trade]:
+    """Match quotes at the midpoint of each pair; take what is traded off them."""
+    sellers = sorted(
+        (quote for quote in sellers if quote.energy_wh),
+        key=lambda quote: (quote.price_micro_per_kwh, quote.turn),
+    )
+    buyers = sorted(
+        (quote for quote in buyers if quote.energy_wh),
+        key=lambda quote: (-quote.price_micro_per_kwh, quote.turn),
+    )
+    volume = sum(
+        energy
+        for _, _, energy in pairs(
+            sellers,
+            [quote.energy_wh for quote in sellers],
+            buyers,
+            [quote.energy_wh for quote in buyers],
+        )
+    )
+    sold, bought = filled(sellers, volume, tie), filled(buyers, volume, tie)
+    trades = []
+    for seller, buyer, energy in pairs(sellers, sold, buyers, bought):
+        price_sum = seller.price_micro_per_kwh + buyer.price_micro_per_kwh
+        trades.append(Trade(stage, seller, buyer, energy, price_sum))
+        seller.energy_wh -= energy
+        buyer.energy_wh -= energy
+    return trades
+
+
+def _quotes(orders: Orders, tie: TieRule) -> list[Quote]:
+    """Return the orders of one side, row by row."""
+    rows = zip(
+        orders.price_micro_per_kwh.tolist(),
+        orders.limit_micro_per_kwh.tolist(),
+        orders.submitted_ms.tolist(),
+        orders.rank.tolist(),
+        orders.energy_wh.tolist(),
+        strict=True,
+    )
+    return [
+        Quote(row, price, limit, (submitted if tie == TieRule.TIME else 0, rank), energy)
+        for row, (price, limit, submitted, rank, energy) in enumerate(rows)
+    ]
+
+
+def pairs(
+    sellers: list[Quote], sold: list[int], buyers: list[Quote], bought: list[int]
+) -> list[tuple[Quote, Quote, int]]:
+    """Pair the heads of both queues as long as their prices cross."""
+    found = []
+    offered = deque((quote, energy) for quote, energy in zip(sellers, sold, strict=True) if energy)
+    wanted = deque((quote, energy) for quote, energy in zip(buyers, bought, strict=True) if energy)
+    while offered and wanted:
+        (seller, offer_wh), (buyer, bid_wh) = offered[0], wanted[0]
+        if seller.price_micro_per_kwh > buyer.price_micro_per_kwh:
+            break
+        energy = min(offer_wh, bid_wh)
+        found.append((seller, buyer, energy))
+        offered[0] = (seller, offer_wh - energy)
+        wanted[0] = (buyer, bid_wh - energy)
+        if energy == offer_wh:
+            offered.popleft()
+        if energy == bid_wh:
+            wanted.popleft()
+    return found
+
+
+def filled(queue: list[Quote], volume: int, tie: TieRule) -> list[int]:
+    """How much of each quote in the queue is filled when `volume` is filled altogether."""
+    parts: list[int] = []
+    for _, group in groupby(queue, key=lambda quote: quote.price_micro_per_kwh):
+        level = [quote.energy_wh for quote in group]
+        here = min(volume, sum(level))
+        if tie == TieRule.PRO_RATA:
+            parts += split_by_largest_remainder(here, level)
+        else:
+            parts += _from_the_front(here, level)
+        volume -= here
+    return parts
+
+
+def _from_the_front(volume: int, level: list[int]) -> list[int]:
+    """First come, first served."""
+    filled = []
+    for energy in level:
+        filled.append(min(energy, volume))
+        volume -= filled[-1]
+    return filled

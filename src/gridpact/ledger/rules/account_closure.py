@@ -1,0 +1,138 @@
+"""The end of a membership: what leaves the state with it, and which transactions are about it."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import Closure, Metering, Party, Phase, SlotState, Verdict
+from gridpact.core.model.trace_jobs import TraceJob
+from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of
+from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
+from gridpact.ledger.rules.money import BANK
+from gridpact.ledger.rules.transactions import CloseAccount
+
+_NAMING = ("participant", "party", "owner", "meter")
+"""Fields of public bodies that name whom the transaction is about."""
+
+
+def close_account(call: Call, body: CloseAccount, _: None) -> Verdict:
+    """Ask for the end of a membership. Refusals: none before the barrier."""
+    return Verdict.ACCEPTED
+
+
+def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdict:
+    """Pay the balance out and take everything personal out of the state.
+
+    The party and those of its meters stay without roles, so that ids stay taken. It comes last
+    among the claims of a barrier: what the member asked for itself has been done by then.
+
+    Refusals: UNKNOWN_PARTY, OVERFLOW of the bank's balance, ACCOUNT_IN_USE.
+    """
+    draft, member = claimed.draft, body.participant
+    account = draft.get(account_key(member), Account)
+    metering = draft.get(metering_key(member), Metering)
+    if account is None or metering is None:
+        return Verdict.UNKNOWN_PARTY
+    present = _keys(draft)
+    if (
+        _decides(claimed.rules, member)
+        or account.available_nano < 0
+        or account.escrow_nano
+        or _has_positions(claimed.rules, draft, present, member)
+        or _is_awaited(draft, present, metering)
+        or _has_jobs(draft, member)
+    ):
+        return Verdict.ACCOUNT_IN_USE
+    if account.available_nano:
+        amount = account.available_nano
+        draft.post(Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0))
+    leaves = []
+    for key in _leaving(draft, present, member):
+        entry = draft.entry(key)
+        if entry is not None:
+            leaves.append(leaf_hash(key.encode() + b"\x00" + entry.content()))
+        leave = claimed.rules.leaves[key.partition("/")[0]].leave
+        if leave is not None:
+            leave(draft, key)
+        draft.delete(key)
+    _end_roles(draft, member, metering)
+    draft.put(closure_key(member), Closure(draft.phase, merkle_root(leaves)))
+    return Verdict.ACCEPTED
+
+
+def enter_closure(draft: Draft, sender: str, body: CloseAccount) -> None:
+    """Write what everybody sees of a closed account: nobody's meters, parties without roles."""
+    metering = draft.require(metering_key(body.participant), Metering)
+    _end_roles(draft, body.participant, metering)
+    draft.delete(metering_key(body.participant))
+
+
+def _end_roles(draft: Draft, member: str, metering: Metering) -> None:
+    for party in (member, *(meter.meter for meter in metering.meters)):
+        known = draft.require(party_key(party), Party)
+        draft.put(party_key(party), msgspec.structs.replace(known, roles=0))
+
+
+def concerns(sender: str, body: Wire, parties: set[str]) -> bool:
+    """Tell whether a transaction is sent by any of these parties, or names one."""
+    return sender in parties or any(getattr(body, name, None) in parties for name in _NAMING)
+
+
+def _keys(draft: Draft) -> set[str]:
+    """All keys of the state as the draft leaves them."""
+    present = set(draft.state.entries)
+    for key, entry in draft.writes.items():
+        (present.discard if entry is None else present.add)(key)
+    return present
+
+
+def _decides(rules: Rules, member: str) -> bool:
+    """Whether the member is a validator, whose party has to stay."""
+    validators = [] if rules.genesis.released is not None else rules.genesis.validators
+    return any(validator.party == member for validator in validators)
+
+
+def _has_positions(rules: Rules, draft: Draft, present: set[str], member: str) -> bool:
+    """Whether anything of the member in a slot, or that it owes, is still in the state."""
+    for key in present:
+        leaf = rules.leaves[key.partition("/")[0]]
+        if not (leaf.of_a_slot or leaf.keeps_open) or owner_of(key) != member:
+            continue
+        if leaf.keeps_open is None or leaf.keeps_open(draft.require(key, leaf.wire_type)):
+            return True
+    return False
+
+
+def _is_awaited(draft: Draft, present: set[str], metering: Metering) -> bool:
+    """Whether a slot that is not final needs readings of the member's meters."""
+    if not metering.meters:
+        return False
+    since = min(meter.since_phase for meter in metering.meters)
+    slots = (draft.require(key, SlotState) for key in present if key.startswith("slot/"))
+    return any(slot.phase < Phase.FINAL and slot.opened_phase >= since for slot in slots)
+
+
+def _has_jobs(draft: Draft, member: str) -> bool:
+    """Whether an open trace is the member's own, or may yet pay it or charge it."""
+    return any(
+        owner_of(key) == member or member in draft.require(key, TraceJob).terms.providers
+        for key in draft.group("tracing")
+    )
+
+
+def _leaving(draft: Draft, present: set[str], member: str) -> list[str]:
+    """Keys that go with the member, sorted: its metering and every owned or sealed entry.
+
+    Claims are left out: all of them leave at the barrier anyhow. So are clearings, whose keys name
+    a market where others name an owner.
+    """
+    leaving = {metering_key(member)}
+    for key in present:
+        if "/" not in key or key.startswith(("claim/", "clearing/")) or owner_of(key) != member:
+            continue
+        if draft.state.namespace(key).privacy is not Privacy.PUBLIC:
+            leaving.add(key)
+    return sorted(leaving)

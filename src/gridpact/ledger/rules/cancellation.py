@@ -1,0 +1,22 @@
+"""Take back what was sent to a slot while its gate is open."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Phase, SlotState, Verdict
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.transactions import CancelOrder
+
+
+def cancel_order(call: Call, body: CancelOrder, _: None) -> Verdict:
+    """Take back one of the sender's orders or bids and free what was held for it.
+
+    Refusals: UNKNOWN_SLOT, GATE_CLOSED, UNKNOWN_ORDER.
+    """
+    slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
+    if slot is None:
+        return Verdict.UNKNOWN_SLOT
+    if slot.phase != Phase.OPEN:
+        return Verdict.GATE_CLOSED
+    taken_back = call.rules.mechanism(body.market).cancel(call, body)
+    return Verdict.ACCEPTED if taken_back else Verdict.UNKNOWN_ORDER

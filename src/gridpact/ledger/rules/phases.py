@@ -1,0 +1,176 @@
+"""Market time: phase transactions move slots on, and are barriers for everything that waits."""
+
+from __future__ import annotations
+
+from gridpact.core.codec import encode
+from gridpact.core.model import (
+    Clock,
+    Phase,
+    Role,
+    SlotState,
+    SlotTariff,
+    Verdict,
+)
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.deferred import apply_claims
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call, Steps, slots_of_range
+from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key
+from gridpact.ledger.rules.scoring import note_deliveries, score_rounds
+from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE, all_have_reported
+from gridpact.ledger.rules.tracing_steps import move_jobs
+from gridpact.ledger.rules.transactions import Barrier, Endorsement, MovePhase
+from gridpact.ledger.rules.voting import end_round
+
+
+def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
+    """Move a range of slots on, after everything that waited has taken effect.
+
+    The operator's word is enough. Validators need to be several, and late: their phase carries a
+    `not_before` after the slot's end plus the delay of the genesis file.
+
+    Refusals: UNKNOWN_MARKET, PHASE_NUMBER_WRONG, RANGE_WRONG, PHASE_STEP_WRONG, TOO_EARLY,
+    ALREADY_ENDORSED, READINGS_MISSING, TARIFF_MISSING, OVERFLOW.
+    """
+    draft, rules = call.draft, call.rules
+    market = rules.markets.get(body.market)
+    if market is None:
+        return Verdict.UNKNOWN_MARKET
+    clock = draft.require(CLOCK, Clock)
+    if body.number != clock.phase + 1:
+        return Verdict.PHASE_NUMBER_WRONG
+    starts = slots_of_range(rules, market, body.first_start_s, body.slots)
+    if starts is None:
+        return Verdict.RANGE_WRONG
+    slots: dict[int, SlotState | None] = {
+        start_s: draft.get(slot_key(market.market, start_s), SlotState) for start_s in starts
+    }
+    steps = rules.mechanism(body.market).steps(market)
+    bare = _is_bare_barrier(body, slots)
+    if not bare and not all(_may_move(steps, slot, body.phase) for slot in slots.values()):
+        return Verdict.PHASE_STEP_WRONG
+    by_validators = Role.OPERATOR not in call.roles
+    if by_validators:
+        verdict = _judge_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
+        if verdict != Verdict.ACCEPTED:
+            return verdict
+    if body.phase == Phase.METERED and not all(
+        slot is not None and all_have_reported(draft, market.market, start_s, slot)
+        for start_s, slot in slots.items()
+    ):
+        return Verdict.READINGS_MISSING
+    if by_validators and not _endorse(call, body):
+        return Verdict.ACCEPTED
+    if bare:
+        starts, slots = starts[:0], {}
+    draft.phase = body.number
+    apply_claims(draft, rules)
+    if draft.entry(endorsement_key(body.number)) is not None:
+        draft.delete(endorsement_key(body.number))
+    draft.put(CLOCK, _clock_after(clock, body, starts, rules.places[body.market]))
+    move_jobs(draft, rules)
+    if body.phase == Phase.FINAL:
+        for keep in rules.before_final:
+            keep(draft, rules, market, starts)
+        note_deliveries(draft, rules, market, starts)  # before contracts leave the state
+    for start_s in starts:
+        slot = draft.get(slot_key(market.market, start_s), SlotState)  # claims may have changed it
+        moved = (
+            _opened(draft, market, start_s)
+            if slot is None
+            else steps[slot.phase, body.phase](draft, market, start_s, slot)
+        )
+        if moved is None:
+            return Verdict.TARIFF_MISSING
+        draft.put(slot_key(market.market, start_s), moved)
+    if body.phase == Phase.FINAL:
+        score_rounds(draft, rules, market, starts)  # before voting weights, which may follow scores
+        end_round(draft, rules, market, starts)
+    return Verdict.ACCEPTED
+
+
+def pass_barrier(call: Call, body: Barrier, _: None) -> Verdict:
+    """Let everything that waits take effect. Refusals: PHASE_NUMBER_WRONG."""
+    draft, clock = call.draft, call.draft.require(CLOCK, Clock)
+    if body.number != clock.phase + 1:
+        return Verdict.PHASE_NUMBER_WRONG
+    draft.phase = body.number
+    apply_claims(draft, call.rules)
+    draft.put(CLOCK, Clock(body.number, clock.closed_s))
+    move_jobs(draft, call.rules)
+    return Verdict.ACCEPTED
+
+
+def _is_bare_barrier(body: MovePhase, slots: dict[int, SlotState | None]) -> bool:
+    """Whether the slots already are what is asked for, the end of their way.
+
+    Nothing moves then, and what waited takes effect: without it nothing could on a ledger whose
+    slots are all final.
+    """
+    return body.phase == Phase.FINAL and all(
+        slot is not None and slot.phase == Phase.FINAL for slot in slots.values()
+    )
+
+
+def _may_move(steps: Steps, slot: SlotState | None, phase: Phase) -> bool:
+    """Tell whether a slot may move to this phase; one that is not there yet can only open."""
+    return phase == Phase.OPEN if slot is None else (slot.phase, phase) in steps
+
+
+def _opened(draft: Draft, market: Market, start_s: int) -> SlotState | None:
+    """Return a new slot with its tariff; None when none was set."""
+    key = tariff_key(market.market, start_s)
+    tariff = draft.get(key, SlotTariff)
+    if tariff is None:
+        return None
+    draft.delete(key)
+    return SlotState(
+        phase=Phase.OPEN,
+        opened_phase=draft.phase,
+        tariff=tariff,
+        orders=0,
+        trades=0,
+        traded_wh=0,
+        curtailed_wh=0,
+        second_stage_wh=0,
+        turnover_nano=0,
+        reference_price_micro_per_kwh=NO_REFERENCE_PRICE,
+        grid_import_wh=0,
+        grid_export_wh=0,
+        archive=b"",
+    )
+
+
+def _clock_after(clock: Clock, body: MovePhase, starts: range, place: int) -> Clock:
+    """Market time after the phase: only closing a gate moves what transactions expire against."""
+    closed_s = list(clock.closed_s)
+    if body.phase == Phase.CLOSED:
+        closed_s[place] = max(closed_s[place], starts[-1])
+    return Clock(body.number, closed_s)
+
+
+def _judge_endorsement(call: Call, body: MovePhase, slots_end_s: int) -> Verdict:
+    """Whether a validator may ask for this. Refusals: TOO_EARLY, ALREADY_ENDORSED."""
+    if body.not_before_s < slots_end_s + call.rules.genesis.fallback.delay_s:
+        return Verdict.TOO_EARLY
+    if [call.sender.encode(), encode(body)] in _endorsements(call, body.number):
+        return Verdict.ALREADY_ENDORSED
+    return Verdict.ACCEPTED
+
+
+def _endorse(call: Call, body: MovePhase) -> bool:
+    """Count a validator's request, in place of its earlier one; whether enough ask for the same."""
+    sender = call.sender.encode()
+    others = [asked for asked in _endorsements(call, body.number) if asked[0] != sender]
+    asked = [*others, [sender, encode(body)]]
+    same = sum(other == encode(body) for _, other in asked)
+    if same >= call.rules.genesis.fallback.quorum:
+        return True
+    call.draft.put(endorsement_key(body.number), Endorsement(sorted(asked)))
+    return False
+
+
+def _endorsements(call: Call, number: int) -> list[list[bytes]]:
+    held = call.draft.get(endorsement_key(number), Endorsement)
+    return held.bodies if held is not None else []

@@ -1,0 +1,140 @@
+"""Register participants and meters, grant roles, rotate keys.
+
+Each kind has three functions: the handler judges the transaction when it is executed, `apply_...`
+lets the claim take effect at the next barrier and may still refuse it there, and `enter_...` writes
+the public part of that. Auditors replay `enter_...` alone where payloads are gone.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdict
+from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
+from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.ledger.rules.transactions import (
+    GrantRole,
+    ParticipantPayload,
+    RegisterMeter,
+    RegisterParticipant,
+    RotateKey,
+)
+
+VALIDATORS_TRADE_SINCE = 5
+"""Version of the rules."""
+
+
+def register_participant(call: Call, body: RegisterParticipant, _: ParticipantPayload) -> Verdict:
+    """Ask for a new member. Refusals: ALREADY_REGISTERED."""
+    if not _may_join(call.rules, call.draft, body):
+        return Verdict.ALREADY_REGISTERED
+    return Verdict.ACCEPTED
+
+
+def _may_join(rules: Rules, draft: Draft, body: RegisterParticipant) -> bool:
+    """Whether the id is free, or that of a validator who wants to trade too, with the same key."""
+    party = draft.get(party_key(body.participant), Party)
+    return party is None or (
+        rules_version(rules, draft) >= VALIDATORS_TRADE_SINCE
+        and Role(party.roles) & (Role.VALIDATOR | Role.MEMBER) == Role.VALIDATOR
+        and party.public_key == body.public_key
+    )
+
+
+def apply_register_participant(
+    claimed: Claimed, body: RegisterParticipant, payload: ParticipantPayload
+) -> Verdict:
+    """Create the member with its account and secret. Refusals: ALREADY_REGISTERED."""
+    draft = claimed.draft
+    if not _may_join(claimed.rules, draft, body):
+        return Verdict.ALREADY_REGISTERED
+    draft.put(secret_key(body.participant), Secret(payload.secret), claimed.salt)
+    limit = {
+        AccountMode.PREPAID: 0,
+        AccountMode.CREDIT_LIMIT: payload.limit_nano,
+        AccountMode.POSTPAID: Account.NO_LIMIT,
+    }[payload.mode]
+    draft.put(account_key(body.participant), Account(int(payload.mode), limit, 0, 0))
+    enter_participant(draft, claimed.sender, body)
+    return Verdict.ACCEPTED
+
+
+def enter_participant(draft: Draft, sender: str, body: RegisterParticipant) -> None:
+    """Write the new party, or the new role of a validator, without meters."""
+    key = party_key(body.participant)
+    party = draft.get(key, Party) or Party(body.public_key, 0, 0, draft.phase)
+    draft.put(key, msgspec.structs.replace(party, roles=party.roles | int(Role.MEMBER)))
+    draft.put(metering_key(body.participant), Metering([]))
+
+
+def register_meter(call: Call, body: RegisterMeter, _: None) -> Verdict:
+    """Ask for a new meter. Refusals: ALREADY_REGISTERED."""
+    if call.draft.get(party_key(body.meter), Party) is not None:
+        return Verdict.ALREADY_REGISTERED
+    return Verdict.ACCEPTED
+
+
+def apply_register_meter(claimed: Claimed, body: RegisterMeter, _: None) -> Verdict:
+    """Make the meter a party of its own and list it with its owner.
+
+    Refusals: UNKNOWN_PARTY, ALREADY_REGISTERED.
+    """
+    draft = claimed.draft
+    reporter_known = body.reporter == body.meter or (
+        draft.get(party_key(body.reporter), Party) is not None
+    )
+    if draft.get(metering_key(body.owner), Metering) is None or not reporter_known:
+        return Verdict.UNKNOWN_PARTY
+    if draft.get(party_key(body.meter), Party) is not None:
+        return Verdict.ALREADY_REGISTERED
+    enter_meter(draft, claimed.sender, body)
+    return Verdict.ACCEPTED
+
+
+def enter_meter(draft: Draft, sender: str, body: RegisterMeter) -> None:
+    """Write the meter's party and its place among its owner's meters."""
+    draft.put(party_key(body.meter), Party(body.public_key, int(Role.METER), 0, draft.phase))
+    held = draft.require(metering_key(body.owner), Metering)
+    meters = [*held.meters, Meter(body.meter, body.reporter, draft.phase)]
+    draft.put(metering_key(body.owner), Metering(sorted(meters, key=lambda m: m.meter)))
+
+
+def grant_role(call: Call, body: GrantRole, _: None) -> Verdict:
+    """Ask to give or take a role. Refusals: none before the barrier."""
+    return Verdict.ACCEPTED
+
+
+def apply_grant_role(claimed: Claimed, body: GrantRole, _: None) -> Verdict:
+    """Give or take the role. Refusals: UNKNOWN_PARTY."""
+    if claimed.draft.get(party_key(body.party), Party) is None:
+        return Verdict.UNKNOWN_PARTY
+    enter_role(claimed.draft, claimed.sender, body)
+    return Verdict.ACCEPTED
+
+
+def enter_role(draft: Draft, sender: str, body: GrantRole) -> None:
+    """Write the party's roles."""
+    party = draft.require(party_key(body.party), Party)
+    role = int(body.role)
+    roles = party.roles | role if body.granted else party.roles & ~role
+    draft.put(party_key(body.party), msgspec.structs.replace(party, roles=roles))
+
+
+def rotate_key(call: Call, body: RotateKey, _: None) -> Verdict:
+    """Ask for a new key. Refusals: ROLE_MISSING to a party without any, such as one that left."""
+    if not call.roles:
+        return Verdict.ROLE_MISSING
+    return Verdict.ACCEPTED
+
+
+def apply_rotate_key(claimed: Claimed, body: RotateKey, _: None) -> Verdict:
+    """Replace the key; the id stays. Refusals: none."""
+    enter_key(claimed.draft, claimed.sender, body)
+    return Verdict.ACCEPTED
+
+
+def enter_key(draft: Draft, sender: str, body: RotateKey) -> None:
+    """Write the sender's new key."""
+    party = draft.require(party_key(sender), Party)
+    draft.put(party_key(sender), msgspec.structs.replace(party, public_key=body.public_key))

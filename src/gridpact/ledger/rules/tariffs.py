@@ -1,0 +1,90 @@
+"""Prices outside the market, slot by slot, set by the price authority before a slot opens."""
+
+from __future__ import annotations
+
+from gridpact.core.model import AccountMode, SlotState, SlotTariff, Verdict
+from gridpact.ledger.kernel import Account, system_key
+from gridpact.ledger.rules.calendar import Run, calendar_key, with_run
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
+from gridpact.ledger.rules.keys import slot_key, tariff_key
+from gridpact.ledger.rules.transactions import SetDayTariff, SetTariff
+
+
+def network_account(region: str) -> str:
+    """State key of a region's network fee account."""
+    return system_key(f"network.{region}")
+
+
+def leaves_room(tariff: SlotTariff) -> bool:
+    """Whether a trade between feed-in and retail can serve both sides after the network fee.
+
+    Source: [XIONG23], settlement is valid for S < U < B - G.
+    """
+    return (
+        tariff.feed_in_micro_per_kwh + tariff.network_fee_micro_per_kwh
+        < tariff.retail_micro_per_kwh
+    )
+
+
+def set_tariff(call: Call, body: SetTariff, _: None) -> Verdict:
+    """Ask for prices. Refusals: UNKNOWN_MARKET, RANGE_WRONG, TARIFF_WRONG."""
+    return _judge(call, body)
+
+
+def set_day_tariff(call: Call, body: SetDayTariff, _: None) -> Verdict:
+    """Ask for the prices of a day. Refusals: as of `set_tariff`."""
+    return _judge(call, body)
+
+
+def _judge(call: Call, body: SetTariff | SetDayTariff) -> Verdict:
+    market = call.rules.markets.get(body.market)
+    if market is None:
+        return Verdict.UNKNOWN_MARKET
+    starts = slots_of_range(call.rules, market, body.first_start_s, body.slots)
+    if starts is None or not 0 < _last_length_s(market, body) < 2 * market.slot_length_s:
+        return Verdict.RANGE_WRONG
+    already_open = any(
+        call.draft.entry(slot_key(body.market, start_s)) is not None for start_s in starts
+    )
+    if already_open or not (leaves_room(body.tariff) or _takes_any(call.rules, market, body)):
+        return Verdict.TARIFF_WRONG
+    return Verdict.ACCEPTED
+
+
+def _takes_any(rules: Rules, market: Market, body: SetTariff | SetDayTariff) -> bool:
+    return isinstance(body, SetDayTariff) and rules.mechanism(market.market).any_tariff(market)
+
+
+def _last_length_s(market: Market, body: SetTariff | SetDayTariff) -> int:
+    return body.last_length_s if isinstance(body, SetDayTariff) else market.slot_length_s
+
+
+def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) -> Verdict:
+    """Put the prices in force for slots that have not opened.
+
+    Refusals: TARIFF_WRONG, SLOTS_OVERLAP.
+    """
+    draft, rules = claimed.draft, claimed.rules
+    market = rules.markets[body.market]
+    starts = range(
+        body.first_start_s,
+        body.first_start_s + body.slots * market.slot_length_s,
+        market.slot_length_s,
+    )
+    if any(draft.get(slot_key(body.market, start_s), SlotState) is not None for start_s in starts):
+        return Verdict.TARIFF_WRONG
+    calendar = None
+    if not rules.aligned:  # starts that are multiples of one length cannot overlap
+        run = Run(body.first_start_s, body.slots, _last_length_s(market, body))
+        calendar = with_run(draft, market, run)
+        if calendar is None:
+            return Verdict.SLOTS_OVERLAP
+    network = network_account(body.tariff.region)
+    if draft.entry(network) is None:
+        draft.put(network, Account(int(AccountMode.POSTPAID), Account.NO_LIMIT, 0, 0))
+    for start_s in starts:
+        draft.put(tariff_key(body.market, start_s), body.tariff)
+    if calendar is not None:
+        draft.put(calendar_key(body.market), calendar)
+    return Verdict.ACCEPTED

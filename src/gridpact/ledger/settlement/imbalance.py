@@ -1,0 +1,135 @@
+"""Metered against contracted: contracts at their price, the rest with the grid at the tariff.
+
+A contract is financially firm: it is paid in full, and whoever delivered or consumed something
+else settles the difference with the grid. So one member's shortfall never becomes another's loss,
+and all energy and money balances slot by slot.
+
+Signs: net energy is + for injection into the grid; amounts are + when the participant gets them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from gridpact.core.model import BillLine, Contract, FeePayer, LineKind, Reading, Side, SlotTariff
+from gridpact.core.units import money_nano
+from gridpact.ledger.settlement.network_fees import resold_lines
+from gridpact.ledger.settlement.readings import metered_net_wh, reading_reference
+from gridpact.ledger.settlement.sharing import exchange_lines
+
+
+def trade_id(market: str, slot_start_s: int, trade: int) -> str:
+    """Name a trade publicly: market, slot, number in the canonical order of the clearing."""
+    return f"{market}.{slot_start_s}.{trade}"
+
+
+def trade_number(reference: str) -> int | None:
+    """Return the number in a trade id; None where a bill line names energy without a trade.
+
+    >>> trade_number(trade_id("lv1", 900, 7))
+    7
+    """
+    number = reference.rpartition(".")[2]
+    return int(number) if number.isdecimal() else None
+
+
+def deliverable_wh(contract: Contract) -> int:
+    """Return what of a contract the grid could carry, Wh: this much is owed and paid."""
+    return contract.energy_wh - contract.curtailed_wh
+
+
+def contracted_net_wh(contracts: Sequence[Contract]) -> int:
+    """Add up the net injection that was sold and could be delivered, Wh."""
+    return sum(
+        deliverable_wh(contract) if contract.side == Side.OFFER else -deliverable_wh(contract)
+        for contract in contracts
+    )
+
+
+def resold_wh(contracts: Sequence[Contract]) -> int:
+    """Return what a member bought and sold again, Wh, as far as the grid could carry it."""
+    sums = dict.fromkeys(Side, 0)
+    for contract in contracts:
+        sums[contract.side] += deliverable_wh(contract)
+    return min(sums.values())
+
+
+def trade_lines(
+    *,
+    market: str,
+    slot_start_s: int,
+    contracts: Sequence[Contract],
+    tariff: SlotTariff,
+    payer: FeePayer,
+) -> list[BillLine]:
+    """Return the lines of a member's contracts, paid as far as the grid could carry them."""
+    lines = [
+        line
+        for contract in contracts
+        for line in contract_lines(
+            market, slot_start_s, contract, deliverable_wh(contract), tariff, payer
+        )
+    ]
+    if payer is not FeePayer.EACH_BUYER:
+        reference = f"{market}.{slot_start_s}.resold"
+        lines += resold_lines(slot_start_s, reference, resold_wh(contracts), tariff)
+    return lines
+
+
+def contract_lines(
+    market: str,
+    slot_start_s: int,
+    contract: Contract,
+    energy_wh: int,
+    tariff: SlotTariff,
+    payer: FeePayer = FeePayer.BUYER,
+) -> list[BillLine]:
+    """Return the lines of one contract: what counts of it, its fee, what could not be carried.
+
+    Source: [WANG24], section 3.2.2, step 3. Ours: the network fee; energy that the grid could not
+    carry is neither paid nor owed: its line has no amount.
+
+    Args:
+        energy_wh: what counts of it.
+    """
+    reference = trade_id(market, slot_start_s, contract.trade)
+    price_sum = contract.price_sum_micro_per_kwh
+    lines = exchange_lines(
+        slot_start_s, contract.side, reference, energy_wh, price_sum, tariff, payer
+    )
+    if contract.curtailed_wh:
+        at = f"{reference}@{contract.bound_by}"
+        cut_wh = contract.curtailed_wh
+        lines.append(BillLine(slot_start_s, LineKind.UNDELIVERABLE, 0, at, cut_wh, price_sum, 0))
+    return lines
+
+
+def imbalance_line(
+    *,
+    slot_start_s: int,
+    contracts: Sequence[Contract],
+    readings: Sequence[Reading],
+    tariff: SlotTariff,
+    correction: int,
+) -> BillLine | None:
+    """Bill what was metered beyond or below the contracts; None when nothing was.
+
+    A surplus earns the feed-in tariff, a shortage costs the retail tariff. With a negative
+    `correction` the line takes back what these readings came to before.
+
+    Source: [WANG24], section 4.1, outside options of both sides.
+    """
+    imbalance_wh = metered_net_wh(readings) - contracted_net_wh(contracts)
+    if imbalance_wh == 0:
+        return None
+    surplus = imbalance_wh > 0
+    price = tariff.feed_in_micro_per_kwh if surplus else tariff.retail_micro_per_kwh
+    return BillLine(
+        slot_start_s,
+        LineKind.GRID_EXPORT if surplus else LineKind.GRID_IMPORT,
+        correction,
+        reading_reference(readings),
+        abs(imbalance_wh),
+        2 * price,
+        money_nano(price, imbalance_wh if correction >= 0 else -imbalance_wh),
+    )

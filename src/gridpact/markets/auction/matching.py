@@ -1,0 +1,68 @@
+"""The two-stage double auction of one delivery slot."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.ledger.orderbook.matching import Matching, Trades, match_quotes
+from gridpact.ledger.orderbook.orders import Orders
+
+if TYPE_CHECKING:
+    from gridpact.core.model import TieRule
+    from gridpact.core.quantize import IntArray
+
+
+SECOND_STAGE = 2
+
+
+def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
+    """Match the book of one slot in two stages.
+
+    Stage 1 matches the quotes, see `match_quotes`. Stage 2: every order with energy left that finds
+    the mean price of stage 1 within its limit quotes exactly that price, and those quotes are
+    matched the same way.
+
+    >>> from gridpact.core.model import TieRule
+    >>> bids = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000])
+    >>> offers = Orders.of(price_micro_per_kwh=[500_000], energy_wh=[1_500])
+    >>> result = match(bids, offers, TieRule.PRO_RATA)
+    >>> result.trades.energy_wh, result.trades.price_sum_micro_per_kwh, result.remaining_bid_wh
+    (array([1500]), array([1100000]), array([500]))
+
+    Source: [WANG24], section 3.2.2. Ours: ties; the private limit that decides about stage 2
+    (the paper says only that the rest "refer to Pa"); Pa as `Matching` defines it, reported even
+    when one side has nothing left, and then of no use.
+    """
+    first = match_quotes(bids, offers, tie)
+    reference = first.reference_price_micro_per_kwh
+    if reference is None:
+        return first
+    bid_left, offer_left = first.remaining_bid_wh, first.remaining_offer_wh
+    bid_rows = np.flatnonzero((bid_left > 0) & (bids.limit_micro_per_kwh >= reference))
+    offer_rows = np.flatnonzero((offer_left > 0) & (offers.limit_micro_per_kwh <= reference))
+    if not (len(bid_rows) and len(offer_rows)):
+        return first
+    second = match_quotes(
+        _requoted(bids, bid_rows, bid_left, reference),
+        _requoted(offers, offer_rows, offer_left, reference),
+        tie,
+    )
+    bid_left[bid_rows] = second.remaining_bid_wh
+    offer_left[offer_rows] = second.remaining_offer_wh
+    trades = (
+        np.full(len(second.trades), SECOND_STAGE, np.int64),
+        offer_rows[second.trades.offer],
+        bid_rows[second.trades.bid],
+        second.trades.energy_wh,
+        second.trades.price_sum_micro_per_kwh,
+    )
+    return Matching(first.trades.followed_by(Trades(*trades)), offer_left, bid_left)
+
+
+def _requoted(orders: Orders, rows: IntArray, left: IntArray, price: int) -> Orders:
+    """Return some orders with the energy they have left, all at one price."""
+    quotes = np.full(len(rows), price, np.int64)
+    senders = orders.senders.at(rows) if orders.senders is not None else None
+    return Orders(quotes, left[rows], quotes, orders.submitted_ms[rows], orders.rank[rows], senders)

@@ -1,0 +1,21 @@
+"""What reports say of the two-stage double auction."""
+
+from __future__ import annotations
+
+from gridpact.core.model import SlotState
+from gridpact.core.text.amounts import kwh_text, price_text
+from gridpact.markets.order_book.report.page import OrderBookReport
+
+
+class AuctionReport(OrderBookReport):
+    """One book and how two stages cleared it."""
+
+    def pricing(self, state: SlotState) -> str:
+        """Explain both stages."""
+        rule = "Each pair meets in the middle of its two prices."
+        if state.second_stage_wh:
+            return (
+                f"{rule} In a second stage {kwh_text(state.second_stage_wh, 3)} kWh more were "
+                f"traded at the reference price, {price_text(state.reference_price_micro_per_kwh)}."
+            )
+        return f"{rule} The second stage, at the mean price, found nothing more."

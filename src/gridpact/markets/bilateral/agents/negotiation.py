@@ -1,0 +1,108 @@
+"""How simulated members find each other and agree, the day before delivery.
+
+Sellers publish what they ask. Those who ask least and buyers who bid most talk first. Both give way
+by the same amount, so they meet in the middle, and contract what both expect in the same slots.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from gridpact.markets.bilateral.rules import price_band
+from gridpact.simulation.agents import quotes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.core.model import Member, Slot, SlotPrices
+    from gridpact.core.quantize import IntArray
+
+BUYERS_MAX, SELLERS_MAX = 32, 5
+"""Contracts that a seller, and that a buyer, signs for the same slots."""
+CONTRACT_MIN_WH = 100
+"""Nobody signs for less."""
+
+
+class Agreed(NamedTuple):
+    """Terms that two members have come to."""
+
+    seller: int
+    """Row of the member."""
+    buyer: int
+    price_micro_per_kwh: int
+    first: int
+    """Place of the first slot in which something is delivered, among those talked about."""
+    energy_wh: tuple[int, ...]
+    """From that slot on."""
+
+
+def asked_prices(
+    members: Sequence[Member],
+    expected_wh: IntArray,
+    prices: SlotPrices,
+    slot: Slot,
+    seed: int,
+) -> dict[int, int]:
+    """Return what members with energy to sell ask for it, by row; arguments as of `negotiate`."""
+    band = price_band(prices)
+    offers = _quotes(members, np.maximum(expected_wh, 0), 1, prices, slot, seed)
+    return {row: min(max(price, band.start), band.stop - 1) for row, price in offers.items()}
+
+
+def negotiate(
+    members: Sequence[Member],
+    expected_wh: IntArray,
+    offers: Mapping[int, int],
+    prices: SlotPrices,
+    slot: Slot,
+    seed: int,
+) -> Iterator[Agreed]:
+    """Yield the contracts that members sign for slots with the same prices.
+
+    Args:
+        expected_wh: shape (M, slots), what each dares to contract, + to sell.
+        offers: prices that sellers have published, by row.
+        prices: of all these slots.
+        slot: the first of them; chance is drawn for it.
+    """
+    offered_wh, wanted_wh = np.maximum(expected_wh, 0), np.maximum(-expected_wh, 0)
+    bids = _quotes(members, wanted_wh, -1, prices, slot, seed)
+    sellers = sorted(offers, key=lambda row: (offers[row], members[row].participant_id))
+    buyers = sorted(bids, key=lambda row: (-bids[row], members[row].participant_id))
+    band = price_band(prices)
+    partners = dict.fromkeys(buyers, 0)
+    for seller in sellers:
+        signed = 0
+        for buyer in buyers:
+            if signed == BUYERS_MAX:
+                break
+            if buyer == seller or partners[buyer] == SELLERS_MAX or offers[seller] > bids[buyer]:
+                continue
+            energy_wh = np.minimum(offered_wh[seller], wanted_wh[buyer])
+            if energy_wh.sum() < CONTRACT_MIN_WH:
+                continue
+            price = min(max((offers[seller] + bids[buyer]) // 2, band.start), band.stop - 1)
+            offered_wh[seller] -= energy_wh
+            wanted_wh[buyer] -= energy_wh
+            signed += 1
+            partners[buyer] += 1
+            slots = np.flatnonzero(energy_wh)
+            first, last = int(slots[0]), int(slots[-1])
+            yield Agreed(seller, buyer, price, first, tuple(energy_wh[first : last + 1].tolist()))
+
+
+def _quotes(
+    members: Sequence[Member],
+    energy_wh: IntArray,
+    sign: int,
+    prices: SlotPrices,
+    slot: Slot,
+    seed: int,
+) -> dict[int, int]:
+    """Return what those with energy to sell want, or those with a need bid, by row."""
+    rows = np.flatnonzero(energy_wh.sum(axis=1) >= CONTRACT_MIN_WH).tolist()
+    made = quotes([members[row] for row in rows], [sign] * len(rows), prices, slot, seed)
+    by_name = {quote.participant_id: quote.price_micro_per_kwh for quote in made}
+    return {row: by_name[members[row].participant_id] for row in rows if by_name}

@@ -1,0 +1,75 @@
+"""At `cleared` the deals of a slot get numbers and public sums.
+
+From then on they are contracts as in any market, which the grid may curtail.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+import msgspec
+
+from gridpact.core.model import Contract, Phase, Side, SlotContracts, SlotState
+from gridpact.core.units import money_nano
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import position_group, position_key
+from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
+from gridpact.markets.bilateral.terms import SlotDeals
+
+
+def clear_slot(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
+    """Assign numbers to the deals of a slot in the order in which they took effect.
+
+    Returns:
+        The slot with its public totals, in phase `cleared`.
+    """
+    held = {
+        owner_of(key): draft.require(key, SlotDeals).deals
+        for key in draft.group(position_group("deals", market.market, start_s))
+    }
+    sold = [deal for deals in held.values() for deal in deals if deal.side == Side.OFFER]
+    sold.sort(key=lambda deal: (deal.phase, deal.submitted_ms, deal.contract))
+    numbers = {deal.contract: number for number, deal in enumerate(sold)}
+    fee = slot.tariff.network_fee_micro_per_kwh
+    contracts: dict[str, list[Contract]] = defaultdict(list)
+    for owner, deals in held.items():
+        for deal in sorted(deals, key=lambda deal: numbers[deal.contract]):
+            number, price = numbers[deal.contract], deal.price_micro_per_kwh
+            contracts[owner].append(
+                contract_of(number, deal.side, deal.counterparty, deal.energy_wh, price, fee)
+            )
+    for owner, mine in contracts.items():
+        escrow = sum(deal.escrow_nano for deal in held[owner])
+        key = position_key("contracts", owner, market.market, start_s)
+        draft.put(key, SlotContracts(escrow, mine))
+    sold_wh = sum(deal.energy_wh for deal in sold)
+    turnover_nano = sum(money_nano(deal.price_micro_per_kwh, deal.energy_wh) for deal in sold)
+    return msgspec.structs.replace(
+        slot,
+        phase=Phase.CLEARED,
+        orders=len(sold),
+        trades=len(sold),
+        traded_wh=sold_wh,
+        turnover_nano=turnover_nano,
+        reference_price_micro_per_kwh=(turnover_nano // sold_wh if sold_wh else NO_REFERENCE_PRICE),
+    )
+
+
+def contract_of(
+    trade: int, side: Side, counterparty: str, energy_wh: int, price: int, fee: int
+) -> Contract:
+    """Return one side's copy of a contract; price and fee in micro-currency per kWh."""
+    return Contract(
+        trade=trade,
+        side=side,
+        stage=1,
+        counterparty=counterparty,
+        order_nonce=0,
+        energy_wh=energy_wh,
+        price_sum_micro_per_kwh=2 * price,
+        payment_nano=money_nano(price, energy_wh),
+        fee_nano=money_nano(fee, energy_wh) if side == Side.BID else 0,
+        curtailed_wh=0,
+        bound_by="",
+    )

@@ -1,0 +1,139 @@
+"""Contracts between two members from CSV: who sells how much to whom, when, and at what price."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, tzinfo
+from pathlib import Path
+
+from gridpact.core.errors import InputError, shown
+from gridpact.core.model import IntervalLabel, SlotTariff
+from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.markets.bilateral.rules import price_band
+from gridpact.markets.order_book.io import ENERGY, PRICE
+
+START, SELLER, BUYER = NAMES = ("start", "seller", "buyer")
+CURTAILED = {"curtailed_wh": 1, "curtailed_kwh": WH_PER_KWH}
+OPTIONAL = {"curtailed": CURTAILED}
+NUMBER = "number"
+INTERVAL_S = 3600
+
+
+@dataclass(frozen=True, slots=True)
+class FileContract:
+    """One row."""
+
+    where: str
+    """File and line, for people."""
+    label: str
+    """The start as the file writes it."""
+    start_s: int
+    seller: str
+    buyer: str
+    energy_wh: int
+    price_micro_per_kwh: int
+    curtailed_wh: int
+    number: str = ""
+    """Tells contracts apart that are otherwise the same."""
+
+
+def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileContract]:
+    """Read a file of contracts.
+
+    Args:
+        tariff: outside the market; both sides must gain by each price.
+        zone: of times without an offset.
+    Raises:
+        InputError: all that is wrong with the file, by line.
+    """
+    table = open_table(path, landmarks=NAMES)
+    columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, OPTIONAL)
+    complaints = Complaints(path.name, table.place)
+    texts = [*NAMES, *([NUMBER] if table.place_of(NUMBER) >= 0 else [])]
+    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], complaints)
+    rows = _Rows(complaints, texts, columns, tariff, zone)
+    times = rows.clock.times(frame["0"]).tolist()
+    found = [
+        rows.read(line, time_s, [text.strip() for text in fields])
+        for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
+    ]
+    if not found:
+        complaints.note_file("has no rows; give one for each contract and interval")
+    if complaints.count:
+        raise InputError(complaints.problems())
+    return sorted((one for one in found if one is not None), key=lambda one: one.start_s)
+
+
+class _Rows(RowReader):
+    def __init__(
+        self,
+        complaints: Complaints,
+        texts: Sequence[str],
+        columns: Mapping[str, tuple[str, int]],
+        tariff: SlotTariff,
+        zone: tzinfo,
+    ) -> None:
+        super().__init__(complaints, columns)
+        self._texts, self._prices = texts, price_band(tariff)
+        self._zone = zone
+        self.clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
+        self._lines: dict[tuple[object, ...], int] = {}
+        """By all that a contract says, the line that said it first."""
+
+    def read(self, line: int, time_s: int, fields: Sequence[str]) -> FileContract | None:
+        """Return one contract, or None; `time_s` is its start or a mark of the clock."""
+        texts = dict(zip(self._texts, fields, strict=False))
+        numbers = dict(zip(self.columns, fields[len(texts) :], strict=True))
+        label, seller, buyer = (texts[name] for name in NAMES)
+        before = self.complaints.count
+        start_s = self._start_s(line, label, time_s) if time_s < 0 else time_s
+        if not seller or not buyer or seller == buyer:
+            self.note(line, f"is between {shown(seller)} and {shown(buyer)}; name two members")
+        energy_wh = self.number(line, "energy", numbers["energy"], 1, QUANTITY_MAX)
+        lowest, highest = self._prices.start, self._prices.stop - 1
+        remedy = "between these both sides gain"
+        price = self.number(line, "price", numbers["price"], lowest, highest, remedy)
+        curtailed_wh = 0
+        if numbers.get("curtailed"):
+            curtailed_wh = self.number(line, "curtailed", numbers["curtailed"], 0, energy_wh)
+        if self.complaints.count > before:
+            return None
+        number = texts.get(NUMBER, "")
+        terms = (start_s, seller, buyer, energy_wh, price, curtailed_wh, number)
+        first = self._lines.setdefault(terms, line)
+        if first != line:
+            message = (
+                f"says the same as {self.complaints.unit} {first}; remove one of them, or, if "
+            )
+            message += f"both are contracts, tell them apart in a column {NUMBER!r}"
+            self.note(line, message)
+        where = self.complaints.place(line)
+        return FileContract(
+            where, label, start_s, seller, buyer, energy_wh, price, curtailed_wh, number
+        )
+
+    def _start_s(self, line: int, label: str, mark: int) -> int:
+        """Return the one instant that a label near a change of clocks can be."""
+        if mark == NOT_A_TIME:
+            self.note(line, f"start {shown(label)} is no time; write 2024-06-01 00:15")
+            return 0
+        instants, _ = self.clock.candidates(mark, INTERVAL_S)
+        if len(instants) == 1:
+            return instants[0]
+        if instants:
+            both = " or ".join(
+                datetime.fromtimestamp(instant, self._zone).isoformat(timespec="minutes")
+                for instant in instants
+            )
+            self.note(
+                line, f"start {shown(label)} comes twice, as clocks are set back; write {both}"
+            )
+        else:
+            message = f"start {shown(label)} does not exist: clocks jump over it"
+            self.note(line, f"{message}; correct it, or name the zone of the file's times")
+        return 0

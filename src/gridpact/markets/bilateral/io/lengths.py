@@ -1,0 +1,113 @@
+"""How long contracts of a file last, and readings added up to that.
+
+Neither file says how long its intervals are; times from one start to the next do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from math import gcd
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import IntArray
+    from gridpact.markets.bilateral.io.contracts import FileContract
+    from gridpact.markets.sharing.io.energies import Energies
+
+LONGEST_S = 3600
+"""A contract of several hours has a row for each."""
+MINUTE_S = 60
+OPTION = "--contract-minutes"
+
+
+def added_up(
+    contracts: Sequence[FileContract], metered: Energies, length_s: int | None
+) -> tuple[Energies, int]:
+    """Add up readings that are shorter than contracts.
+
+    Args:
+        contracts: of one file, at least one, by start.
+        metered: what each member's meters saw.
+        length_s: of each contract; None to find it from their starts.
+    Returns:
+        energies of intervals as long as the contracts, and how many readings each has. Who lacks
+        one of them counts as not metered in that interval.
+    Raises:
+        InputError: the lengths do not fit, or contracts do not say theirs.
+    """
+    if len(metered.starts_s) < 2:
+        return metered, 1  # nothing tells how long a lone reading is
+    reading_s = _step_s(metered.starts_s)
+    reading = f"a reading of {_minutes(reading_s)} minutes"
+    remedy = "correct the time, or give readings that are as long as contracts, or shorter"
+    _check_starts(contracts, int(metered.starts_s[0]), reading_s, reading, remedy)
+    if length_s is None:
+        length_s = _length_s(contracts, reading_s)
+    elif length_s % reading_s:
+        message = f"{_minutes(length_s)} is no multiple of {reading} in {metered.file}; correct it"
+        raise InputError([Problem(OPTION, message)])
+    else:
+        contract = f"a contract of {_minutes(length_s)} minutes"
+        remedy = f"correct the time, or {OPTION}"
+        _check_starts(contracts, contracts[0].start_s, length_s, contract, remedy)
+    readings = length_s // reading_s
+    if readings == 1:
+        return metered, 1
+    return _sums(metered, contracts[0].start_s, length_s, readings), readings
+
+
+def _length_s(contracts: Sequence[FileContract], reading_s: int) -> int:
+    """Return how long contracts last, if two of them follow each other or readings leave no doubt.
+
+    Raises:
+        InputError: they may last as long as a reading, or as several.
+    """
+    starts_s = np.unique(np.array([one.start_s for one in contracts], dtype=np.int64))
+    length_s = _step_s(starts_s)
+    if length_s in (reading_s, *np.diff(starts_s).tolist()):
+        return length_s
+    message = f"may last {_minutes(reading_s)} minutes, as readings do, or {_minutes(length_s)}, "
+    message += f"and no contract follows right after another; add {OPTION} {_minutes(length_s)}, "
+    message += "or what is true"
+    raise InputError([Problem(contracts[0].where, message)])
+
+
+def _step_s(starts_s: IntArray) -> int:
+    """Return the greatest length, up to an hour, that divides all times between starts."""
+    return gcd(LONGEST_S, *np.diff(starts_s).tolist())
+
+
+def _check_starts(
+    contracts: Sequence[FileContract], first_s: int, length_s: int, what: str, remedy: str
+) -> None:
+    """Refuse contracts that start inside one of the intervals that follow each other."""
+    for one in contracts:
+        if (one.start_s - first_s) % length_s:
+            message = f"starts at {one.label}, inside {what}; {remedy}"
+            raise InputError([Problem(one.where, message)])
+
+
+def _minutes(seconds: int) -> str:
+    return f"{seconds / MINUTE_S:g}"
+
+
+def _sums(metered: Energies, start_s: int, length_s: int, readings: int) -> Energies:
+    """Return sums of intervals that begin `length_s` apart, one of them at `start_s`."""
+    numbers = (metered.starts_s - start_s) // length_s
+    _, first = np.unique(numbers, return_index=True)
+    counts = np.add.reduceat(metered.present.astype(np.int64), first, axis=0)
+    return replace(
+        metered,
+        starts_s=start_s + numbers[first] * length_s,
+        labels=[metered.labels[row] for row in first.tolist()],
+        amounts={
+            name: np.add.reduceat(amounts, first, axis=0)
+            for name, amounts in metered.amounts.items()
+        },
+        present=counts == readings,
+    )

@@ -1,0 +1,65 @@
+"""Keys of a scenario file that contracts between two members have."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, QUANTITY_MAX
+from gridpact.markets.bilateral.rules import (
+    DEFAULT_RULES,
+    PENALTIES,
+    BilateralRules,
+    FineMode,
+    JointDefault,
+    PenaltyRules,
+    Split,
+)
+from gridpact.markets.bilateral.settings import CONTRACT_PERCENT, Dealing
+from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
+
+if TYPE_CHECKING:
+    from gridpact.energy.tables.toml_table import TableReader
+
+SPLITS = {"first": Split.FIRST, "pro-rata": Split.PRO_RATA}
+FINES = {"scaled": FineMode.SCALED, "points": FineMode.POINTS}
+JOINT_DEFAULTS = {"shared": JointDefault.SHARED, "free": JointDefault.FREE}
+NANO_PER_MICRO = NANO_PER_CURRENCY // MICRO_PER_CURRENCY
+FEE_MAX_MICRO = 10**9
+PERMILLE_MAX = 100_000
+"""A hundred times the loss."""
+
+
+class BilateralSettings(SettingsReader):
+    """[market] with split, fees and penalties."""
+
+    scored = True
+    any_prices = True
+
+    def market(self, market: TableReader, agents: TableReader) -> Dealing:
+        """Read how contracts are taken, and what becomes of those that nobody keeps."""
+        market.refuse(OF_ORDERS, "members sign contracts with each other and place no orders")
+        most = DEFAULT_RULES.contracts_per_slot
+        fee_micro = market.integer("handling_fee_micro", 0, FEE_MAX_MICRO, default=0)
+        return Dealing(
+            BilateralRules(
+                contracts_per_slot=market.integer("contracts_per_slot", 1, 1000, default=most),
+                handling_fee_nano=fee_micro * NANO_PER_MICRO,
+                split=market.choice("split", SPLITS, default="first"),
+                penalties=PenaltyRules(
+                    fine=market.choice("fine", FINES, default="scaled"),
+                    fine_permille=_permille(market, "fine_permille", PENALTIES.fine_permille),
+                    floor_permille=_permille(
+                        market, "fine_floor_permille", PENALTIES.floor_permille
+                    ),
+                    joint_default=market.choice("joint_default", JOINT_DEFAULTS, default="shared"),
+                ),
+                scored_pair_wh=market.integer(
+                    "scored_pair_wh", 1, QUANTITY_MAX, default=DEFAULT_RULES.scored_pair_wh
+                ),
+            ),
+            market.integer("contract_percent", 1, 100, default=CONTRACT_PERCENT),
+        )
+
+
+def _permille(market: TableReader, key: str, default: int) -> int:
+    return market.integer(key, 0, PERMILLE_MAX, default=default)

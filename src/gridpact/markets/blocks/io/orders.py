@@ -1,0 +1,241 @@
+"""Quotes and blocks of a day from a table, one order a row."""
+
+from __future__ import annotations
+
+import csv
+import io
+from dataclasses import dataclass
+from datetime import UTC
+from difflib import get_close_matches
+from math import gcd
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.core.errors import InputError, closest, shown
+from gridpact.core.files import write_atomically
+from gridpact.core.model import IntervalLabel, Side
+from gridpact.core.spreadsheets import cell_text
+from gridpact.core.units import QUANTITY_MAX, money_nano
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.row_tables import filled_rows, number_columns
+from gridpact.energy.tables.timestamps import Clock
+from gridpact.markets.blocks.clearing import Block, Choice, Day
+from gridpact.markets.blocks.ladder import Ladder, SlotQuote
+from gridpact.markets.order_book.io import ENERGY, PRICE, OrderReader, slot_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
+
+
+NAMES = ("order_id", "slot", "side")
+WHOLE, LATER, PARENT = OF_BLOCKS = ("whole", "later_slots", "parent")
+ANSWERS = {"yes": True, "no": False, "": False}
+MISSPELT = 0.75
+"""Likeness from which on a column is taken for one of these; `participant` is no `parent`."""
+SLOTS_MAX = 4096
+PLACEMENTS_MAX = 100_000
+"""Ways in which all blocks together can begin. Beyond it one linear programme takes minutes."""
+
+
+class FileOrder(NamedTuple):
+    """One row."""
+
+    line: int
+    order_id: str
+    slot: int
+    """Number, or start in seconds since 1970."""
+    side: Side
+    price_micro_per_kwh: int
+    energy_wh: list[int]
+    """Slot by slot."""
+    whole: bool
+    later_slots: int
+    parent: str
+
+    @property
+    def slots(self) -> int:
+        """How many slots it may trade in."""
+        return len(self.energy_wh) + self.later_slots
+
+
+@dataclass(frozen=True, slots=True)
+class FileDay:
+    """All orders of a file, which clear together."""
+
+    day: Day
+    slots: list[str]
+    """What the file calls them."""
+    blocks: list[FileOrder]
+    """By place in the day."""
+    quotes: list[list[FileOrder]]
+    """Those in each slot, as its ladder has them."""
+
+
+def read_day(path: Path) -> FileDay:
+    """Read a file of orders.
+
+    Raises:
+        InputError: all that is wrong with the file, by line.
+    """
+    table = open_table(path, landmarks=NAMES)
+    columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, {})
+    complaints = Complaints(path.name, table.place)
+    texts = [*NAMES, *(name for name in OF_BLOCKS if table.place_of(name) >= 0)]
+    absent = [name for name in OF_BLOCKS if name not in texts]
+    for name in table.header:
+        if get_close_matches(name, absent, cutoff=MISSPELT):
+            complaints.note_file(f"column {shown(name)} is not known{closest(name, absent)}")
+    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], complaints)
+    rows = _Rows(complaints, columns)
+    times = Clock(UTC, IntervalLabel.START, 0).times(frame["1"]).tolist()
+    names = (*texts, *columns)
+    orders = [
+        rows.read(line, time_s, dict(zip(names, (text.strip() for text in fields), strict=True)))
+        for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
+    ]
+    found = [order for order in orders if order is not None]
+    if not orders:
+        complaints.note_file("has no orders; give each a row")
+    if not complaints.count:
+        _check_links(found, complaints)
+    if complaints.count:
+        raise InputError(complaints.problems())
+    day = _day(found, rows.in_time, complaints)
+    if complaints.count:
+        raise InputError(complaints.problems())
+    return day
+
+
+class _Rows(OrderReader):
+    def read(self, line: int, time_s: int, texts: Mapping[str, str]) -> FileOrder | None:
+        """Return one order; None where something is wrong."""
+        before = self.complaints.count
+        side = self.side(line, texts)
+        energy_wh = [
+            self.number(line, "energy", text, 1, QUANTITY_MAX)
+            for text in texts["energy"].split() or [""]
+        ]
+        price = self.number(line, "price", texts["price"], 0, QUANTITY_MAX)
+        whole = ANSWERS.get(texts.get(WHOLE, "").casefold())
+        if whole is None:
+            self.note(line, f"{WHOLE} {shown(texts[WHOLE])} is not allowed; write yes or no")
+        later, parent = texts.get(LATER, "") or "0", texts.get(PARENT, "")
+        if not later.isdecimal() or int(later) >= SLOTS_MAX:
+            self.note(line, f"{LATER} {shown(later)} is not allowed; allowed: 0 to {SLOTS_MAX - 1}")
+            later = "0"
+        if whole is False and (parent or int(later)):
+            message = f"may begin later or have a parent only if it trades whole; write {WHOLE} yes"
+            self.note(line, message)
+        slot = self._slot(line, time_s, texts["slot"])
+        if self.complaints.count > before:
+            return None
+        return FileOrder(
+            line, texts["order_id"], slot, side, price, energy_wh, bool(whole), int(later), parent
+        )
+
+    def _slot(self, line: int, time_s: int, text: str) -> int:
+        """Return number or start of a slot; a file has one of both."""
+        number = int(text) if text.isdecimal() and len(text) < 10 else None
+        if number is None and time_s < 0:
+            self.note(line, f"slot {shown(text)} is neither a number nor a time in UTC")
+            return 0
+        self.one_form(line, text, in_time=number is None)
+        return time_s if number is None else number
+
+
+def _check_links(orders: Sequence[FileOrder], complaints: Complaints) -> None:
+    """Note parents that are no blocks, and blocks that are their own parents in the end."""
+    blocks = {order.order_id: order for order in orders if order.whole}
+    for order in orders:
+        if not order.parent:
+            continue
+        if order.parent not in blocks:
+            hint = closest(order.parent, list(blocks))
+            message = f"parent {shown(order.parent)} is no order that trades whole{hint}"
+            complaints.note(order.line, message)
+            continue
+        above = [order.order_id]
+        while (parent := blocks[above[-1]].parent) in blocks and parent not in above:
+            above.append(parent)
+        if parent == order.order_id:
+            message = f"is its own parent: {' -> '.join([*above, parent])}; remove one of these"
+            complaints.note(order.line, message)
+
+
+def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complaints) -> FileDay:
+    """Put orders into the slots of one day, those without an order included."""
+    first = min(order.slot for order in orders)
+    step = gcd(*(order.slot - first for order in orders)) if in_time else 1
+    if not step:
+        if any(order.slots > 1 for order in orders):
+            complaints.note_file("has one time only, so nobody knows when its slot ends; number it")
+        step = 1
+    count = max((order.slot - first) // step + order.slots for order in orders)
+    placements = sum(order.later_slots + 1 for order in orders if order.whole)
+    if count > SLOTS_MAX:
+        complaints.note_file(f"goes over {count} slots; allowed: up to {SLOTS_MAX}")
+    if placements > PLACEMENTS_MAX:
+        message = f"has blocks that can begin in {placements} ways; allowed: up to {PLACEMENTS_MAX}"
+        complaints.note_file(f"{message}; lower {LATER}")
+    if complaints.count:
+        return FileDay(Day([], []), [], [], [])
+    blocks = [order for order in orders if order.whole]
+    places = {order.order_id: place for place, order in enumerate(blocks)}
+    quotes: list[list[FileOrder]] = [[] for _ in range(count)]
+    rows: list[list[SlotQuote]] = [[] for _ in range(count)]
+    for order in orders:
+        if not order.whole:
+            for slot, energy_wh in enumerate(order.energy_wh, (order.slot - first) // step):
+                quotes[slot].append(order)
+                rows[slot].append((order.side, order.price_micro_per_kwh, energy_wh))
+    prices = [order.price_micro_per_kwh for order in orders]
+    band = range(min(prices), max(prices) + 1)
+    day = Day(
+        [Ladder(row, band) for row in rows],
+        [
+            Block(
+                order.side,
+                order.price_micro_per_kwh,
+                (order.slot - first) // step,
+                order.energy_wh,
+                order.later_slots,
+                places.get(order.parent),
+            )
+            for order in blocks
+        ],
+    )
+    slots = range(first, first + count * step, step)
+    return FileDay(day, [slot_name(slot, in_time=in_time) for slot in slots], blocks, quotes)
+
+
+def write_traded(path: Path, found: FileDay, choice: Choice) -> None:
+    """Write what every order trades in each slot; the old file stays until all is written.
+
+    Raises:
+        StoreError: the file cannot be written.
+    """
+    text = io.StringIO(newline="")
+    text.write("order_id,slot,side,energy_wh,price_micro_per_kwh,payment_nano\n")
+    writer = csv.writer(text, lineterminator="\n")
+    for slot, order, energy_wh in traded(found, choice):
+        price = choice.cleared.prices_micro_per_kwh[slot]
+        names = cell_text(order.order_id), found.slots[slot], order.side.name.lower()
+        writer.writerow((*names, energy_wh, price, money_nano(price, energy_wh)))
+    write_atomically(path, text.getvalue().encode())
+
+
+def traded(found: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
+    """Return slot, order and energy of all that is traded, slot by slot, blocks first."""
+    begins = {one.block: one.later_slots for one in choice.accepted}
+    parts: list[list[tuple[int, FileOrder, int]]] = [[] for _ in found.slots]
+    for place, later in begins.items():
+        block = found.day.blocks[place]
+        for slot, energy_wh in enumerate(block.energy_wh, block.first + later):
+            parts[slot].append((slot, found.blocks[place], energy_wh))
+    for slot, ladder in enumerate(found.day.slots):
+        yield from parts[slot]
+        filled_wh = ladder.filled_wh(choice.cleared.blocks_wh[slot])
+        for order, energy_wh in zip(found.quotes[slot], filled_wh, strict=True):
+            if energy_wh:
+                yield slot, order, energy_wh

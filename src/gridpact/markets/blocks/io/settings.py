@@ -1,0 +1,23 @@
+"""Keys of a scenario file that a market of blocks does not have."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.simulation.scenario.market_settings import SettingsReader
+
+if TYPE_CHECKING:
+    from gridpact.energy.tables.toml_table import TableReader
+
+
+class BlockSettings(SettingsReader):
+    """[market] as it is, less what has no meaning."""
+
+    any_prices = True
+
+    def market(self, market: TableReader, agents: TableReader) -> None:
+        """Refuse keys of markets that clear slot by slot."""
+        market.refuse(("tie",), "equal prices share in proportion to energy")
+        message = "meters decide what trades come to, and nothing is held for them"
+        market.refuse(("sealed_deposit_micro", "settlement"), message)
+        market.refuse(("fee_payer", "gates"), "buyers pay the network fee, and slots have one gate")

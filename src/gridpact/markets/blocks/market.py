@@ -1,0 +1,50 @@
+"""Blocks as a mechanism of the ledger.
+
+open --orders--> closed --proposals--> cleared --> delivered --> metered --> settled --> final
+"""
+
+from __future__ import annotations
+
+from gridpact.core.model import Phase, Role
+from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.rules.interfaces import KindRule, Mechanism
+from gridpact.ledger.rules.keys import Leaf, of_slot
+from gridpact.ledger.rules.metered_settlement import MeteredMarket
+from gridpact.ledger.rules.slots import advance
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.blocks.orders import cancel, place_block, place_quotes
+from gridpact.markets.blocks.settlement import clear_slot, divide, propose, residual_wh
+from gridpact.markets.blocks.terms import (
+    BestProposal,
+    BlockRules,
+    PlacedOrders,
+    Position,
+    SlotOutcome,
+)
+
+_METERED = MeteredMarket(divide, archived=("placed", "positions", "readings", "parts"))
+_STEPS = _METERED.steps(
+    (Phase.CLOSED, advance(Phase.CLOSED)),
+    (Phase.CLEARED, clear_slot),
+)
+BLOCKS = Mechanism(
+    name="blocks",
+    rules=BlockRules,
+    steps=lambda _: _STEPS,
+    cancel=cancel,
+    residual_wh=residual_wh,
+    purchases_wh=_METERED.purchases_wh,
+    sales=_METERED.sales,
+    any_tariff=lambda _: True,
+    kinds={
+        Kind.SLOT_QUOTES: KindRule(Role.MEMBER, place_quotes, since=5),
+        Kind.BLOCK_ORDER: KindRule(Role.MEMBER, place_block, since=5),
+        Kind.BLOCK_PROPOSAL: KindRule(Role.OPERATOR | Role.VALIDATOR, propose, since=5),
+    },
+    leaves=(
+        Leaf("placed", PlacedOrders, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf("positions", Position, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf("proposal", BestProposal, Privacy.PUBLIC),
+        Leaf("outcome", SlotOutcome, Privacy.PUBLIC),
+    ),
+)

@@ -1,0 +1,107 @@
+"""What reports say of blocks: which were accepted, when they begin, and at what price."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.text.amounts import counted, fixed, kwh_text, money_with_code
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import start_text, zone_of
+from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.markets.blocks.outcome import BlockOutcome, BlockResult
+from gridpact.simulation.reports.market import MarketReport
+from gridpact.simulation.reports.names import labels_of, member_name
+from gridpact.simulation.reports.page.elements import Heading, Section, rest_note, wide_table
+
+if TYPE_CHECKING:
+    from gridpact.core.model import RunResult
+    from gridpact.simulation.reports.timeline import Timeline
+
+BLOCKS_SHOWN = 200
+
+
+class BlockReport(MarketReport):
+    """Blocks beside what all markets have."""
+
+    why_worse = "readings came later than the day was settled"
+
+    def __init__(self, result: RunResult) -> None:
+        super().__init__(result)
+        if not isinstance(result.own, BlockOutcome):
+            raise InvariantError("this run is of another market")
+        self.days = result.own.days
+        self.blocks = [block for day in self.days for block in day.blocks]
+
+    def facts(self) -> dict[str, str]:
+        """Add how many blocks were accepted, and whether another choice could be better."""
+        accepted = [block for block in self.blocks if block.accepted_s is not None]
+        words = (
+            f"{len(accepted)} of {counted(len(self.blocks), 'block')} accepted, "
+            f"{kwh_text(sum(block.energy_wh for block in accepted))} kWh"
+        )
+        if missed := sum(block.regretted for block in self.blocks):
+            words += f"; {missed} rejected although the prices were good enough"
+        if gap_nano := sum(day.gap_nano for day in self.days):
+            most = money_with_code(gap_nano, self.currency)
+            words += f"; another choice would gain at most {most} more"
+        return super().facts() | {"Blocks": words}
+
+    def details(self, timeline: Timeline) -> list[Section]:
+        """Write what became of each block."""
+        return [Section("blocks", "Blocks", self._table())]
+
+    def words(self) -> dict[str, str]:
+        """Explain blocks and why some are rejected."""
+        return super().words() | {
+            "Block": "Energy of several slots that trades whole or not at all, for a load that "
+            "cannot pause.",
+            "Rejected although the prices were good enough": "Accepting a block moves the prices, "
+            "and then it may lose, or others would.",
+        }
+
+    def summary(self) -> dict[str, object]:
+        """Give every block, by day."""
+        return {
+            "block_days": [
+                {"slot_start_s": day.start_s, "gain_nano": day.gain_nano, "gap_nano": day.gap_nano}
+                for day in self.days
+            ],
+            "blocks": [asdict(block) | {"side": block.side.name.lower()} for block in self.blocks],
+        }
+
+    def _table(self) -> Html:
+        if not self.blocks:
+            return tag("p", "Nobody had a load that can wait and cannot pause.")
+        headings = (
+            Heading("Member", holds="words"),
+            Heading("Energy", "kWh"),
+            Heading("Could begin", holds="time"),
+            Heading("to", holds="time"),
+            Heading("Begins", holds="time"),
+            Heading("Limit", f"{self.currency}/kWh"),
+            Heading("Mean price", f"{self.currency}/kWh"),
+        )
+        rows = [self._row(block) for block in self.blocks[:BLOCKS_SHOWN]]
+        rest = rest_note(BLOCKS_SHOWN, len(self.blocks), "run.json has all")
+        words = "Loads that can wait and cannot pause. Those of rejected blocks ran on grid energy."
+        return joined(tag("p", words), wide_table("Blocks", headings, rows), rest)
+
+    def _row(self, block: BlockResult) -> tuple[str, ...]:
+        zone = zone_of(self.result.scenario.time_zone)
+        begins, price = "rejected", ""
+        if block.accepted_s is not None:
+            begins = start_text(block.accepted_s, zone)
+            price = fixed(block.paid_nano, block.energy_wh * MICRO_PER_CURRENCY, 4)
+        elif block.regretted:
+            begins = "rejected, price was good enough"
+        return (
+            member_name(block.participant_id, labels_of(self.result)),
+            kwh_text(block.energy_wh),
+            start_text(block.earliest_s, zone),
+            start_text(block.latest_s, zone),
+            begins,
+            fixed(block.price_micro_per_kwh, MICRO_PER_CURRENCY, 4),
+            price,
+        )

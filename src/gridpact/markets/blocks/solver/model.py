@@ -1,0 +1,141 @@
+"""A day as a linear programme in which blocks may trade in part."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import accumulate
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.model import Side
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.core.quantize import FloatArray
+    from gridpact.markets.blocks.clearing import Day
+
+
+class Relaxed(NamedTuple):
+    """The best way to trade blocks in part."""
+
+    gain_nano: float
+    shares: FloatArray
+    """Of each placement, 0 to 1."""
+    prices_micro_per_kwh: list[int]
+    """Of each slot, rounded."""
+
+
+class Programme:
+    """The programme of a day; placements can be ruled out or required.
+
+    One column for each placement of a block, one for each step of a slot's ladder that blocks can
+    reach. One row for each slot, whose steps give what blocks take, and one for each block, which
+    trades once and only with its parent.
+
+    Raises:
+        InputError: HiGHS is not installed.
+    """
+
+    def __init__(self, day: Day) -> None:
+        highspy = load_solver()
+        self._optimal = highspy.HighsModelStatus.kOptimal
+        self.firsts = [0, *accumulate(block.later_slots + 1 for block in day.blocks)]
+        """First column of each block, with one for each start, and one after the last."""
+        self._slots = len(day.slots)
+        self._base_nano = 0
+        """Gain at the foot of all steps."""
+        self._fixed: list[int] = []
+        self._model = highspy.Highs()
+        for option, value in (("output_flag", False), ("threads", 1), ("solver", "simplex")):
+            self._model.setOptionValue(option, value)
+        self._model.passModel(self._programme(highspy, day))
+
+    def _programme(self, highspy: Any, day: Day) -> Any:
+        entries: list[tuple[int, int, float]] = []
+        """(column, row, value)"""
+        costs, widths = [], []
+        taken_wh, given_wh = [0] * self._slots, [0] * self._slots
+        placements = [
+            (place, later)
+            for place, block in enumerate(day.blocks)
+            for later in range(block.later_slots + 1)
+        ]
+        children: dict[int | None, list[int]] = defaultdict(list)
+        for place, block in enumerate(day.blocks):
+            children[block.parent].append(place)
+        for column, (place, later) in enumerate(placements):
+            block = day.blocks[place]
+            worth_nano = block.limit_nano if block.side == Side.BID else -block.limit_nano
+            costs.append(-worth_nano / NANO_PER_CURRENCY)
+            widths.append(1.0)
+            for slot, wh in enumerate(block.taken_wh, block.first + later):
+                taken_wh[slot] += max(0, wh)
+                given_wh[slot] += max(0, -wh)
+                entries.append((column, slot, -wh / WH_PER_KWH))
+            entries.append((column, self._slots + place, 1.0))
+            entries += [(column, self._slots + child, -1.0) for child in children[place]]
+        feet = []
+        for slot, ladder in enumerate(day.slots):
+            low = max(0, ladder.bids_wh - given_wh[slot])
+            high = min(ladder.heights_wh[-1], ladder.bids_wh + taken_wh[slot])
+            point = ladder.at(low - ladder.bids_wh)
+            self._base_nano += 0 if point is None else point.gain_nano
+            feet.append((ladder.bids_wh - low) / WH_PER_KWH)
+            for step, price in enumerate(ladder.prices):
+                begin, end = ladder.heights_wh[step : step + 2]
+                width_wh = min(end, high) - max(begin, low)
+                if width_wh > 0:
+                    entries.append((len(costs), slot, 1.0))
+                    costs.append(price / MICRO_PER_CURRENCY)
+                    widths.append(width_wh / WH_PER_KWH)
+        programme = highspy.HighsLp()
+        programme.num_col_, programme.num_row_ = len(costs), self._slots + len(day.blocks)
+        programme.col_cost_ = np.array(costs)
+        programme.col_lower_, programme.col_upper_ = np.zeros(len(costs)), np.array(widths)
+        once = [float(block.parent is None) for block in day.blocks]
+        programme.row_lower_ = np.array([*feet, *(-np.inf for _ in once)])
+        programme.row_upper_ = np.array([*feet, *once])
+        columns, rows, values = zip(*sorted(entries), strict=True)
+        programme.a_matrix_.format_ = highspy.MatrixFormat.kColwise
+        starts = np.searchsorted(columns, np.arange(len(costs) + 1))
+        programme.a_matrix_.start_ = starts.astype(np.int32)
+        programme.a_matrix_.index_ = np.array(rows, np.int32)
+        programme.a_matrix_.value_ = np.array(values)
+        return programme
+
+    def solve(self, fixed: Mapping[int, int]) -> Relaxed | None:
+        """Return the best way with some placements fixed at 0 or 1; None when there is none."""
+        for column in self._fixed:
+            self._model.changeColBounds(column, 0.0, 1.0)
+        for column, share in fixed.items():
+            self._model.changeColBounds(column, float(share), float(share))
+        self._fixed = list(fixed)
+        self._model.run()
+        if self._model.getModelStatus() != self._optimal:
+            return None
+        solution = self._model.getSolution()
+        cost = self._model.getInfo().objective_function_value
+        prices = np.rint(np.array(solution.row_dual[: self._slots]) * MICRO_PER_CURRENCY)
+        return Relaxed(
+            self._base_nano - cost * NANO_PER_CURRENCY,
+            np.array(solution.col_value[: self.firsts[-1]]),
+            [int(price) for price in prices],
+        )
+
+
+def load_solver() -> Any:
+    """Return HiGHS.
+
+    Raises:
+        InputError: it is not installed.
+    """
+    try:
+        import highspy
+    except ImportError as error:
+        message = f"needs highspy; {install('agents')}"
+        raise InputError([Problem("choosing among blocks", message)]) from error
+    return highspy

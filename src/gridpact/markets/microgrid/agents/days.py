@@ -1,0 +1,132 @@
+"""A scenario's days as microgrids plan them: each one window, cleared anew from every slot on."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.core.model import MicrogridBid, MicrogridTerms
+from gridpact.core.model.microgrids import GreenStep
+from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
+from gridpact.markets.microgrid.demand_steps import with_steps
+from gridpact.markets.microgrid.settings import (
+    Site,
+    SiteStep,
+    bargaining_of,
+    in_slot,
+    site_of,
+    storage_of,
+)
+from gridpact.markets.microgrid.settlement import Metered
+from gridpact.simulation.scenario import load_profiles, prices_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Profiles, Scenario, SlotPrices
+
+PERMILLE = 1000
+
+
+@dataclass(frozen=True, slots=True)
+class Data:
+    """What is known of a run before it begins."""
+
+    scenario: Scenario
+    profiles: Profiles
+    prices: Sequence[SlotPrices]
+    """Of every slot."""
+
+    def terms(self, first: int, end: int) -> MicrogridTerms:
+        """Return the prices of a window of slots."""
+        window = self.prices[first:end]
+        return MicrogridTerms(
+            retail_micro_per_kwh=[price.retail_micro_per_kwh for price in window],
+            feed_in_micro_per_kwh=[price.feed_in_micro_per_kwh for price in window],
+            fee_per_side_micro_per_kwh=window[0].network_fee_micro_per_kwh,
+            end_micro_per_kwh=bargaining_of(self.scenario).end_micro_per_kwh,
+        )
+
+    def truth(self, first: int, end: int) -> list[MicrogridBid]:
+        """Return the bids of a window with perfect foresight."""
+        columns = slice(self.profiles.history + first, self.profiles.history + end)
+        bids = []
+        for row, member in enumerate(self.scenario.members):
+            site = site_of(member)
+            load_wh: list[int] = self.profiles.load_wh[row, columns].tolist()
+            bid = MicrogridBid(
+                load_wh=load_wh,
+                green_demand_wh=_green_wh(site, load_wh, first, end),
+                renewable_wh=self.profiles.pv_wh[row, columns].tolist(),
+                shortage_micro_per_kwh=site.shortage_micro_per_kwh,
+                turbine=site.turbine,
+                storage=storage_of(member, self.scenario.slot_length_s),
+            )
+            steps = [
+                GreenStep(_green_wh(step, load_wh, first, end), step.shortage_micro_per_kwh)
+                for step in site.lower_steps
+            ]
+            bids.append(with_steps(bid, steps))
+        return bids
+
+
+def _green_wh(part: Site | SiteStep, load_wh: list[int], first: int, end: int) -> list[int]:
+    """Return a green demand for some slots: as listed, or its share of the load."""
+    listed = list(part.green_wh[first:end])
+    return listed or [wh * part.green_permille // PERMILLE for wh in load_wh]
+
+
+class Day:
+    """The microgrids of one day: forecasts that get better, storages as they really are.
+
+    Args:
+        data: of the run.
+        number: which day of it, from 0.
+        content_uwh: of each storage when the day begins; None for what the scenario says.
+    """
+
+    def __init__(self, data: Data, number: int, content_uwh: Sequence[int] | None) -> None:
+        self._data = data
+        self.first, self.end = data.profiles.days[number]
+        self.truth = data.truth(self.first, self.end)
+        settings = bargaining_of(data.scenario)
+        error = ForecastError(
+            settings.forecast_error_permille / PERMILLE, settings.forecast_news_permille / PERMILLE
+        )
+        self.sites = MicrogridSites(self.truth, error, data.scenario.seed, day=number)
+        if content_uwh is not None:
+            self.sites.content_uwh = list(content_uwh)
+
+    def terms(self, index: int) -> MicrogridTerms:
+        """Of the window from a slot to the end of the day."""
+        return self._data.terms(index, self.end)
+
+    def bids(self, index: int) -> list[MicrogridBid]:
+        """Return the bids for the rest of the day; only the first slot will count."""
+        bids = self.sites.bids(index - self.first)
+        length_s = self._data.profiles.slots[index].length_s
+        usual_s = self._data.scenario.slot_length_s
+        plants = [in_slot(bid.turbine, bid.storage, length_s, usual_s) for bid in bids]
+        return [
+            msgspec.structs.replace(bid, turbine=turbine, storage=storage)
+            for bid, (turbine, storage) in zip(bids, plants, strict=True)
+        ]
+
+    def metered(self, index: int) -> list[Metered]:
+        """Return the readings of each microgrid's two meters in a slot."""
+        period = index - self.first
+        return [Metered(bid.renewable_wh[period], bid.load_wh[period], "") for bid in self.truth]
+
+
+def first_window(scenario: Scenario) -> tuple[MicrogridTerms, list[MicrogridBid]]:
+    """Terms and true bids of a scenario's first day.
+
+    Raises:
+        InputError: its data are wrong.
+    """
+    profiles = load_profiles(scenario)
+    data = Data(scenario, profiles, prices_of(scenario, profiles))
+    first, end = profiles.days[0]
+    return data.terms(first, end), data.truth(first, end)

@@ -1,0 +1,235 @@
+"""Microgrids that bargain: bids, a clearing with its proof, and what becomes of the agreements.
+
+Every slot the rest of the day is cleared anew from better forecasts and what the storages really
+hold; only its first slot counts.
+
+Source: [AEPS22], sections 2 and 4.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import GridpactError, InvariantError
+from gridpact.core.model import Agreement, MicrogridBid, MicrogridTerms, Phase, Verdict
+from gridpact.core.model.microgrids import SteppedBid
+from gridpact.energy.tables.calendar import utc_text
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.transactions import (
+    BidPayload,
+    Kind,
+    PlaceBid,
+    ProposeClearing,
+    SteppedBidPayload,
+)
+from gridpact.markets.microgrid.agents.costs import alone_costs_nano, slot_costs
+from gridpact.markets.microgrid.agents.days import Data, Day
+from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
+from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
+from gridpact.markets.microgrid.rules import BargainRules
+from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, bargaining_of, meters_of
+from gridpact.markets.microgrid.settlement import NO_AGREEMENT
+from gridpact.simulation.runner.market_agents import (
+    NOTHING_COMPARED,
+    Agreed,
+    Delivered,
+    MemberMeter,
+    Outcome,
+)
+from gridpact.simulation.runner.unfunded_orders import DryAccounts
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.codec import Wire
+    from gridpact.core.model import (
+        Profiles,
+        Scenario,
+        Slot,
+        SlotPrices,
+        TradeCut,
+    )
+    from gridpact.markets.microgrid.solver.proposal import Proposal
+    from gridpact.simulation.runner.outbox import Outbox
+
+
+def _written(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
+    """Return kind, body and payload of a bid, with or without steps."""
+    if isinstance(bid, SteppedBid):
+        return Kind.STEPPED_BID, body, SteppedBidPayload(bid)
+    return Kind.BID, body, BidPayload(bid)
+
+
+class MicrogridPlayers:
+    """Members with plants of their own."""
+
+    def __init__(
+        self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
+    ) -> None:
+        self._data = Data(scenario, profiles, prices)
+        self._outbox = outbox
+        self._members = scenario.members
+        self._names = [member.participant_id for member in scenario.members]
+        self._dry = DryAccounts()
+        self.meters = [
+            MemberMeter(row, meter_id)
+            for row, member in enumerate(scenario.members)
+            for meter_id in meters_of(member)
+        ]
+        traded = slice(profiles.history, None)
+        gross = np.stack([profiles.pv_wh[:, traded], -profiles.load_wh[:, traded]], axis=1)
+        self.metered_wh = gross.reshape(len(self.meters), -1)
+        self.substitute_wh = np.zeros_like(self.metered_wh)
+        self._days = 0
+        """Begun so far."""
+        self._today: Day | None = None
+        self._proposal: Proposal | None = None
+        """Of the slot that is traded, as the two that follow."""
+        self._refused = ""
+        self._agreements: list[Agreement] = []
+        self._slots: list[MicrogridSlot] = []
+
+    @staticmethod
+    def market(scenario: Scenario) -> Market:
+        """Write the market's rules for the genesis file."""
+        settings = bargaining_of(scenario)
+        rules = BargainRules(
+            GAP_PPB_DEFAULT, settings.price_max_micro_per_kwh, settings.end_micro_per_kwh, []
+        )
+        return Market(
+            scenario.market_id,
+            scenario.slot_length_s,
+            scenario.mechanism,
+            rules,
+        )
+
+    @staticmethod
+    def prepare() -> None:
+        """Clear a window of two slots, so that compiling is not counted as trading."""
+        from gridpact.markets.microgrid.solver.proposal import propose
+
+        bids = [
+            MicrogridBid([1000] * 2, [0] * 2, [sun_wh] * 2, 0, NO_TURBINE, NO_STORAGE)
+            for sun_wh in (0, 1000)
+        ]
+        propose(MicrogridTerms([2000] * 2, [1000] * 2, 0, 0), bids, [1, 1])
+
+    def begin_day(self, first: int, end: int) -> None:
+        """Begin the next window; storages go on with what they hold."""
+        held = None if self._today is None else self._today.sites.content_uwh
+        self._today = Day(self._data, self._days, held)
+        self._days += 1
+
+    async def trade(self, index: int) -> Agreed:
+        """Send bids, close the gate, propose a clearing, and read what came of it.
+
+        The network curtails nothing: agreements are no trades that the ledger could cut.
+        """
+        slot, bids = self._data.profiles.slots[index], self._day.bids(index)
+        forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
+        self.substitute_wh[:, index] = forecast_wh
+        bidders = await self._bid(slot, bids)
+        await self._outbox.move([slot], Phase.CLOSED)
+        self._proposal, self._refused = await self._clear(index, [bids[row] for row in bidders])
+        await self._outbox.move([slot], Phase.CLEARED)
+        keys = [
+            position_key("agreements", name, self._outbox.market, slot.start_s)
+            for name in self._names
+        ]
+        found = await self._outbox.engine.values(keys)
+        self._agreements = [one if isinstance(one, Agreement) else NO_AGREEMENT for one in found]
+        return Agreed((), ())
+
+    async def _bid(self, slot: Slot, bids: Sequence[MicrogridBid]) -> list[int]:
+        """Send all bids; rows of those that were taken, in the order that clearings have."""
+        order = sorted(range(len(bids)), key=self._names.__getitem__)
+        body = PlaceBid(self._outbox.market, slot.start_s)
+        verdicts = await self._outbox.send(
+            self._outbox.by(self._names[row], *_written(body, bids[row]), expiry_s=slot.start_s)
+            for row in order
+        )
+        self._dry.count((self._names[row] for row in order), verdicts)
+        told = zip(order, verdicts, strict=True)
+        return [row for row, verdict in told if verdict == Verdict.ACCEPTED]
+
+    async def _clear(self, index: int, bids: Sequence[MicrogridBid]) -> tuple[Proposal | None, str]:
+        """Propose a clearing; without one nobody trades in this slot."""
+        from gridpact.markets.microgrid.solver import proposal
+
+        if not bids:
+            return None, "no bid was taken"
+        try:
+            found = proposal.propose(self._day.terms(index), bids, [1] * len(bids))
+        except GridpactError as error:
+            return None, str(error)
+        start_s = self._data.profiles.slots[index].start_s
+        body = ProposeClearing(self._outbox.market, start_s, [])
+        sent = self._outbox.by_operator(Kind.CLEARING, body, found.certificate)
+        (verdict,) = await self._outbox.send([sent])
+        if verdict != Verdict.ACCEPTED:
+            return None, verdict.name
+        return found, ""
+
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+        """Let storages and turbines do what was agreed, as far as there is green energy."""
+        day, agreed, proposal = self._day, self._agreements, self._proposal
+        costs = slot_costs(day, index, self._names, agreed, self._data.prices[index])
+        charged_wh = [delivery.charged_wh for delivery in costs.deliveries]
+        for row, agreement in enumerate(agreed):
+            day.sites.follow(row, agreement, charged_wh[row])
+        self._slots.append(
+            MicrogridSlot(
+                refused=self._refused,
+                agreements=tuple(agreed) if proposal is not None else (),
+                window_surplus_nano=proposal.surplus_nano if proposal is not None else 0,
+                first_surplus_nano=proposal.first_surplus_nano if proposal is not None else 0,
+                content_uwh=tuple(day.sites.content_uwh),
+                sent_wh=tuple(sum(delivery.sent_wh) for delivery in costs.deliveries),
+                received_wh=tuple(costs.received_wh),
+                missing_wh=tuple(costs.missing_wh),
+                penalty_nano=tuple(costs.penalty_nano),
+                cost_nano=tuple(costs.cost_nano),
+            )
+        )
+        metered = day.metered(index)
+        return Delivered(
+            net_wh=[
+                seen.generated_wh + one.discharge_wh + one.turbine_wh - seen.consumed_wh - charged
+                for seen, one, charged in zip(metered, agreed, charged_wh, strict=True)
+            ],
+            load_wh=[seen.consumed_wh for seen in metered],
+            pv_wh=sum(seen.generated_wh for seen in metered),
+            charged_wh=charged_wh,
+            discharged_wh=[agreement.discharge_wh for agreement in agreed],
+            left_uwh=list(day.sites.content_uwh),
+            spilled_wh=0,
+        )
+
+    def outcome(self) -> Outcome:
+        """Give all slots, with what the same days cost when nobody trades."""
+        started = time.perf_counter()
+        alone = alone_costs_nano(self._data, self._names)
+        starts = zip(self._data.profiles.slots, self._slots, strict=True)
+        return Outcome(
+            own=MicrogridOutcome(tuple(self._slots), alone),
+            forecast=NOTHING_COMPARED,
+            remarks=(
+                *self._dry.remarks(self._members, "bid"),
+                *(
+                    f"nobody traded in the slot of {utc_text(slot.start_s)}: {one.refused}"
+                    for slot, one in starts
+                    if one.refused
+                ),
+            ),
+            timings_s={"alone": time.perf_counter() - started},
+        )
+
+    @property
+    def _day(self) -> Day:
+        if self._today is None:
+            raise InvariantError("no day has begun")
+        return self._today

@@ -1,0 +1,341 @@
+"""Bargains of microgrids: bids over a window, and clearings that anybody with the duty may propose.
+
+No replica solves anything. A clearing proves by its certificate that it is feasible, that it is as
+good as the market demands, and that what each gets is what the rule gives; among those that do
+the one with the smallest costs counts, so who proposes first gains nothing.
+
+Source: [AEPS22], section 3, contract SC1 (requests, disagreement, bargain). Ours: proofs in place
+of the trust in a leader; the deposit is the worst case and no number of the bidder's.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import msgspec
+
+from gridpact.core.codec import encode, sha256
+from gridpact.core.model import (
+    Agreement,
+    Certificate,
+    Clearing,
+    Flow,
+    MicrogridBid,
+    MicrogridTerms,
+    Phase,
+    SlotBid,
+    SlotState,
+    SlotTariff,
+    Verdict,
+)
+from gridpact.core.model.microgrids import PERIODS_MAX, SlotSteps
+from gridpact.core.units import fits_int64, money_nano
+from gridpact.ledger.kernel import AmountOverflowError, Draft, Leg, account_key, owner_of
+from gridpact.ledger.kernel.envelope import SALT_BYTES
+from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.keys import position_group, position_key, slot_key
+from gridpact.ledger.rules.transactions import (
+    BidPayload,
+    CancelOrder,
+    PlaceBid,
+    ProposeClearing,
+    SteppedBidPayload,
+)
+from gridpact.markets.microgrid.demand_steps import (
+    lower_steps,
+    mean_loss_micro_per_kwh,
+    with_steps,
+    without_steps,
+)
+from gridpact.markets.microgrid.rules import BargainRules, bargain_rules
+
+_FIRST_CLEARING_VERDICT = 60
+
+
+def clearing_key(market: str, start_s: int) -> str:
+    """Name the best clearing of a closed slot that was proposed so far."""
+    return f"clearing/{market}/{start_s}"
+
+
+def tariffs_of_window(draft: Draft, market: Market, start_s: int) -> list[SlotTariff]:
+    """Tariffs of the window that begins with an open or later slot.
+
+    The window goes on as long as slots follow that were opened with this one or before it and are
+    of its billing day. All that is fixed when the slot opens, so a bid that fits its window then
+    fits it for good, whatever tariffs come or change meanwhile.
+    """
+    first = draft.require(slot_key(market.market, start_s), SlotState)
+    found = [first.tariff]
+    while len(found) < PERIODS_MAX:
+        at_s = start_s + len(found) * market.slot_length_s
+        slot = draft.get(slot_key(market.market, at_s), SlotState)
+        if (
+            slot is None
+            or slot.opened_phase > first.opened_phase
+            or slot.tariff.billing_day != first.tariff.billing_day
+        ):
+            break
+        found.append(slot.tariff)
+    return found
+
+
+def terms_of_window(rules: BargainRules, tariffs: list[SlotTariff]) -> MicrogridTerms:
+    """Return the prices of a window; the network fee is that of its first slot."""
+    return MicrogridTerms(
+        retail_micro_per_kwh=[tariff.retail_micro_per_kwh for tariff in tariffs],
+        feed_in_micro_per_kwh=[tariff.feed_in_micro_per_kwh for tariff in tariffs],
+        fee_per_side_micro_per_kwh=tariffs[0].network_fee_micro_per_kwh,
+        end_micro_per_kwh=rules.end_micro_per_kwh,
+    )
+
+
+# Bids
+
+
+def place_stepped_bid(call: Call, body: PlaceBid, payload: SteppedBidPayload) -> Verdict:
+    """Keep a bid whose green demand is in steps. Refusals: as of `place_bid`."""
+    return _place(call, body, payload.bid)
+
+
+def place_bid(call: Call, body: PlaceBid, payload: BidPayload) -> Verdict:
+    """Keep the sender's bid and hold the most that the slot can cost it.
+
+    Lower steps of its green demand have an entry of their own; a bid of one step leaves the same
+    state whichever kind it came in.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
+    INSUFFICIENT_FUNDS, METER_MISSING, MECHANISM_WRONG, WINDOW_WRONG, BID_WRONG.
+    """
+    return _place(call, body, payload.bid)
+
+
+def _place(call: Call, body: PlaceBid, bid: MicrogridBid) -> Verdict:
+    admitted = admit(call, body.market, body.slot_start_s)
+    if isinstance(admitted, Verdict):
+        return admitted
+    market, slot, account = admitted
+    key = position_key("bids", call.sender, body.market, body.slot_start_s)
+    if call.draft.entry(key) is not None:
+        return Verdict.TOO_MANY_ORDERS
+    judged = _judged(call.draft, market, body.slot_start_s, bid)
+    escrow = judged if not isinstance(judged, Verdict) else 0
+    if not account.can_hold(escrow):
+        return Verdict.INSUFFICIENT_FUNDS
+    if not is_metered(call, slot):
+        return Verdict.METER_MISSING
+    if isinstance(judged, Verdict):
+        return judged
+    call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
+    call.draft.put(key, SlotBid(call.envelope.nonce, without_steps(bid), escrow))
+    if steps := lower_steps(bid):
+        steps_key = position_key("steps", call.sender, body.market, body.slot_start_s)
+        call.draft.put(steps_key, SlotSteps(steps))
+    return Verdict.ACCEPTED
+
+
+def _judged(draft: Draft, market: Market, start_s: int, bid: MicrogridBid) -> int | Verdict:
+    """Return the escrow of a bid, or the refusal."""
+    from gridpact.markets.microgrid.exact import bid_fits, exposure_nano
+
+    rules = bargain_rules(market)
+    if rules is None:
+        return Verdict.MECHANISM_WRONG
+    tariffs = tariffs_of_window(draft, market, start_s)
+    steps = (step.energy_wh for step in lower_steps(bid))
+    series = (bid.load_wh, bid.green_demand_wh, bid.renewable_wh, *steps)
+    if any(len(numbers) != len(tariffs) for numbers in series):
+        return Verdict.WINDOW_WRONG
+    terms = terms_of_window(rules, tariffs)
+    if not bid_fits(terms, bid, rules.price_max_micro_per_kwh):
+        return Verdict.BID_WRONG
+    return exposure_nano(terms, bid, rules.price_max_micro_per_kwh)
+
+
+def cancel_bid(call: Call, body: CancelOrder) -> bool:
+    """Take a bid back and free what is held for it; False when there is none of this nonce."""
+    key = position_key("bids", call.sender, body.market, body.slot_start_s)
+    held = call.draft.get(key, SlotBid)
+    if held is None or held.nonce != body.order_nonce:
+        return False
+    call.draft.post(Leg(account_key(call.sender), held.escrow_nano, -held.escrow_nano))
+    call.draft.delete(key)
+    steps_key = position_key("steps", call.sender, body.market, body.slot_start_s)
+    if call.draft.entry(steps_key) is not None:
+        call.draft.delete(steps_key)
+    return True
+
+
+def bids_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotBid]:
+    """All bids of a slot with their steps, by microgrid in the order of their ids."""
+    keys = sorted(draft.group(position_group("bids", market, start_s)), key=owner_of)
+    bids = {owner_of(key): draft.require(key, SlotBid) for key in keys}
+    for key in draft.group(position_group("steps", market, start_s)):
+        owner, steps = owner_of(key), draft.require(key, SlotSteps)
+        stepped = with_steps(bids[owner].bid, steps.lower_steps)
+        bids[owner] = msgspec.structs.replace(bids[owner], bid=stepped)
+    return bids
+
+
+# Clearings
+
+
+def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) -> Verdict:
+    """Check a clearing in exact integers and keep it when it is the best so far.
+
+    One bid must not keep all others from clearing, so a proposer may leave microgrids out, such as
+    one whose storage shifts more into the first slot than deposits cover. A clearing that leaves
+    out fewer always counts before it.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, LEFT_OUT_WRONG, then what
+    the certificate's check says first, DEPOSIT_SHORT; OVERFLOW of the costs of all.
+    """
+    from gridpact.markets.microgrid.exact import plan_of, verify
+
+    draft, start_s = call.draft, body.slot_start_s
+    market = call.rules.markets.get(body.market)
+    if market is None:
+        return Verdict.UNKNOWN_MARKET
+    slot = draft.get(slot_key(body.market, start_s), SlotState)
+    if slot is None:
+        return Verdict.UNKNOWN_SLOT
+    rules = bargain_rules(market)
+    if rules is None:
+        return Verdict.MECHANISM_WRONG
+    everybody = bids_of(draft, body.market, start_s)
+    if slot.phase != Phase.CLOSED or not everybody:
+        return Verdict.NOT_CLEARING
+    bids = {owner: held for owner, held in everybody.items() if owner not in body.left_out}
+    if body.left_out != [owner for owner in everybody if owner not in bids] or not bids:
+        return Verdict.LEFT_OUT_WRONG
+    terms = terms_of_window(rules, tariffs_of_window(draft, market, start_s))
+    found = verify(
+        terms, [held.bid for held in bids.values()], weights_of(rules, bids), payload, rules.gap_ppb
+    )
+    if found:
+        return Verdict(_FIRST_CLEARING_VERDICT + found)
+    plan = plan_of(payload, len(bids), len(terms.retail_micro_per_kwh))
+    offered = {owner: held.bid for owner, held in bids.items()}
+    first = plan[:, :, 0].tolist()
+    agreements = agreements_of(terms, offered, first, payload.first_transfer_nano)
+    held_nano = [held.escrow_nano for held in bids.values()]
+    if any(one.escrow_nano > most for one, most in zip(agreements, held_nano, strict=True)):
+        return Verdict.DEPOSIT_SHORT
+    _keep_best(
+        call,
+        clearing_key(body.market, start_s),
+        Clearing(
+            left_out=body.left_out,
+            costs_nano=sum(payload.cost_nano) + sum(payload.alone_cost_nano),
+            certificate=sha256(encode(body) + encode(payload)),
+            agreements=agreements,
+        ),
+    )
+    return Verdict.ACCEPTED
+
+
+def _keep_best(call: Call, key: str, clearing: Clearing) -> None:
+    """Put a clearing in the place of a worse one.
+
+    Of one clearing from two senders the smaller salt stays, so that their order leaves no trace.
+    For the same reason an overflow is told whether the clearing would stay or not.
+    """
+    if not fits_int64(clearing.costs_nano):
+        raise AmountOverflowError(key)
+    salt = call.sealed[:SALT_BYTES]
+    entry, best = call.draft.entry(key), call.draft.get(key, Clearing)
+    if entry is None or best is None or (_rank(clearing), salt) < (_rank(best), entry.salt):
+        call.draft.put(key, clearing, salt)
+
+
+def weights_of(rules: BargainRules, bids: dict[str, SlotBid]) -> list[int]:
+    """Return the bargaining weight of each bidder."""
+    named = {each.party: each.weight for each in rules.weights}
+    return [named.get(owner, 1) for owner in bids]
+
+
+def _rank(clearing: Clearing) -> tuple[int, int, bytes]:
+    return (len(clearing.left_out), clearing.costs_nano, clearing.certificate)
+
+
+def agreements_of(
+    terms: MicrogridTerms,
+    bids: Mapping[str, MicrogridBid],
+    first: list[list[int]],
+    transfer_nano: list[int],
+) -> list[Agreement]:
+    """Return the agreement of each microgrid in the first slot of a window.
+
+    Args:
+        first: that slot's plan, by column and microgrid.
+        transfer_nano: what each receives for it.
+    """
+    from gridpact.core.model.microgrids import Column
+    from gridpact.markets.microgrid.exact import flows_wh
+
+    # Where fees are zero a plan may sell and purchase at once; only the difference is agreed, or
+    # a microgrid would owe compensation for energy that merely passes through.
+    pairs = zip(first[Column.SELL], first[Column.PURCHASE], strict=True)
+    net_wh = [sold - bought for sold, bought in pairs]
+    flows = flows_wh([max(0, wh) for wh in net_wh], [max(0, -wh) for wh in net_wh])
+    owners = list(bids)
+    fee, retail = terms.fee_per_side_micro_per_kwh, terms.retail_micro_per_kwh[0]
+    prices = [
+        retail + mean_loss_micro_per_kwh(bid, served_wh, max(0, -wh))
+        for bid, served_wh, wh in zip(
+            bids.values(), first[Column.GREEN_DEMANDED], net_wh, strict=True
+        )
+    ]
+    agreements = []
+    for i, owed in enumerate(transfer_nano):
+        sales = [Flow(owners[j], wh, prices[j]) for j, wh in enumerate(flows[i]) if wh]
+        purchases = [Flow(owners[j], row[i], prices[i]) for j, row in enumerate(flows) if row[i]]
+        undelivered = sum(
+            money_nano(flow.compensation_micro_per_kwh, flow.energy_wh) for flow in sales
+        )
+        agreements.append(
+            Agreement(
+                transfer_nano=owed,
+                green_wh=first[Column.GREEN_DEMANDED][i] + first[Column.GREEN_OTHER][i],
+                charge_wh=first[Column.CHARGE][i],
+                discharge_wh=first[Column.DISCHARGE][i],
+                turbine_wh=first[Column.TURBINE][i],
+                sales=sales,
+                purchases=purchases,
+                escrow_nano=max(0, -owed) + money_nano(fee, abs(net_wh[i])) + undelivered,
+            )
+        )
+    return agreements
+
+
+def clear_bargain(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
+    """Turn the best clearing into agreements; without one free all escrow and trade nothing.
+
+    Returns:
+        The slot with its public totals, in phase `cleared`.
+    """
+    bids = bids_of(draft, market.market, start_s)
+    key = clearing_key(market.market, start_s)
+    clearing = draft.get(key, Clearing)
+    agreed: dict[str, Agreement] = {}
+    if clearing is not None:
+        owners = [owner for owner in bids if owner not in clearing.left_out]
+        agreed = dict(zip(owners, clearing.agreements, strict=True))
+        draft.delete(key)
+    for owner, held in bids.items():
+        promise = agreed.get(owner)
+        freed = held.escrow_nano - (promise.escrow_nano if promise is not None else 0)
+        if freed:
+            draft.post(Leg(account_key(owner), freed, -freed))
+        if promise is not None:
+            draft.put(position_key("agreements", owner, market.market, start_s), promise)
+    sales = [flow.energy_wh for one in agreed.values() for flow in one.sales]
+    return msgspec.structs.replace(
+        slot,
+        phase=Phase.CLEARED,
+        orders=len(bids),
+        trades=len(sales),
+        traded_wh=sum(sales),
+        turnover_nano=sum(max(0, one.transfer_nano) for one in agreed.values()),
+    )

@@ -1,0 +1,57 @@
+"""From agreements and readings to bills of microgrids: `metered -> settled`, and corrections.
+
+Source: [AEPS22], section 3, contract SC2 (check, pay).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from gridpact.core.model import Agreement, BillLine, Reading, SlotState
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import position_group, position_key
+from gridpact.ledger.rules.metered_settlement import Readings, Settling
+from gridpact.ledger.settlement import reading_reference
+from gridpact.markets.microgrid.settlement import Metered, bargain_lines
+
+
+class Bargained(Settling):
+    """Bills have transfers, compensation, fees and the rest with the grid.
+
+    A later reading of a seller may change what its buyers are owed.
+    """
+
+    def bills(
+        self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
+    ) -> tuple[dict[str, list[BillLine]], None]:
+        """Return the lines of every microgrid."""
+        lines = bargain_lines(
+            market=market.market,
+            slot_start_s=start_s,
+            tariff=slot.tariff,
+            agreements=agreements_of(draft, market.market, start_s),
+            metered={owner: metered_in(seen) for owner, seen in readings.items()},
+        )
+        return lines, None
+
+
+def agreements_of(draft: Draft, market: str, start_s: int) -> dict[str, Agreement]:
+    """All agreements of a slot, by microgrid in the order of their ids."""
+    keys = sorted(draft.group(position_group("agreements", market, start_s)), key=owner_of)
+    return {owner_of(key): draft.require(key, Agreement) for key in keys}
+
+
+def metered_in(readings: Sequence[Reading]) -> Metered:
+    """Add up the chosen readings of one microgrid."""
+    return Metered(
+        sum(reading.export_wh for reading in readings),
+        sum(reading.import_wh for reading in readings),
+        reading_reference(readings),
+    )
+
+
+def escrow_nano(draft: Draft, owner: str, market: str, start_s: int) -> int:
+    """Return what is held for a microgrid's agreement."""
+    held = draft.get(position_key("agreements", owner, market, start_s), Agreement)
+    return held.escrow_nano if held is not None else 0

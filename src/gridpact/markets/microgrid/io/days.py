@@ -1,0 +1,200 @@
+"""Scenarios of microgrids that are no TOML file: those that ship, and the user's own windows."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+from importlib import resources
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import (
+    AccountMode,
+    AccountPolicy,
+    AgentPolicy,
+    Member,
+    MeteringPolicy,
+    Profiles,
+    Quoting,
+    Scenario,
+    Slot,
+    SlotPrices,
+    Storage,
+    Tariff,
+    TieRule,
+)
+from gridpact.markets.microgrid.demand_steps import lower_steps
+from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
+from gridpact.markets.microgrid.settings import Bargaining, Site, SiteStep
+from gridpact.simulation.scenario.loader import builtin_scenario
+from gridpact.simulation.scenario.profiles import load_profiles
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import IntArray
+
+START_S = 1_717_200_000
+"""2024-06-01 00:00 UTC: files of windows name no date."""
+HOUR_S = 3600
+QUARTERS = 4
+NAMES = ("north", "east", "south", "west")
+UWH_PER_WH = 10**6
+ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=200_000 * 10**6)
+"""Deep enough for what a microgrid of megawatts may owe in an hour."""
+NO_AGENT = AgentPolicy(season_days=1, quoting=Quoting.TRUTHFUL, shade_max_percent=0)
+
+
+def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
+    """Build a scenario with its profiles in memory.
+
+    Args:
+        source: the name of a built-in one, a JSON file like that of `aeps22`, or None for `aeps22`.
+        days: how many are wanted; a file of a window has one, however long it is.
+    Raises:
+        InputError: the file cannot be read, or all that is wrong in it.
+    """
+    if source is None or str(source) == "aeps22":
+        return _of_window(standin_window(), "aeps22", days, ())
+    if str(source) == "rural-quarters":
+        return rural_quarters(days)
+    window = load_microgrids(source)
+    digest = sha256(source.read_bytes()).hex()
+    return _of_window(window, source.stem.lower(), days, (f"{source.name} {digest}",))
+
+
+def standin_window() -> MicrogridWindow:
+    """Load four microgrids that stand in for those of [AEPS22], whose data are not printed."""
+    file = resources.files("gridpact").joinpath("data", "microgrids", "aeps22.json")
+    with resources.as_file(file) as path:
+        return load_microgrids(path)
+
+
+def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str, ...]) -> Scenario:
+    names = [each.lower() for each in window.ids]
+    if len(set(names)) != len(names):
+        message = "ids differ by capital letters only; give each another"
+        raise InputError([Problem(f"{name}: microgrids", message)])
+    terms = window.terms
+    prices = zip(terms.retail_micro_per_kwh, terms.feed_in_micro_per_kwh, strict=True)
+    fee = terms.fee_per_side_micro_per_kwh
+    slots = [Slot(START_S + HOUR_S * hour, HOUR_S) for hour in range(len(window.bids[0].load_wh))]
+    profiles = Profiles(
+        slots=tuple(slots),
+        days=((0, len(slots)),),
+        history=0,
+        load_wh=np.array([bid.load_wh for bid in window.bids], dtype=np.int64),
+        pv_wh=np.array([bid.renewable_wh for bid in window.bids], dtype=np.int64),
+        sources=sources,
+        prices=tuple(SlotPrices(retail, feed_in, fee) for retail, feed_in in prices),
+    )
+    sites = [
+        Site(
+            storage=bid.storage,
+            turbine=bid.turbine,
+            shortage_micro_per_kwh=bid.shortage_micro_per_kwh,
+            green_wh=tuple(bid.green_demand_wh),
+            lower_steps=tuple(
+                SiteStep(
+                    shortage_micro_per_kwh=step.shortage_micro_per_kwh,
+                    green_wh=tuple(step.energy_wh),
+                )
+                for step in lower_steps(bid)
+            ),
+        )
+        for bid in window.bids
+    ]
+    return Scenario(
+        name=name,
+        seed=1,
+        currency="USD",
+        time_zone="UTC",
+        first_day=datetime.fromtimestamp(START_S, UTC).date(),
+        days=days,
+        slot_length_s=HOUR_S,
+        market_id="microgrids",
+        tie=TieRule.PRO_RATA,
+        orders_per_slot=1,
+        network=None,
+        tariff=Tariff(
+            "local", terms.retail_micro_per_kwh[0], terms.feed_in_micro_per_kwh[0], fee, ()
+        ),
+        profiles=profiles,
+        members=_members(names, sites),
+        mechanism="microgrid",
+        settings=Bargaining(end_micro_per_kwh=terms.end_micro_per_kwh),
+    )
+
+
+def _members(names: list[str], sites: list[Site]) -> tuple[Member, ...]:
+    return tuple(
+        Member(
+            participant_id=name,
+            bus="",
+            load_column="",
+            pv_column="",
+            load_nominal_w=0,
+            pv_nominal_w=0,
+            account=ACCOUNT,
+            agent=NO_AGENT,
+            settings=site,
+        )
+        for name, site in zip(names, sites, strict=True)
+    )
+
+
+def rural_quarters(days: int = 1) -> Scenario:
+    """Group the homes of the built-in scenario into four microgrids, a quarter of the list each.
+
+    Loads and generation are those of SimBench; storage and green demand are ours: half the load
+    should be green, a storage holds two hours of the first day's mean load, there is no turbine.
+
+    Raises:
+        InputError: so many days are not in the profiles.
+    """
+    homes = replace(builtin_scenario(), days=days)
+    profiles = load_profiles(homes)
+    per_hour = HOUR_S // homes.slot_length_s
+    traded = slice(profiles.history, None)
+    load, sun = (_quarters(wh[:, traded], per_hour) for wh in (profiles.load_wh, profiles.pv_wh))
+    first_day = slice(*(place // per_hour for place in profiles.days[0]))
+    return replace(
+        homes,
+        name="rural-quarters",
+        seed=1,
+        slot_length_s=HOUR_S,
+        market_id="microgrids",
+        network=None,
+        carbon=None,
+        metering=MeteringPolicy(),
+        profiles=Profiles(
+            slots=tuple(Slot(slot.start_s, HOUR_S) for slot in profiles.slots[::per_hour]),
+            days=tuple((first // per_hour, end // per_hour) for first, end in profiles.days),
+            history=0,
+            load_wh=load,
+            pv_wh=sun,
+            sources=profiles.sources,
+        ),
+        members=_members(list(NAMES), [_site(int(row[first_day].mean())) for row in load]),
+        mechanism="microgrid",
+    )
+
+
+def _quarters(energy_wh: IntArray, per_hour: int) -> IntArray:
+    """Hourly sums of each quarter of the members."""
+    members, slots = energy_wh.shape
+    hourly = energy_wh.reshape(members, slots // per_hour, per_hour).sum(axis=2)
+    groups = np.array_split(np.arange(members), QUARTERS)
+    summed: IntArray = np.array([hourly[group].sum(axis=0) for group in groups])
+    return summed
+
+
+def _site(mean_wh: int) -> Site:
+    capacity = 2 * mean_wh * UWH_PER_WH
+    return Site(
+        storage=Storage(mean_wh // 2, 950, 950, 0, capacity, capacity // 2, capacity // 2),
+        shortage_micro_per_kwh=50_000,
+        green_permille=500,
+    )

@@ -1,0 +1,161 @@
+"""Keys of a scenario file that microgrids have: plants beside sun and battery, what is green."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import Problem
+from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.markets.microgrid.settings import (
+    Bargaining,
+    Site,
+    SiteStep,
+    bargaining_of,
+    meters_of,
+    site_of,
+    turbine_of,
+)
+from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.core.model import Member, Scenario
+    from gridpact.energy.tables.toml_table import TableReader
+
+PERMILLE = 1000
+PICO_PER_NANO = 1000
+SQUARE_MAX = 2**13
+"""Micro-currency per kW^2 and hour, so that slots of half a minute still fit a bid."""
+LONGEST_DAY_S = 25 * 3600
+PLACES_MAX = 2_500
+"""Members times slots of a day: the proof of a clearing has up to 90 bytes for each, and the ledger
+takes 250,000."""
+OF_HOMES = ("forecast", "planning", "quoting", "season_days", "shade_max_percent")
+USUAL = Bargaining()
+
+
+class MicrogridSettings(SettingsReader):
+    """[market] with prices and forecasts, [participant.microgrid]."""
+
+    any_prices = False
+
+    def market(self, market: TableReader, agents: TableReader) -> Bargaining:
+        """Read prices of the bargain and how wrong forecasts are."""
+        market.refuse(OF_ORDERS, "microgrids bid costs and limits, not orders")
+        agents.refuse(OF_HOMES, "microgrids forecast and plan by rules of their own")
+        return Bargaining(
+            end_micro_per_kwh=market.integer(
+                "end_micro_per_kwh", 0, QUANTITY_MAX, default=USUAL.end_micro_per_kwh
+            ),
+            price_max_micro_per_kwh=market.integer(
+                "price_max_micro_per_kwh", 1, QUANTITY_MAX, default=USUAL.price_max_micro_per_kwh
+            ),
+            forecast_error_permille=market.integer(
+                "forecast_error_permille", 0, PERMILLE, default=USUAL.forecast_error_permille
+            ),
+            forecast_news_permille=market.integer(
+                "forecast_news_permille", 0, PERMILLE, default=USUAL.forecast_news_permille
+            ),
+        )
+
+    def member(self, row: TableReader, slot_length_s: int) -> Site:
+        """Read [participant.microgrid]."""
+        row.refuse(OF_HOMES, "microgrids forecast and plan by rules of their own")
+        table = row.table("microgrid")
+        site = Site(
+            green_permille=table.integer("green_permille", 0, PERMILLE, default=0),
+            shortage_micro_per_kwh=table.integer(
+                "shortage_micro_per_kwh", 0, QUANTITY_MAX, default=0
+            ),
+            turbine=turbine_of(
+                table.integer("turbine_w", 0, QUANTITY_MAX, default=0),
+                table.integer("turbine_micro_per_kwh", 0, QUANTITY_MAX, default=0),
+                table.integer("turbine_micro_per_kw2h", 0, SQUARE_MAX, default=0),
+                slot_length_s,
+            ),
+        )
+        steps = _lower_steps(table, site)
+        table.finish()
+        return replace(site, lower_steps=steps)
+
+    def problems(self, scenario: Scenario) -> list[Problem]:
+        """Name slots too short to plan a day, assets that nobody plans, prices beyond the most."""
+        found = []
+        slots = LONGEST_DAY_S // scenario.slot_length_s
+        if slots > PERIODS_MAX:
+            shortest = -(-LONGEST_DAY_S // PERIODS_MAX)
+            found.append(
+                Problem(
+                    "slot_length_s",
+                    f"{scenario.slot_length_s} makes {slots} slots of a day of 25 hours; "
+                    f"microgrids plan up to {PERIODS_MAX}; use {shortest} or more, such as 900",
+                )
+            )
+        if slots * len(scenario.members) > PLACES_MAX:
+            found.append(
+                Problem(
+                    "slot_length_s",
+                    f"{scenario.slot_length_s} makes {slots} slots of a day of 25 hours, with "
+                    f"{len(scenario.members)} members {slots * len(scenario.members)} plans; one "
+                    f"clearing proves up to {PLACES_MAX}; use longer slots or fewer members",
+                )
+            )
+        ids = {member.participant_id for member in scenario.members}
+        for member in scenario.members:
+            found.extend(_member_problems(member, ids))
+        most = bargaining_of(scenario).price_max_micro_per_kwh
+        for member in scenario.members:
+            site = site_of(member)
+            turbine = site.turbine
+            slope = 2 * turbine.quadratic_pico_per_wh2 * turbine.energy_max_wh // PICO_PER_NANO
+            dearest = max(site.shortage_micro_per_kwh, turbine.linear_micro_per_kwh + slope)
+            if dearest > most:
+                found.append(
+                    Problem(
+                        f"participant {member.participant_id}: microgrid",
+                        f"states {dearest} micro-currency per kWh as loss or cost of the turbine; "
+                        f"allowed: up to {most}; raise market.price_max_micro_per_kwh",
+                    )
+                )
+        return found
+
+
+def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:
+    """Read [[participant.microgrid.lower_step]]: parts of the green demand with smaller losses."""
+    rows = table.tables("lower_step")
+    if len(rows) >= STEPS_MAX:
+        message = f"are {len(rows)}; allowed: up to {STEPS_MAX - 1}; join the lowest"
+        table.problem("lower_step", message)
+    before, left = site.shortage_micro_per_kwh, site.green_permille
+    steps = []
+    for row in rows:
+        step = SiteStep(
+            green_permille=row.integer("green_permille", 1, PERMILLE),
+            shortage_micro_per_kwh=row.integer("shortage_micro_per_kwh", 0, QUANTITY_MAX),
+        )
+        row.finish()
+        if row.sound and step.shortage_micro_per_kwh >= before:
+            message = (
+                f"{step.shortage_micro_per_kwh} is not below that of the step before, {before}"
+            )
+            row.problem("shortage_micro_per_kwh", f"{message}; order steps by falling losses")
+        if row.sound and step.green_permille > left:
+            message = f"{step.green_permille} is more than what is left of the green demand, {left}"
+            row.problem("green_permille", f"{message}; lower it, or raise that of the microgrid")
+        before, left = step.shortage_micro_per_kwh, left - step.green_permille
+        steps.append(step)
+    return tuple(steps)
+
+
+def _member_problems(member: Member, ids: set[str]) -> Iterator[Problem]:
+    where = f"participant {member.participant_id}"
+    home = member.home
+    if home is not None and (home.deferrable or home.flexible or home.vehicles):
+        message = "owns loads that wait or bend, or vehicles, which microgrids do not plan"
+        yield Problem(where, f"{message}; remove them, or choose another market")
+    for meter in meters_of(member):
+        if meter in ids:
+            yield Problem(f"participant {meter}", f"is the name of a meter of {where}; rename it")

@@ -1,0 +1,146 @@
+"""Microgrids that bargain, as a mechanism of the ledger."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, SlotBid, SlotState
+from gridpact.core.model.microgrids import SlotSteps
+from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import RELEASED_RULES, KindRule, Mechanism, Sale
+from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, position_key
+from gridpact.ledger.rules.metered_settlement import latest_readings
+from gridpact.ledger.rules.slots import advance, readings_of
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.settlement import choose_readings, metered_net_wh
+from gridpact.ledger.settlement.scores import Delivery
+from gridpact.markets.microgrid.bargaining import (
+    cancel_bid,
+    clear_bargain,
+    place_bid,
+    place_stepped_bid,
+    propose_clearing,
+)
+from gridpact.markets.microgrid.billing import (
+    Bargained,
+    agreements_of,
+    escrow_nano,
+    metered_in,
+)
+from gridpact.markets.microgrid.rules import BargainRules, rule_problems
+from gridpact.markets.microgrid.settlement import charged_wh, deliver
+
+
+def _bid_nano(held: SlotBid, phase: Phase) -> int:
+    return held.escrow_nano if phase < Phase.CLEARED else 0
+
+
+def _agreed_nano(held: Agreement, phase: Phase) -> int:
+    return held.escrow_nano if phase < Phase.SETTLED else 0
+
+
+def _unmetered_wh(
+    draft: Draft, market: str, start_s: int, owner: str, readings: list[Reading]
+) -> int:
+    """Return the net injection of storage and turbine, which follow the agreement."""
+    agreement = draft.get(position_key("agreements", owner, market, start_s), Agreement)
+    if agreement is None:
+        return 0
+    charge_wh = charged_wh(agreement, sum(reading.export_wh for reading in readings))
+    return agreement.discharge_wh + agreement.turbine_wh - charge_wh
+
+
+def _purchases_wh(
+    draft: Draft, market: Market, start_s: int, _: SlotState
+) -> dict[str, tuple[int, int]]:
+    """Return what came from other microgrids and stayed, and what the grid supplied."""
+    name = market.market
+    chosen = {
+        owner: choose_readings(held.readings)
+        for owner, held in readings_of(draft, name, start_s).items()
+    }
+    given_wh = {
+        owner: metered_net_wh(seen) + _unmetered_wh(draft, name, start_s, owner, seen)
+        for owner, seen in chosen.items()
+    }
+    received_wh = dict.fromkeys(chosen, 0)
+    for seller, agreement in agreements_of(draft, name, start_s).items():
+        delivery = deliver(agreement, metered_in(chosen[seller]))
+        for flow, wh in zip(agreement.sales, delivery.sent_wh, strict=True):
+            received_wh[flow.counterparty] += wh
+            given_wh[flow.counterparty] += wh
+            given_wh[seller] -= wh
+    return {
+        owner: (received - min(received, max(0, given_wh[owner])), max(0, -given_wh[owner]))
+        for owner, received in received_wh.items()
+    }
+
+
+def _sales(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sale]:
+    """Return what microgrids sent to each other. A bargain has no numbered trades."""
+    chosen = latest_readings(draft, market, start_s)
+    return [
+        Sale(None, seller, flow.counterparty, sent_wh)
+        for seller, agreement in agreements_of(draft, market.market, start_s).items()
+        for flow, sent_wh in zip(
+            agreement.sales, deliver(agreement, metered_in(chosen[seller])).sent_wh, strict=True
+        )
+        if sent_wh
+    ]
+
+
+def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
+    """Return what sellers sent of each sale; buyers take whatever comes."""
+    chosen = latest_readings(draft, market, start_s)
+    return [
+        Delivery(seller, flow.counterparty, flow.energy_wh, sent_wh, flow.energy_wh)
+        for seller, agreement in agreements_of(draft, market.market, start_s).items()
+        for flow, sent_wh in zip(
+            agreement.sales, deliver(agreement, metered_in(chosen[seller])).sent_wh, strict=True
+        )
+    ]
+
+
+def _residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
+    """Compare sales with purchases, and what is paid with what is received."""
+    sold = bought = transferred = 0
+    for key in draft.group(position_group("agreements", market, start_s)):
+        agreement = draft.require(key, Agreement)
+        sold += sum(flow.energy_wh for flow in agreement.sales)
+        bought += sum(flow.energy_wh for flow in agreement.purchases)
+        transferred += agreement.transfer_nano
+    return abs(sold - bought) + abs(sold - slot.traded_wh) + abs(transferred)
+
+
+_BARGAINED = Bargained(
+    archived=("readings", "bids", "agreements", "parts", "steps"), held_nano=escrow_nano
+)
+_STEPS = _BARGAINED.steps(
+    (Phase.CLOSED, advance(Phase.CLOSED)),
+    (Phase.CLEARED, clear_bargain),
+)
+MICROGRID = Mechanism(
+    name="microgrid",
+    rules=BargainRules,
+    steps=lambda _: _STEPS,
+    cancel=cancel_bid,
+    residual_wh=_residual_wh,
+    purchases_wh=_purchases_wh,
+    sales=_sales,
+    unmetered_wh=_unmetered_wh,
+    deliveries=_deliveries,
+    problems=rule_problems,
+    kinds={
+        Kind.BID: KindRule(Role.MEMBER, place_bid),
+        Kind.STEPPED_BID: KindRule(Role.MEMBER, place_stepped_bid, since=5),
+        Kind.CLEARING: KindRule(Role.OPERATOR | Role.VALIDATOR, propose_clearing),
+    },
+    leaves=(
+        Leaf("bids", SlotBid, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_bid_nano),
+        Leaf(
+            "agreements", Agreement, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_agreed_nano
+        ),
+        Leaf("clearing", Clearing, Privacy.SEALED),
+        Leaf("steps", SlotSteps, Privacy.OWNED, of_slot, of_a_slot=True),
+    ),
+    since=RELEASED_RULES,
+)

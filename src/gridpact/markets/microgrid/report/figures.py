@@ -1,0 +1,209 @@
+"""The plots of microgrids that bargain."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from itertools import groupby
+from typing import NamedTuple
+
+from gridpact.core.model import RunResult
+from gridpact.core.text.amounts import counted
+from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
+from gridpact.simulation.reports.export.tables import csv_text
+from gridpact.simulation.reports.page.plots import Figure, Spec, bars_of, one_panel, steps, title
+from gridpact.simulation.reports.timeline import Timeline
+
+UWH_PER_KWH = 10**9
+COLOURS = ("bid", "offer", "trade", "pv", "grid", "load")
+REST_COLOUR = "grid-light"
+DRAWN_MAX = len(COLOURS)
+"""Microgrids in one plot; its CSV has all."""
+
+
+class Part(NamedTuple):
+    """One of several amounts that lie on top of each other."""
+
+    name: str
+    colour: str
+    values: Sequence[int]
+    """By slot."""
+
+
+@dataclass(frozen=True, slots=True)
+class Drawing:
+    """What all plots of a run are drawn from."""
+
+    result: RunResult
+    outcome: MicrogridOutcome
+    timeline: Timeline
+
+    @property
+    def names(self) -> list[str]:
+        """Of the microgrids."""
+        return [member.participant_id for member in self.result.scenario.members]
+
+    @property
+    def currency(self) -> str:
+        """Of all amounts."""
+        return self.result.scenario.currency
+
+    def largest(self, amounts: Sequence[int], count: int = DRAWN_MAX) -> list[int]:
+        """Choose the microgrids with the largest amounts, in their order."""
+        return sorted(sorted(range(len(amounts)), key=lambda i: (-amounts[i], i))[:count])
+
+    def stacked(self, read: Callable[[MicrogridSlot], Sequence[int]]) -> list[Part]:
+        """Choose what to stack in a plot: the largest amounts, and the others as one."""
+        table = list(zip(*map(read, self.outcome.slots), strict=True))
+        totals = [sum(values) for values in table]
+        shown = self.largest(totals)
+        if any(total for i, total in enumerate(totals) if i not in shown):
+            shown = self.largest(totals, DRAWN_MAX - 1)
+        elif len(table) > DRAWN_MAX:
+            shown = [i for i in shown if totals[i]]
+        parts = [
+            Part(self.names[i], colour, table[i]) for i, colour in zip(shown, COLOURS, strict=False)
+        ]
+        rest = [values for i, values in enumerate(table) if totals[i] and i not in shown]
+        if rest:
+            together = [sum(values) for values in zip(*rest, strict=True)]
+            parts.append(Part(counted(len(rest), "other"), REST_COLOUR, together))
+        return parts
+
+    def by_step(
+        self, values: Sequence[int], join: Callable[[list[int]], int] = sum
+    ) -> Sequence[int]:
+        """Join the values of slots that one step of the time axis stands for."""
+        if not self.timeline.by_day:
+            return values
+        days = [slot.state.tariff.billing_day for slot in self.result.slots]
+        rows = groupby(zip(days, values, strict=True), key=lambda row: row[0])
+        return [join([value for _, value in row]) for _, row in rows]
+
+    def layout(self, unit: str, *, per_step: bool = False) -> Spec:
+        """One panel with its unit."""
+        step = f" per {'day' if self.timeline.by_day else 'slot'}" if per_step else ""
+        layout = one_panel(self.timeline)
+        layout["showlegend"] = True
+        layout["yaxis"] |= {"title": title(unit + step), "zeroline": True, "rangemode": "tozero"}
+        return layout
+
+    def csv(self, columns: dict[str, Callable[[int, int], int]]) -> str:
+        """Every slot and microgrid, with what each column reads of them."""
+        rows: list[list[int | float | str]] = [
+            [_start(slot.slot.start_s), name, *(read(place, i) for read in columns.values())]
+            for place, slot in enumerate(self.result.slots)
+            for i, name in enumerate(self.names)
+        ]
+        return csv_text(["slot_start", "microgrid", *columns], rows)
+
+
+def net_sold_wh(slot: MicrogridSlot, number: int) -> int:
+    """Return a microgrid's sales less its purchases in a slot, delivered or not."""
+    if not slot.agreements:
+        return 0
+    agreed = slot.agreements[number]
+    sold = sum(flow.energy_wh for flow in agreed.sales)
+    return sold - sum(flow.energy_wh for flow in agreed.purchases)
+
+
+def position_figure(drawing: Drawing) -> Figure:
+    """Sold less bought of each microgrid, by slot."""
+    slots = drawing.outcome.slots
+    traded = [
+        sum(slot.sent_wh[i] + slot.received_wh[i] for slot in slots)
+        for i in range(len(drawing.names))
+    ]
+    parts = [
+        Part(drawing.names[i], colour, [net_sold_wh(slot, i) for slot in slots])
+        for i, colour in zip(drawing.largest(traded), COLOURS, strict=False)
+    ]
+    return Figure(
+        name="positions",
+        label="What each microgrid sells to the others and buys from them over time",
+        data=[_steps(drawing, part) for part in parts],
+        layout=drawing.layout("kWh"),
+        csv=drawing.csv({"sold_wh": lambda place, i: net_sold_wh(slots[place], i)}),
+    )
+
+
+def storage_figure(drawing: Drawing) -> Figure:
+    """Draw the content of each storage after each slot, at its output, stacked."""
+    slots = drawing.outcome.slots
+    data = [
+        _steps(drawing, part, per_kwh=UWH_PER_KWH, join=lambda values: values[-1])
+        | {"stackgroup": "all"}
+        for part in drawing.stacked(lambda slot: slot.content_uwh)
+    ]
+    layout = drawing.layout("kWh")
+    layout["legend"]["traceorder"] = "normal"
+    return Figure(
+        name="storage",
+        label="What the storage of each microgrid holds after each slot",
+        data=data,
+        layout=layout,
+        csv=drawing.csv({"content_uwh": lambda place, i: slots[place].content_uwh[i]}),
+    )
+
+
+def penalty_figure(drawing: Drawing) -> Figure:
+    """Compensation that each microgrid paid for what it did not deliver, stacked by slot."""
+    slots, timeline = drawing.outcome.slots, drawing.timeline
+    data = []
+    for part in drawing.stacked(lambda slot: slot.penalty_nano):
+        paid = [nano / NANO_PER_CURRENCY for nano in drawing.by_step(part.values)]
+        drawn = bars_of(timeline, part.name, paid, part.colour)
+        data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:,.2f}} {drawing.currency}"})
+    layout = drawing.layout(drawing.currency, per_step=True)
+    layout["barmode"] = "stack"
+    layout["legend"]["traceorder"] = "normal"
+    return Figure(
+        name="penalties",
+        label="What microgrids paid for energy sold and not delivered, over time",
+        data=data,
+        layout=layout,
+        csv=drawing.csv({"penalty_nano": lambda place, i: slots[place].penalty_nano[i]}),
+    )
+
+
+def cost_figure(drawing: Drawing) -> Figure:
+    """Costs of all microgrids together, by slot: without trade, and as it was."""
+    outcome, timeline = drawing.outcome, drawing.timeline
+    hover = f"%{{y:,.2f}} {drawing.currency}"
+    data = []
+    for name, colour, costs in (
+        ("Without trade", "grid", [sum(costs) for costs in outcome.alone_cost_nano]),
+        ("With trade", "trade", [sum(slot.cost_nano) for slot in outcome.slots]),
+    ):
+        values = [cost / NANO_PER_CURRENCY for cost in drawing.by_step(costs)]
+        data.append(steps(timeline, name, values, colour, hover))
+    return Figure(
+        name="costs",
+        label="Costs of all microgrids together over time, with and without trade",
+        data=data,
+        layout=drawing.layout(drawing.currency, per_step=True),
+        csv=drawing.csv(
+            {
+                "alone_cost_nano": lambda place, i: outcome.alone_cost_nano[place][i],
+                "cost_nano": lambda place, i: outcome.slots[place].cost_nano[i],
+            }
+        ),
+    )
+
+
+def _steps(
+    drawing: Drawing,
+    part: Part,
+    *,
+    per_kwh: int = WH_PER_KWH,
+    join: Callable[[list[int]], int] = sum,
+) -> Spec:
+    """One line of steps, in kWh."""
+    energies = [value / per_kwh for value in drawing.by_step(part.values, join)]
+    return steps(drawing.timeline, part.name, energies, part.colour, "%{y:,.1f} kWh")
+
+
+def _start(start_s: int) -> str:
+    return f"{datetime.fromtimestamp(start_s, UTC):%Y-%m-%dT%H:%M:%SZ}"

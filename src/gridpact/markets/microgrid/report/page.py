@@ -1,0 +1,314 @@
+"""What reports say of microgrids that bargain."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict, astuple, fields
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import LineKind, RunResult
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    count_text,
+    counted,
+    kwh_text,
+    money_text,
+    money_with_code,
+    percent_text,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import lengths_text
+from gridpact.markets.microgrid.outcome import MicrogridOutcome
+from gridpact.markets.microgrid.report.figures import (
+    DRAWN_MAX,
+    Drawing,
+    cost_figure,
+    penalty_figure,
+    position_figure,
+    storage_figure,
+)
+from gridpact.markets.microgrid.report.totals import Sums, sums_of, telling, together
+from gridpact.simulation.reports.export.tables import csv_text
+from gridpact.simulation.reports.market import MarketReport
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    csv_link,
+    plotted,
+    save_row,
+    wide_table,
+)
+from gridpact.simulation.reports.totals import Account, tariffs_text
+from gridpact.simulation.reports.winners import change_of, sides_of
+
+if TYPE_CHECKING:
+    from gridpact.simulation.reports.page.plots import Figure
+    from gridpact.simulation.reports.timeline import Timeline
+
+
+class MicrogridReport(MarketReport):
+    """Who sold and bought, what it saved, what did not come, what storages held."""
+
+    placed = "bid"
+    generation = "renewables"
+    member = "microgrid"
+    fee_payer = "buyer and seller both pay it"
+    charged = frozenset({LineKind.PURCHASE, LineKind.SALE})
+    bought, sold = "Paid for trade", "Received for trade"
+
+    def __init__(self, result: RunResult) -> None:
+        super().__init__(result)
+        if not isinstance(result.own, MicrogridOutcome):
+            raise InvariantError("this run is of another market")
+        self.outcome = result.own
+        self.names = [member.participant_id for member in result.scenario.members]
+        self.sums = [sums_of(self.outcome, number) for number in range(len(self.names))]
+        self.together = together(self.sums)
+
+    @property
+    def _cleared(self) -> int:
+        return sum(not slot.refused for slot in self.outcome.slots)
+
+    @property
+    def _with_loss(self) -> int:
+        """Slots whose gain lies in later ones."""
+        return sum(slot.first_surplus_nano < 0 for slot in self.outcome.slots)
+
+    def gains_nano(self) -> dict[str, int]:
+        """Give what trade saved each microgrid, against its own plan without trade."""
+        return {name: each.gain_nano for name, each in zip(self.names, self.sums, strict=True)}
+
+    def bills_text(self) -> str:
+        """Say why bills alone do not show what trade brought."""
+        return (
+            "A bill has what passes the meter. Fuel of the turbine and green demand that was not "
+            "met are not on it, so a bill may be higher than at the tariffs alone although trade "
+            "saved its microgrid money."
+        )
+
+    def comparison(self, account: Account, digits: int) -> str:
+        """Tell a microgrid what trade saved it, which its bill alone does not show."""
+        gain_nano = self.gains_nano()[account.participant_id]
+        brought = "changed nothing for you"
+        if change := change_of(gain_nano):
+            verb = "cost" if change < 0 else "saved"
+            brought = f"{verb} you {money_with_code(abs(gain_nano), self.currency)}"
+        return (
+            f"Trade {brought} against your own plan without it. "
+            "Your turbine and green demand that was not met are counted too."
+        )
+
+    def own_energy(self, account: Account) -> str:
+        """Say nothing: microgrids agree on trades with each other before they deliver."""
+        return ""
+
+    def headline(self) -> Html:
+        """Say how much was sold, and what it saved."""
+        if not self.totals.traded_wh:
+            return joined("Microgrids sold each other ", tag("b", "nothing"), ".")
+        energy = tag("b", f"{kwh_text(self.totals.traded_wh)}{NO_BREAK}kWh")
+        gain_nano = self.together.gain_nano
+        amount = tag("b", money_with_code(abs(gain_nano), self.currency))
+        verb = "cost" if gain_nano < 0 else "saved"
+        return joined("Microgrids sold each other ", energy, f", which {verb} ", amount, ".")
+
+    def lead(self) -> str:
+        """Say how it is cleared and what the headline compares."""
+        return (
+            f"{counted(len(self.names), 'microgrid')}, {counted(len(self.result.slots), 'slot')} "
+            f"{lengths_text(self.result)}. Every slot clears the rest of the day from newer "
+            "forecasts; only its own part counts. What it saved is against the same days without "
+            "trade, from the same forecasts."
+        )
+
+    def amounts(self) -> Sequence[tuple[str, str, str]]:
+        """Cost, delivery, compensation, clearings."""
+        sums, sold_wh = self.together, self.totals.traded_wh
+        less = "more" if sums.gain_nano < 0 else "less"
+        later = f"in {count_text(self._with_loss)} the gain lies in later slots"
+        return (
+            (
+                "Cost of all together",
+                money_with_code(sums.cost_nano, self.currency),
+                f"{money_with_code(abs(sums.gain_nano), self.currency)} {less} than without trade",
+            ),
+            (
+                "Delivered",
+                percent_text(sums.sold_wh, sold_wh),
+                f"{kwh_text(sums.sold_wh)} of {kwh_text(sold_wh)} kWh sold",
+            ),
+            (
+                "Compensation",
+                money_with_code(sums.penalty_nano, self.currency),
+                "paid for what did not come",
+            ),
+            (
+                "Slots cleared",
+                f"{count_text(self._cleared)} of {count_text(len(self.outcome.slots))}",
+                later if self._with_loss else "each with a proof",
+            ),
+        )
+
+    def table(self) -> list[tuple[str, ...]]:
+        """Give a row for each microgrid; of many, for those that matter and for all together."""
+        chosen = telling(self.sums)
+        rows = [(self.names[i], self.sums[i]) for i in chosen]
+        if len(chosen) < len(self.names):
+            rows.append((f"all {count_text(len(self.names))}", self.together))
+        heading = ("sold kWh", "bought kWh", "missing kWh", "penalty", "transfer", "cost", "gain")
+        return [
+            (self.currency, *heading),
+            *(
+                (
+                    name,
+                    kwh_text(each.sold_wh),
+                    kwh_text(each.purchased_wh),
+                    kwh_text(each.missing_wh),
+                    money_text(each.penalty_nano),
+                    money_text(each.transfer_nano, signed=True),
+                    money_text(each.cost_nano),
+                    money_text(each.gain_nano, signed=True),
+                )
+                for name, each in rows
+            ),
+        ]
+
+    def facts(self) -> dict[str, str]:
+        """Give volume and tariffs, count clearings, and say what `table` left out."""
+        totals, shown = self.totals, len(telling(self.sums))
+        slots = f"{count_text(self._cleared)} of {counted(len(self.outcome.slots), 'slot')}"
+        losses = f"; in {count_text(self._with_loss)} the gain lies in later slots"
+        facts = {
+            "Traded": f"{kwh_text(totals.traded_wh)} kWh, "
+            f"{percent_text(totals.traded_wh, totals.load_wh)} of consumption",
+            "Tariffs": tariffs_text(totals),
+            "Cleared": f"{slots} cleared with proof{losses if self._with_loss else ''}",
+        }
+        if shown == len(self.names):
+            return facts
+        lost = len(sides_of(each.gain_nano for each in self.sums).lost)
+        whole = (
+            f"{count_text(lost)} of {count_text(len(self.names))} lost by trade; above are the "
+            f"largest gains{' and losses' if lost else ''}, report.html and run.json have all"
+        )
+        return {"Microgrids": whole} | facts
+
+    def sections(self, timeline: Timeline) -> list[Section]:
+        """Write sums, then trade and costs over time."""
+        drawing = Drawing(self.result, self.outcome, timeline)
+        many = len(self.names) > DRAWN_MAX
+        some = f" {timeline.note}" if timeline.note else ""
+        some += f" Drawn are the {DRAWN_MAX} that trade most; the CSV has all." if many else ""
+        return [
+            Section("microgrids", "Microgrids", self._sums_table()),
+            self._plotted(
+                "trade",
+                "Who sold, who bought",
+                "Above zero a microgrid sells to the others, below it buys, as agreed. Who serves "
+                "whom and at which price is not determined: only what each receives for the slot "
+                f"is.{some}",
+                position_figure(drawing),
+            ),
+            self._plotted(
+                "costs",
+                "Costs",
+                "All microgrids together, as it was and on the same days without trade. Storage "
+                "moves gains between slots: one may cost more with trade than without.",
+                cost_figure(drawing),
+            ),
+        ]
+
+    def details(self, timeline: Timeline) -> list[Section]:
+        """Write penalties and storages over time."""
+        drawing = Drawing(self.result, self.outcome, timeline)
+        return [
+            self._penalties(drawing),
+            self._plotted(
+                "storage",
+                "Storage",
+                "What the storages hold after each slot, one on top of the other, counted at their "
+                "output; green energy only.",
+                storage_figure(drawing),
+            ),
+        ]
+
+    def words(self) -> dict[str, str]:
+        """Explain what a clearing rests on."""
+        return {
+            "Proof": "Every clearing carries duals that bound its cost; replicas check integers "
+            "and solve nothing.",
+            "Without the market": "The same readings, storages and turbines, all energy sold at "
+            "the feed-in tariff and bought at the retail tariff; without trade each would have "
+            "planned better than that.",
+        }
+
+    def summary(self) -> dict[str, object]:
+        """Give clearings, and the sums of each microgrid."""
+        slots = zip(self.result.slots, self.outcome.slots, strict=True)
+        return {
+            "cleared": self._cleared,
+            "refused": {str(slot.slot.start_s): one.refused for slot, one in slots if one.refused},
+            "negative_first_surplus": self._with_loss,
+            "microgrids": {
+                name: asdict(each) for name, each in zip(self.names, self.sums, strict=True)
+            },
+        }
+
+    def _sums_table(self) -> Html:
+        headings = (
+            Heading("Microgrid", holds="words"),
+            Heading("Gain", self.currency),
+            Heading("Cost", self.currency),
+            Heading("Without trade", self.currency),
+            Heading("Sold", "kWh"),
+            Heading("Bought", "kWh"),
+            Heading("Not delivered", "kWh"),
+            Heading("Penalties", self.currency),
+            Heading("Transfers", f"{self.currency}, + received"),
+        )
+        rows = [
+            (
+                name,
+                money_text(each.gain_nano, signed=True),
+                money_text(each.cost_nano),
+                money_text(each.alone_cost_nano),
+                kwh_text(each.sold_wh),
+                kwh_text(each.purchased_wh),
+                kwh_text(each.missing_wh),
+                money_text(each.penalty_nano),
+                money_text(each.transfer_nano, signed=True),
+            )
+            for name, each in (
+                *zip(self.names, self.sums, strict=True),
+                ("All together", self.together),
+            )
+        ]
+        words = (
+            "Sold and bought is what arrived. A transfer pays for all trade of a slot, whatever "
+            "comes; penalties compensate buyers for what did not. Cost is after everything: grid, "
+            "turbine, fees, green demand that was not met, transfers, penalties. Gain is how much "
+            "less that is than without trade."
+        )
+        table = wide_table("Sums by microgrid", headings, rows[:-1], rows[-1])
+        columns = [field.name for field in fields(Sums)]
+        csv = csv_text(
+            ["microgrid", *columns],
+            [[name, *astuple(each)] for name, each in zip(self.names, self.sums, strict=True)],
+        )
+        link = csv_link(csv, f"{self.result.scenario.name}-microgrids.csv")
+        return joined(tag("p", words), table, save_row(link))
+
+    def _penalties(self, drawing: Drawing) -> Section:
+        missing_wh = self.together.missing_wh
+        if not missing_wh:
+            whole = tag("p", "Everything that was sold was delivered.")
+            return Section("penalties", "Penalties", whole)
+        words = (
+            f"{kwh_text(missing_wh)} kWh were sold and did not come. The seller pays the retail "
+            "price and the buyer's loss of green energy for each kWh."
+        )
+        return self._plotted("penalties", "Penalties", words, penalty_figure(drawing))
+
+    def _plotted(self, name: str, title: str, words: str, figure: Figure) -> Section:
+        return plotted(name, title, words, figure, self.result.scenario.name)

@@ -1,0 +1,141 @@
+"""What a scenario says of its microgrids beyond load and generation, and the plants it means.
+
+Plants are stated for a slot of the scenario's length, as bids state them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.core.model import Storage, Turbine
+from gridpact.core.units import MICRO_PER_CURRENCY
+
+if TYPE_CHECKING:
+    from gridpact.core.model import Member, Scenario
+    from gridpact.core.model.assets import Battery
+
+SECONDS_PER_HOUR = 3600
+UWH_PER_WH = 10**6
+PERMILLE = 1000
+NO_TURBINE = Turbine(0, 0, 0)
+NO_STORAGE = Storage(0, PERMILLE, PERMILLE, 0, 0, 0, 0)
+PLANT_SUFFIX = ".plant"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SiteStep:
+    """A part of a microgrid's green demand that is worth less than the parts before it."""
+
+    shortage_micro_per_kwh: int
+    green_permille: int = 0
+    green_wh: tuple[int, ...] = ()
+    """As in `Site`, and part of what stands there."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Site:
+    """One microgrid: `Member.settings` where microgrids bargain."""
+
+    turbine: Turbine = NO_TURBINE
+    storage: Storage | None = None
+    """None: the member's battery, if it has one."""
+    shortage_micro_per_kwh: int = 0
+    """Loss for each kWh of green demand that is not met."""
+    green_permille: int = 0
+    """Part of the load that should be green."""
+    green_wh: tuple[int, ...] = ()
+    """The same in Wh for each slot of the run, where a file lists it."""
+    lower_steps: tuple[SiteStep, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Bargaining:
+    """All of them: `Scenario.settings` where microgrids bargain."""
+
+    end_micro_per_kwh: int = MICRO_PER_CURRENCY
+    """Price of stored energy that is missing after a day."""
+    price_max_micro_per_kwh: int = MICRO_PER_CURRENCY
+    """Most that a bid may state as loss or as a turbine's cost; deposits rest on it."""
+    forecast_error_permille: int = 50
+    """Standard deviation of the last forecast of generation; loads are half as wrong."""
+    forecast_news_permille: int = 9
+    """Standard deviation of what each slot of waiting adds to it."""
+
+
+def bargaining_of(scenario: Scenario) -> Bargaining:
+    """Return the settings of all microgrids; defaults for a scenario of another market."""
+    return scenario.settings if isinstance(scenario.settings, Bargaining) else Bargaining()
+
+
+def site_of(member: Member) -> Site:
+    """Return a member's plants and green demand; an empty site in another market."""
+    return member.settings if isinstance(member.settings, Site) else Site()
+
+
+def meters_of(member: Member) -> tuple[str, str]:
+    """Ids of a microgrid's two meters: of what it generates, and of what it uses."""
+    return member.participant_id + PLANT_SUFFIX, member.meter_id
+
+
+def turbine_of(
+    power_w: int, micro_per_kwh: int, micro_per_kw2h: int, slot_length_s: int
+) -> Turbine:
+    """Return a turbine that costs a p^2 + b p an hour.
+
+    Args:
+        power_w: most power.
+        micro_per_kwh: b.
+        micro_per_kw2h: a.
+        slot_length_s: of the scenario.
+    """
+    return Turbine(
+        quadratic_pico_per_wh2=micro_per_kw2h * SECONDS_PER_HOUR // slot_length_s,
+        linear_micro_per_kwh=micro_per_kwh,
+        energy_max_wh=power_w * slot_length_s // SECONDS_PER_HOUR,
+    )
+
+
+def storage_of(member: Member, slot_length_s: int) -> Storage:
+    """Return a member's storage, or its battery as one, whose energy counts at the output.
+
+    Of two limits of power the smaller holds both ways.
+    """
+    site = site_of(member)
+    if site.storage is not None:
+        return site.storage
+    battery = member.home.battery if member.home is not None else None
+    if battery is None:
+        return NO_STORAGE
+    power_w = min(battery.charge_w, battery.discharge_w)
+    return Storage(
+        energy_max_wh=power_w * slot_length_s // SECONDS_PER_HOUR,
+        charge_permille=battery.charge_permille,
+        discharge_permille=battery.discharge_permille,
+        content_min_uwh=_output_uwh(battery, battery.stored_min_wh),
+        content_max_uwh=_output_uwh(battery, battery.stored_max_wh),
+        content_start_uwh=_output_uwh(battery, battery.stored_initial_wh),
+        content_end_uwh=_output_uwh(battery, battery.stored_final_wh),
+    )
+
+
+def _output_uwh(battery: Battery, stored_wh: int) -> int:
+    return stored_wh * battery.discharge_permille * UWH_PER_WH // PERMILLE
+
+
+def in_slot(
+    turbine: Turbine, storage: Storage, length_s: int, usual_s: int
+) -> tuple[Turbine, Storage]:
+    """Scale plants to a slot that is shorter or longer than usual."""
+    if length_s == usual_s:
+        return turbine, storage
+    return (
+        msgspec.structs.replace(
+            turbine,
+            quadratic_pico_per_wh2=turbine.quadratic_pico_per_wh2 * usual_s // length_s,
+            energy_max_wh=turbine.energy_max_wh * length_s // usual_s,
+        ),
+        msgspec.structs.replace(storage, energy_max_wh=storage.energy_max_wh * length_s // usual_s),
+    )

@@ -1,0 +1,27 @@
+"""Clearing with floats: plans of least cost, the duals that prove it, and what is bargained.
+
+The only room that solves quadratic programmes. What leaves it for a ledger is rounded elsewhere
+and checked exactly against its duals.
+"""
+
+from gridpact.markets.microgrid.solver.bargain import MicrogridClearing, clear_microgrids
+from gridpact.markets.microgrid.solver.model import Programme, programme_of
+from gridpact.markets.microgrid.solver.prices import pair_prices, proportional_flows
+from gridpact.markets.microgrid.solver.rolling_horizon import RollingDay, roll
+from gridpact.markets.microgrid.solver.solution import Solution, SolveError
+from gridpact.markets.microgrid.solver.solve import solve_alone, solve_together
+
+__all__ = [
+    "MicrogridClearing",
+    "Programme",
+    "RollingDay",
+    "Solution",
+    "SolveError",
+    "clear_microgrids",
+    "pair_prices",
+    "programme_of",
+    "proportional_flows",
+    "roll",
+    "solve_alone",
+    "solve_together",
+]

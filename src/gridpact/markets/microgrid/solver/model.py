@@ -1,0 +1,203 @@
+"""What a window of microgrids asks to be minimised: bids as floats, in kWh and currency.
+
+min 1/2 x'Qx + c'x over lower <= x <= upper with the equations of `Row` and, where microgrids trade,
+sales = purchases in every period. Arrays have the shape (M, T, 12) of columns or (M, T, 3) of rows,
+for M microgrids and T periods. Every bound is finite, so duals alone bound the cost from below.
+
+Where a bid states its green demand in steps, GREEN_DEMANDED serves the first of them, and columns
+after the twelve serve one lower step each.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, fields, replace
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+from scipy import sparse
+
+from gridpact.core.errors import InputError
+from gridpact.core.model.microgrids import Column, MicrogridBid, MicrogridTerms, Row
+from gridpact.core.units import WH_PER_KWH
+from gridpact.markets.microgrid.exact.window import (
+    UWH_PER_WH,
+    Window,
+    misfits,
+    unbounded_window,
+)
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import FloatArray
+
+UWH_PER_KWH = UWH_PER_WH * WH_PER_KWH
+PICO_PER_WH = 1e9
+"""Pico per Wh in one unit of currency per kWh."""
+PER_PICO_WH2 = 1e-6
+"""Currency per kWh^2 in one pico-currency per Wh^2."""
+PPM = 10**6
+
+
+@dataclass(frozen=True, slots=True)
+class Programme:
+    """A convex quadratic programme with diagonal Q. Source: [AEPS22], eqs. (1)-(12), (14)-(17)."""
+
+    cost: FloatArray
+    """Shape (M, T, 12): c, in currency per kWh."""
+    curvature: FloatArray
+    """Shape (M, T, 12): the diagonal of Q, in currency per kWh^2; >= 0."""
+    lower: FloatArray
+    upper: FloatArray
+    """Shape (M, T, 12), kWh."""
+    constants: FloatArray
+    """Shape (M, T, 3): right-hand sides of the equations, kWh."""
+    kept: FloatArray
+    """Shape (M,): share of charged energy that comes out again."""
+    shortage: FloatArray
+    """Shape (M, T): cost, in currency, of leaving all green demand unmet; the plan's cost counts
+    from here."""
+
+    @property
+    def microgrids(self) -> int:
+        """M."""
+        return int(self.cost.shape[0])
+
+    @property
+    def periods(self) -> int:
+        """T."""
+        return int(self.cost.shape[1])
+
+    @property
+    def matrix(self) -> Any:
+        """A, scipy CSC: M T 3 rows of equations, then T balances of trade."""
+        return _matrix(tuple(self.kept.tolist()), self.periods, self.cost.shape[2])
+
+    @property
+    def serving(self) -> tuple[int, ...]:
+        """Columns of green energy for the load, in the order in which they are to be served."""
+        lower = range(len(Column), self.cost.shape[2])
+        return (Column.GREEN_DEMANDED, *lower, Column.GREEN_OTHER)
+
+    def costs(self, plan: FloatArray) -> FloatArray:
+        """Shape (M, T): what a plan costs each microgrid in each period, in currency."""
+        cost: FloatArray = (plan * (self.cost + 0.5 * self.curvature * plan)).sum(axis=2)
+        return cost + self.shortage
+
+    def turnovers(self, plan: FloatArray) -> FloatArray:
+        """Shape (M,): the sizes of all costs and revenues of a plan, in currency.
+
+        What a gap is relative to: unlike the cost it is not near zero because sales and expenses
+        cancel. Unmet green demand counts with what it costs.
+        """
+        terms = plan * (self.cost + 0.5 * self.curvature * plan)
+        for column in self.serving[1:-1]:
+            terms[..., Column.GREEN_DEMANDED] += terms[..., column]
+            terms[..., column] = 0.0
+        terms[..., Column.GREEN_DEMANDED] += self.shortage
+        sizes: FloatArray = np.abs(terms, out=terms).sum(axis=(1, 2))
+        return sizes
+
+    def only(self, microgrid: int) -> Programme:
+        """Return the programme of one microgrid."""
+        part = slice(microgrid, microgrid + 1)
+        return Programme(**{one.name: getattr(self, one.name)[part] for one in fields(self)})
+
+
+@lru_cache(maxsize=4)
+def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
+    """Build `Programme.matrix`; kept, since in a rolling market only numbers beside it change.
+
+    Columns after those of `Column` serve lower steps of green demand.
+    """
+    balance = sparse.lil_array((1, columns))
+    balance[0, Column.SELL], balance[0, Column.PURCHASE] = 1.0, -1.0
+    balances = sparse.kron(sparse.eye_array(periods), balance)
+    before = sparse.lil_array((len(Row), columns))
+    before[Row.STORED, Column.CONTENT] = -1.0
+    earlier = sparse.kron(sparse.eye_array(periods, k=-1), before)
+    cells = (_cell(share, columns) for share in kept)
+    chains = [sparse.kron(sparse.eye_array(periods), cell) + earlier for cell in cells]
+    return sparse.csc_array(
+        sparse.vstack([sparse.block_diag(chains), sparse.hstack([balances] * len(kept))])
+    )
+
+
+def _cell(kept: float, columns: int) -> Any:
+    """Build the equations of one microgrid in one period, but for the content before."""
+    cell = sparse.lil_array((len(Row), columns))
+    cell[[Row.GREEN, Row.POWER], len(Column) :] = 1.0
+    for row, column, value in (
+        *((Row.GREEN, column, 1.0) for column in (Column.EXPORT, Column.CURTAIL, Column.SELL)),
+        (Row.GREEN, Column.CHARGE, 1.0),
+        (Row.GREEN, Column.DISCHARGE, -1.0),
+        (Row.GREEN, Column.PURCHASE, -1.0),
+        *((row, Column.GREEN_DEMANDED, 1.0) for row in (Row.GREEN, Row.POWER)),
+        *((row, Column.GREEN_OTHER, 1.0) for row in (Row.GREEN, Row.POWER)),
+        (Row.POWER, Column.TURBINE, 1.0),
+        (Row.POWER, Column.BUY, 1.0),
+        (Row.STORED, Column.CONTENT, 1.0),
+        (Row.STORED, Column.CHARGE, -kept),
+        (Row.STORED, Column.DISCHARGE, 1.0),
+        (Row.STORED, Column.MISSING, -1.0),
+    ):
+        cell[row, column] = value
+    return cell
+
+
+def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Programme:
+    """Write the joint programme of a window, in which all may trade with all.
+
+    Raises:
+        InputError: everything that is out of range or contradicts itself in terms and bids.
+    """
+    if problems := misfits(terms, bids):
+        raise InputError(problems)
+    return programme_in(unbounded_window(terms, bids))
+
+
+def programme_in(window: Window) -> Programme:
+    """Write the joint programme of a window; its limits are those of the exact checks."""
+    per_kwh = np.full(len(Column), WH_PER_KWH)
+    per_kwh[Column.CONTENT] = UWH_PER_KWH
+    most = window.upper.copy()
+    most[Column.GREEN_DEMANDED] -= window.step_wh.sum(axis=0)
+    lower, upper = (np.moveaxis(each, 0, -1) / per_kwh for each in (window.lower, most))
+    step_kwh = np.moveaxis(window.step_wh, 0, -1) / WH_PER_KWH
+    step_loss = np.moveaxis(window.step_pico, 0, -1) / PICO_PER_WH
+    loss = window.shortage_pico / PICO_PER_WH
+    unserved = loss * upper[..., Column.GREEN_DEMANDED] + (step_loss * step_kwh).sum(axis=-1)
+
+    cost, curvature = np.zeros_like(upper), np.zeros_like(upper)
+    cost[..., Column.BUY] = window.retail_pico
+    cost[..., Column.TURBINE] = window.turbine_linear_pico
+    cost[..., Column.EXPORT] = -window.feed_in_pico
+    cost[..., Column.GREEN_DEMANDED] = -window.shortage_pico
+    cost[..., [Column.SELL, Column.PURCHASE]] = window.fee_pico
+    cost[:, -1, Column.MISSING] = window.end_pico
+    curvature[..., Column.TURBINE] = 2 * PER_PICO_WH2 * window.turbine_quadratic_pico
+
+    constants = np.zeros((*window.load_wh.shape, len(Row)))
+    constants[..., Row.GREEN] = window.renewable_wh / WH_PER_KWH
+    constants[..., Row.POWER] = window.load_wh / WH_PER_KWH
+    constants[:, 0, Row.STORED] = window.content_start_uwh / UWH_PER_KWH
+    nothing = np.zeros_like(step_kwh)
+    return Programme(
+        cost=np.concatenate([cost / PICO_PER_WH, nothing - step_loss], axis=-1),
+        curvature=np.concatenate([curvature, nothing], axis=-1),
+        lower=np.concatenate([lower, nothing], axis=-1),
+        upper=np.concatenate([upper, step_kwh], axis=-1),
+        constants=constants,
+        kept=window.efficiency_ppm[:, 0] / PPM,
+        shortage=unserved,
+    )
+
+
+def alone(programme: Programme) -> Programme:
+    """Forbid trade, which leaves M independent programmes.
+
+    Source: [AEPS22], eqs. (1)-(11), (13): the disagreement point.
+    """
+    upper = programme.upper.copy()
+    upper[..., [Column.SELL, Column.PURCHASE]] = 0.0
+    return replace(programme, upper=upper)

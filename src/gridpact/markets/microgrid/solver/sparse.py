@@ -1,0 +1,136 @@
+"""Programmes as sparse matrices, as PIQP and Clarabel take them.
+
+PIQP (a proximal interior point method, BSD-2) and Clarabel (Apache-2). Numbers are scaled so that
+the largest energy and the dearest price are one; columns that cannot move are left out.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import clarabel
+import numpy as np
+import piqp
+from scipy import sparse
+
+from gridpact.markets.microgrid.solver.model import Programme
+from gridpact.markets.microgrid.solver.solution import scales
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import FloatArray
+
+ITERATIONS_MAX = 200
+GAP_RELATIVE = 1e-10
+RESIDUAL = 1e-10
+"""What the solvers are asked for, in scaled numbers."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Form:
+    """min 1/2 x'Qx + c'x with A x = b and lower <= x <= upper, scaled."""
+
+    curvature: FloatArray
+    cost: FloatArray
+    lower: FloatArray
+    upper: FloatArray
+    """Shape (n,) each."""
+    matrix: Any
+    """A, scipy CSC, shape (m, n)."""
+    constants: FloatArray
+    """Shape (m,): b."""
+    price: float
+    energy_kwh: float
+    """What one of a price and of an energy stands for."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Point:
+    """What a solver found, in kWh and currency per kWh."""
+
+    status: str
+    iterations: int
+    columns_kwh: FloatArray
+    """Shape (n,)."""
+    duals: FloatArray
+    """Shape (m,)."""
+
+
+def form_of(programme: Programme) -> Form:
+    """Scale a programme and lay it out flat."""
+    price, energy = scales(programme)
+    constants = np.concatenate([programme.constants.ravel(), np.zeros(programme.periods)])
+    return Form(
+        curvature=programme.curvature.ravel() * (energy / price),
+        cost=programme.cost.ravel() / price,
+        lower=programme.lower.ravel() / energy,
+        upper=programme.upper.ravel() / energy,
+        matrix=programme.matrix,
+        constants=constants / energy,
+        price=price,
+        energy_kwh=energy,
+    )
+
+
+class _Reduced:
+    """A form without columns that cannot move and without rows that are then empty."""
+
+    def __init__(self, form: Form) -> None:
+        self.form = form
+        self.free = form.upper > form.lower
+        matrix = sparse.csr_matrix(form.matrix[:, self.free])
+        self.filled = np.diff(matrix.indptr) > 0
+        self.matrix = sparse.csc_matrix(matrix[self.filled])
+        self.curvature = sparse.csc_matrix(sparse.diags_array(form.curvature[self.free]))
+        fixed = np.where(self.free, 0.0, form.lower)
+        self.constants = (form.constants - form.matrix @ fixed)[self.filled]
+        self.cost = form.cost[self.free]
+        self.lower, self.upper = form.lower[self.free], form.upper[self.free]
+
+    def point(self, status: str, iterations: int, x: FloatArray, duals: FloatArray) -> Point:
+        """Return a solution with what was left out; `duals` as solvers sign them: y'(A x - b)."""
+        columns = self.form.lower.copy()
+        columns[self.free] = x
+        rows = np.zeros(len(self.form.constants))
+        rows[self.filled] = -np.asarray(duals)
+        return Point(status, iterations, columns * self.form.energy_kwh, rows * self.form.price)
+
+
+def piqp_point(form: Form) -> Point:
+    """Solve with PIQP; its status is for the caller to judge."""
+    reduced = _Reduced(form)
+    solver = piqp.SparseSolver()
+    solver.settings.max_iter = ITERATIONS_MAX
+    solver.settings.eps_abs = solver.settings.eps_rel = RESIDUAL
+    solver.settings.eps_duality_gap_abs = solver.settings.eps_duality_gap_rel = GAP_RELATIVE
+    solver.setup(
+        reduced.curvature, reduced.cost, reduced.matrix, reduced.constants,
+        x_l=reduced.lower, x_u=reduced.upper,
+    )  # fmt: skip
+    status = solver.solve()
+    result = solver.result
+    return reduced.point(str(status).rpartition(".")[2], result.info.iter, result.x, result.y)
+
+
+def clarabel_point(form: Form) -> Point:
+    """Solve with Clarabel; its status is for the caller to judge."""
+    reduced = _Reduced(form)
+    count, rows = len(reduced.cost), len(reduced.constants)
+    eye = sparse.eye_array(count)
+    settings = clarabel.DefaultSettings()
+    settings.verbose = False
+    settings.max_iter = ITERATIONS_MAX
+    settings.tol_gap_abs = settings.tol_gap_rel = GAP_RELATIVE
+    settings.tol_feas = RESIDUAL
+    solver = clarabel.DefaultSolver(
+        reduced.curvature,
+        reduced.cost,
+        sparse.csc_matrix(sparse.vstack([reduced.matrix, -eye, eye])),
+        np.concatenate([reduced.constants, -reduced.lower, reduced.upper]),
+        [clarabel.ZeroConeT(rows), clarabel.NonnegativeConeT(2 * count)],
+        settings,
+    )
+    found = solver.solve()
+    return reduced.point(
+        str(found.status), found.iterations, np.array(found.x), np.array(found.z)[:rows]
+    )

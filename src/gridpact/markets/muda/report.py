@@ -1,0 +1,21 @@
+"""What reports say of the truthful double auction."""
+
+from __future__ import annotations
+
+from gridpact.core.model import SlotState
+from gridpact.markets.order_book.report.page import OrderBookReport
+
+
+class MudaReport(OrderBookReport):
+    """One book and the two prices at which its halves traded."""
+
+    queues = "Bids are drawn from the highest price down, offers from the lowest up."
+    at_the_curves = False
+    served_first = "where energy is short, lots decide"
+
+    def pricing(self, state: SlotState) -> str:
+        """Explain where the prices come from."""
+        return (
+            "Members were drawn into two halves, and each half traded at the price where the "
+            "curves of the other one meet."
+        )

@@ -1,0 +1,150 @@
+"""Homes in a market with an order book: each slot one order of what the home expects."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import Phase, PlacedOrder, Settlement, Side, SlotState, TieRule
+from gridpact.core.plugins import added
+from gridpact.core.registry import load, order_books
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.markets.order_book.agents.book_totals import BookSums
+from gridpact.markets.order_book.agents.orders import OrderSender
+from gridpact.simulation.runner.contract_totals import contracted_trades
+from gridpact.simulation.runner.household_agents import HomePlayers
+from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, Trade
+from gridpact.simulation.runner.population import Position
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Profiles, Scenario, SlotPrices, TradeCut
+    from gridpact.simulation.runner.outbox import Outbox
+    from gridpact.simulation.runner.standing_limits import Standing
+
+
+class OrderBookPlayers(HomePlayers):
+    """Members that forecast, plan their homes and quote."""
+
+    def __init__(
+        self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
+    ) -> None:
+        super().__init__(scenario, profiles, prices, outbox)
+        self._shared = scenario.settlement is Settlement.METERED
+        self._orders = OrderSender(scenario, profiles, outbox)
+        self._ordered_wh: list[int] = []
+        """By member in the slot that is traded."""
+        self._traded_wh: list[int] = []
+        self._books = BookSums(self._orders.gates)
+
+    @property
+    def standing(self) -> Standing | None:
+        """Limits that members set themselves."""
+        return self._orders.standing
+
+    @standing.setter
+    def standing(self, standing: Standing | None) -> None:
+        self._orders.standing = standing
+
+    @staticmethod
+    def market(scenario: Scenario) -> Market:
+        """Write the market's rules for the genesis file."""
+        return book_market(
+            scenario.market_id,
+            scenario.slot_length_s,
+            mechanism=scenario.mechanism,
+            tie=scenario.tie,
+            orders_per_slot=scenario.orders_per_slot,
+            sealed_deposit_nano=scenario.sealed_deposit_micro * 1000,
+            settlement=scenario.settlement,
+            fee_payer=scenario.fee_payer,
+        )
+
+    @staticmethod
+    def prepare() -> None:
+        """Clear a book of one order each way, so that compiling is not counted as trading."""
+        book = Orders.of(price_micro_per_kwh=[1], energy_wh=[1])
+        others = added("markets")  # which may fail, and then only where they are used
+        for name, market in order_books().items():
+            if name not in others:
+                load(market.match)(book, book, TieRule.PRO_RATA)
+
+    async def trade(self, index: int) -> Agreed:
+        """Go through the gates of a slot; what is left of an order rests until the last one."""
+        slot = self._slots[index]
+        self._expected_wh = self._population.orders_wh(index)
+        self._traded_wh = [0] * len(self._members)
+        trades: list[Trade] = []
+        for gate in range(self._orders.gates):
+            if gate:
+                await self._outbox.move([slot], Phase.OPEN)
+            left_wh = _plus(self._expected_wh, self._traded_wh, -1)
+            placed = await self._orders.place(index, left_wh, self._prices[index], gate)
+            if self._orders.sealed:
+                await self._outbox.move([slot], Phase.CLOSED)
+                await self._orders.reveal(index)
+            last = Phase.REVEALED if self._orders.sealed else Phase.CLOSED
+            await self._outbox.move([slot], last, Phase.CLEARED)
+            sellers = {order.participant_id for order in placed if order.side == Side.OFFER}
+            found = await contracted_trades(
+                self._outbox.engine, self._outbox.market, slot.start_s, self._rows, sorted(sellers)
+            )
+            new = [trade for trade in found if trade.number >= len(trades)]
+            trades += new
+            (state,) = await self._outbox.engine.values(
+                [slot_key(self._scenario.market_id, slot.start_s)]
+            )
+            if not isinstance(state, SlotState):
+                raise InvariantError("a slot that is traded has no state")
+            self._books.add(slot, gate, placed, state)
+            self._ordered_wh = _plus(self._traded_wh, self._ordered(placed))
+            self._traded_wh = _plus(self._traded_wh, self._traded(new))
+        self._orders.learn(self._ordered_wh, self._traded_wh)
+        return Agreed(self._expected_wh, trades)
+
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+        """Let homes do what they planned, as far as orders and lines allow."""
+        # What meters share needs no trade: homes deliver it as planned.
+        matched_wh = self._ordered_wh if self._shared else self._traded_wh
+        positions = [
+            Position(ordered, matched, cut_wh)
+            for ordered, matched, cut_wh in zip(
+                self._ordered_wh, matched_wh, self._cut_wh(cuts), strict=True
+            )
+        ]
+        return self._population.deliver(index, self._expected_wh, positions)
+
+    def outcome(self) -> Outcome:
+        """Give the fullest book, what homes did, and how good forecasts were."""
+        remarks = [*self._orders.dry.remarks(self._members, "order")]
+        if self._population.unlearned_days:
+            remarks.append(
+                f"{self._population.unlearned_days} of {self._population.days} days were forecast "
+                "as a week before: learning needs 14 days of history; set season_days to 14 or more"
+            )
+        return self._outcome(self._books.outcome(), remarks)
+
+    def _ordered(self, placed: Sequence[PlacedOrder]) -> list[int]:
+        """Energy of each member's order, + offered, - bid."""
+        by_name = {
+            order.participant_id: order.energy_wh if order.side == Side.OFFER else -order.energy_wh
+            for order in placed
+        }
+        return [by_name.get(member.participant_id, 0) for member in self._members]
+
+    def _traded(self, trades: Sequence[Trade]) -> list[int]:
+        """Traded energy of each member, + sold."""
+        traded_wh = [0] * len(self._members)
+        for trade in trades:
+            traded_wh[trade.seller] += trade.energy_wh
+            traded_wh[trade.buyer] -= trade.energy_wh
+        return traded_wh
+
+
+def _plus(some_wh: Sequence[int], others_wh: Sequence[int], sign: int = 1) -> list[int]:
+    """Add the energies of each member, or take the others off."""
+    return [one + sign * other for one, other in zip(some_wh, others_wh, strict=True)]

@@ -1,0 +1,269 @@
+"""Order books from a file, and the trades of their clearing back into one.
+
+Order files have the columns `order_id,participant,slot,side,price_micro_per_kwh,energy_wh` and
+optionally `limit_micro_per_kwh` and `submitted_ms`, in any order and case; `price`, `limit` and
+`energy_kwh` may stand for numbers in currency and kWh. Columns of words may stand beside. All
+problems of a file are reported at once, with file and line.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections import defaultdict
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from operator import itemgetter
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, closest, shown
+from gridpact.core.files import write_atomically
+from gridpact.core.model import PlacedOrder, Side
+from gridpact.core.spreadsheets import cell_text
+from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
+from gridpact.energy.tables.fixed_point import whole_number
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
+from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.orders import Orders, Senders
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    import polars as pl
+
+NAMES = ("order_id", "participant", "slot", "side")
+ENERGY = {"energy_wh": 1, "energy_kwh": WH_PER_KWH}
+PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY}
+LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY}
+OPTIONAL = {"limit": LIMIT, "submitted": {"submitted_ms": 1}}
+"""Without a limit the order's own price is its limit; without a time it came at time 0."""
+SIDES = {"bid": Side.BID, "offer": Side.OFFER}
+TRADE_COLUMNS = (
+    "trade_id",
+    "stage",
+    "seller_order",
+    "buyer_order",
+    "energy_wh",
+    "price_sum_micro_per_kwh",
+    "payment_nano",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class SlotBook:
+    """All orders of one delivery slot. Row i of `bids` has the id `bid_ids[i]`, and so on."""
+
+    slot: str
+    """A whole number, or the start as `2024-06-01T12:00:00Z`."""
+    bid_ids: tuple[str, ...]
+    bid_participants: tuple[str, ...]
+    bids: Orders
+    offer_ids: tuple[str, ...]
+    offer_participants: tuple[str, ...]
+    offers: Orders
+
+
+@dataclass(frozen=True, slots=True)
+class OrderFile:
+    """The order books of one file."""
+
+    books: tuple[SlotBook, ...]
+    """One per slot, earliest first, at least one. Within a side orders stand by id as text."""
+
+
+def read_orders(path: Path) -> OrderFile:
+    """Read an order file.
+
+    Raises:
+        InputError: everything that is wrong with the file, by line.
+    """
+    table = open_table(path, landmarks=NAMES)
+    columns = number_columns(table, NAMES, {"price": PRICE, "energy": ENERGY}, OPTIONAL)
+    complaints = Complaints(path.name, table.place)
+    known = [*NAMES, *(name for name, _ in columns.values())]
+    places = {table.place_of(name) for name in known}
+    others = [name for place, name in enumerate(table.header) if place not in places]
+    frame = filled_rows(table, [*known, *others], complaints)
+    _check_others(frame, others, len(known), complaints)
+    rows = _Rows(complaints, columns)
+    for line, *fields in frame.iter_rows():
+        rows.take(line, dict(zip((*NAMES, *columns), map(str.strip, fields), strict=False)))
+    if not frame.height and not complaints.count:
+        complaints.note_file("has no orders below the header; add one line per order")
+    if complaints.count:
+        raise InputError(complaints.problems())
+    return OrderFile(
+        tuple(
+            _book(slot_name(slot, in_time=rows.in_time), orders)
+            for slot, orders in sorted(rows.orders.items())
+        )
+    )
+
+
+def _check_others(
+    frame: pl.DataFrame, others: Sequence[str], first: int, complaints: Complaints
+) -> None:
+    """Note columns that are not known and may be meant to count: those with numbers or times."""
+    for place, name in enumerate(others, first):
+        lines = frame.filter(frame[str(place)].str.contains(r"^\s*[.,]?\d"))
+        if lines.height:
+            fact = f"{shown(name)} is not a known column, but has {shown(lines[str(place)][0])}"
+            complaints.note(lines["line"][0], f"{fact}; rename or remove it")
+
+
+def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> None:
+    """Write the trades of the slots of an order file; the old file stays until all is written.
+
+    Columns: `TRADE_COLUMNS`, with `slot` before them when there is more than one slot. A trade's
+    id is its slot and its number in the clearing; `payment_nano` is what the buyer pays, so on a
+    half nano the ceiling.
+
+    Raises:
+        StoreError: the file cannot be written.
+    """
+    with_slot = len(cleared) > 1
+    text = io.StringIO(newline="")
+    writer = csv.writer(text, lineterminator="\n")
+    writer.writerow(("slot", *TRADE_COLUMNS) if with_slot else TRADE_COLUMNS)
+    for book, result in cleared:
+        slot = (book.slot,) if with_slot else ()
+        writer.writerows((*slot, *row) for row in _trade_rows(book, result))
+    write_atomically(path, text.getvalue().encode())
+
+
+def _trade_rows(
+    book: SlotBook, result: Matching
+) -> Iterator[tuple[str, int, str, str, int, int, int]]:
+    """Return the values of `TRADE_COLUMNS` of every trade."""
+    trades = zip(
+        result.trades.stage.tolist(),
+        result.trades.offer.tolist(),
+        result.trades.bid.tolist(),
+        result.trades.energy_wh.tolist(),
+        result.trades.price_sum_micro_per_kwh.tolist(),
+        result.trades.payment_nano.tolist(),
+        strict=True,
+    )
+    for number, (stage, offer, bid, energy_wh, price_sum, paid) in enumerate(trades):
+        yield (
+            f"{book.slot}.{number}",
+            stage,
+            cell_text(book.offer_ids[offer]),
+            cell_text(book.bid_ids[bid]),
+            energy_wh,
+            price_sum,
+            paid,
+        )
+
+
+class OrderReader(RowReader):
+    """Reads what orders of all markets have in common."""
+
+    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
+        super().__init__(complaints, columns)
+        self._lines: dict[str, int] = {}
+        self.in_time: bool | None = None
+        """Whether slots are times, not numbers; None before the first row."""
+
+    def side(self, line: int, texts: Mapping[str, str]) -> Side:
+        """Return the side of an order, whose id has to be its own."""
+        order_id = texts["order_id"]
+        first = self._lines.setdefault(order_id, line)
+        if not order_id:
+            self.note(line, "has no order_id; give every order one of its own")
+        elif first != line:
+            unit = self.complaints.unit
+            self.note(line, f"order_id {shown(order_id)} is that of {unit} {first}; rename one")
+        side = texts["side"].casefold()
+        if side not in SIDES:
+            message = f"side {shown(texts['side'])} is not allowed{closest(side, SIDES)}"
+            self.note(line, f"{message}; write bid to buy, offer to sell")
+        return SIDES.get(side, Side.BID)
+
+    def one_form(self, line: int, text: str, *, in_time: bool) -> None:
+        """Note a slot that is a time where others are numbers, or the reverse."""
+        if self.in_time not in (None, in_time):
+            self.note(line, f"slot {shown(text)}: some are times, some numbers; use one of both")
+        self.in_time = in_time
+
+
+class _Rows(OrderReader):
+    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
+        super().__init__(complaints, columns)
+        self.orders: defaultdict[int, list[tuple[str, PlacedOrder]]] = defaultdict(list)
+        """By slot, with their ids."""
+
+    def take(self, line: int, texts: Mapping[str, str]) -> None:
+        """Check one row, all of it; keep its order when there is nothing to note."""
+        before = self.complaints.count
+        side = self.side(line, texts)
+        if not texts["participant"]:
+            self.note(line, "has no participant; name who sent the order")
+        for column in ("order_id", "participant"):
+            if not texts[column].isprintable():
+                message = f"{column} {shown(texts[column])} has control characters"
+                self.note(line, f"{message}; remove them")
+        slot = self._slot(line, texts["slot"])
+        remedy = "0.45 per kWh is 450000, or name the column price"
+        price = self.number(line, "price", texts["price"], 0, QUANTITY_MAX, remedy)
+        remedy = "1.5 kWh is 1500 Wh; leave out an empty order"
+        energy = self.number(line, "energy", texts["energy"], 1, QUANTITY_MAX, remedy)
+        limit, submitted = price, 0
+        if texts.get("limit"):
+            limit = self.number(line, "limit", texts["limit"], 0, QUANTITY_MAX)
+        if texts.get("submitted"):
+            remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
+            submitted = self.number(line, "submitted", texts["submitted"], 0, INT64_MAX, remedy)
+        if self.complaints.count == before and (
+            limit < price if side == Side.BID else limit > price
+        ):
+            worse = "below the bid's" if side == Side.BID else "above the offer's"
+            message = f"limit {limit} is {worse} price {price}"
+            self.note(line, f"{message}; correct the limit or the price")
+        order = PlacedOrder(texts["participant"], side, price, energy, limit, submitted)
+        self.orders[slot].append((texts["order_id"], order))
+
+    def _slot(self, line: int, text: str) -> int:
+        """Return the number of a slot, or its start in seconds; 0 after noting a problem."""
+        slot, in_time = whole_number(text), False
+        if slot is None:
+            with suppress(ValueError, OverflowError):
+                start = datetime.fromisoformat(text)
+                if start.tzinfo is not None and not start.microsecond:
+                    slot, in_time = int(start.astimezone(UTC).timestamp()), True
+        if slot is None or not 0 <= slot <= INT64_MAX:
+            message = f"slot {shown(text)} is neither a UTC time since 1970 nor a number"
+            self.note(line, f"{message}; write 2024-06-01T12:00:00Z, or a whole number")
+            return 0
+        self.one_form(line, text, in_time=in_time)
+        return slot
+
+
+def slot_name(slot: int, *, in_time: bool | None) -> str:
+    """Return a slot as order files have it."""
+    return f"{datetime.fromtimestamp(slot, UTC):%Y-%m-%dT%H:%M:%SZ}" if in_time else str(slot)
+
+
+def _book(name: str, orders: list[tuple[str, PlacedOrder]]) -> SlotBook:
+    """Build the book of one slot; ranks are positions among the sorted ids of both sides."""
+    orders.sort(key=itemgetter(0))
+    ids, participants, columns = {}, {}, {}
+    for side in Side:
+        rank = [rank for rank, (_, order) in enumerate(orders) if order.side == side]
+        placed = [orders[place][1] for place in rank]
+        ids[side] = tuple(orders[place][0] for place in rank)
+        participants[side] = tuple(order.participant_id for order in placed)
+        columns[side] = Orders.placed(placed, Senders(name, participants[side]), rank)
+    return SlotBook(
+        slot=name,
+        bid_ids=ids[Side.BID],
+        bid_participants=participants[Side.BID],
+        bids=columns[Side.BID],
+        offer_ids=ids[Side.OFFER],
+        offer_participants=participants[Side.OFFER],
+        offers=columns[Side.OFFER],
+    )

@@ -1,0 +1,100 @@
+"""Orders: placed and cancelled while a slot is open, with the worst case held in escrow."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Order, Side, SlotOrders, SlotTariff, Verdict
+from gridpact.core.units import money_nano
+from gridpact.ledger.kernel import Leg, account_key
+from gridpact.ledger.orderbook.rules import NO_BOOK, book_rules
+from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceOrder
+from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal
+from gridpact.markets.order_book.ledger.terms import Terms, terms_of
+
+
+def exposure_nano(order: OrderPayload | Order, tariff: SlotTariff, terms: Terms) -> int:
+    """Compute the most that this order can cost its sender.
+
+    A buyer pays at most its limit. A seller is paid at least its limit, the lowest price the second
+    stage may use.
+    """
+    amount_nano = money_nano(order.limit_micro_per_kwh, order.energy_wh)
+    return terms.exposure_nano(order.side, tariff, order.energy_wh, amount_nano)
+
+
+def judge_order(order: OrderPayload, tariff: SlotTariff, terms: Terms) -> Verdict:
+    """Whether the prices of an order fit its slot. Refusals: PRICE_OUT_OF_BAND, LIMIT_WRONG."""
+    price, limit, band = order.price_micro_per_kwh, order.limit_micro_per_kwh, terms.band(tariff)
+    if price not in band or limit not in band:
+        return Verdict.PRICE_OUT_OF_BAND
+    if (limit < price) if order.side == Side.BID else (limit > price):
+        return Verdict.LIMIT_WRONG
+    return Verdict.ACCEPTED
+
+
+def open_order(nonce: int, order: OrderPayload, escrow_nano: int) -> Order:
+    """Return an order as the state keeps it."""
+    return Order(
+        nonce,
+        order.side,
+        order.price_micro_per_kwh,
+        order.energy_wh,
+        order.limit_micro_per_kwh,
+        order.submitted_ms,
+        escrow_nano,
+    )
+
+
+def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
+    """Add an open order.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    LIMIT_WRONG, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, METER_MISSING, SEALING_WRONG,
+    MECHANISM_WRONG.
+    """
+    admitted = admit(call, body.market, body.slot_start_s)
+    if isinstance(admitted, Verdict):
+        return admitted
+    market, slot, account = admitted
+    terms = terms_of(market)
+    verdict = judge_order(payload, slot.tariff, terms)
+    if verdict != Verdict.ACCEPTED:
+        return verdict
+    key = position_key("orders", call.sender, body.market, body.slot_start_s)
+    held = call.draft.get(key, SlotOrders)
+    orders = held.orders if held is not None else []
+    rules = book_rules(market)
+    if len(orders) >= rules.orders_per_slot:
+        return Verdict.TOO_MANY_ORDERS
+    escrow = exposure_nano(payload, slot.tariff, terms)
+    if not account.can_hold(escrow):
+        return Verdict.INSUFFICIENT_FUNDS
+    if not is_metered(call, slot):
+        return Verdict.METER_MISSING
+    if rules.sealed_deposit_nano:
+        return Verdict.SEALING_WRONG
+    if rules is NO_BOOK:
+        return Verdict.MECHANISM_WRONG
+    call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
+    order = open_order(call.envelope.nonce, payload, escrow)
+    call.draft.put(key, SlotOrders([*orders, order]))
+    return Verdict.ACCEPTED
+
+
+def cancel(call: Call, body: CancelOrder) -> bool:
+    """Take back an order, open or sealed, and free what was held for it; False without one."""
+    if cancel_seal(call, body):
+        return True
+    key = position_key("orders", call.sender, body.market, body.slot_start_s)
+    held = call.draft.get(key, SlotOrders)
+    orders = held.orders if held is not None else []
+    cancelled = [order for order in orders if order.nonce == body.order_nonce]
+    if not cancelled:
+        return False
+    escrow = cancelled[0].escrow_nano
+    call.draft.post(Leg(account_key(call.sender), escrow, -escrow))
+    kept = [order for order in orders if order.nonce != body.order_nonce]
+    call.draft.put_or_delete(key, SlotOrders(kept) if kept else None)
+    return True

@@ -1,0 +1,150 @@
+"""Markets that match an order book: all they share on the ledger. They differ in one function."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from gridpact.core.model import (
+    FeePayer,
+    Phase,
+    Role,
+    Settlement,
+    Side,
+    SlotContracts,
+    SlotOrders,
+    SlotSeals,
+    SlotState,
+)
+from gridpact.core.registry import MARKETS
+from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.orderbook.rules import OrderBookRules, book_rules
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import KindRule, Mechanism, Sale, Steps
+from gridpact.ledger.rules.keys import Leaf, of_slot, position_group
+from gridpact.ledger.rules.metered_settlement import MeteredMarket, shared_residual_wh
+from gridpact.ledger.rules.slots import advance
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.order_book.ledger.clearing import clear_with
+from gridpact.markets.order_book.ledger.curtailment import apply_curtail, curtail
+from gridpact.markets.order_book.ledger.gates import EarlierGates, open_another_gate
+from gridpact.markets.order_book.ledger.metered_volume import deliveries, divide, escrow_nano
+from gridpact.markets.order_book.ledger.orders import cancel, place_order
+from gridpact.markets.order_book.ledger.sealed_orders import end_revealing, reveal_order, seal_order
+from gridpact.markets.order_book.ledger.settlement import FirmMarket
+
+CURTAILMENT = KindRule(Role.OPERATOR | Role.GRID_COMPANY, curtail, effect=apply_curtail, rank=10)
+"""Of all markets whose members hold contracts."""
+_KINDS: dict[int, KindRule] = {
+    Kind.ORDER: KindRule(Role.MEMBER, place_order),
+    Kind.SEALED_ORDER: KindRule(Role.MEMBER, seal_order),
+    Kind.REVEAL: KindRule(Role.MEMBER, reveal_order),
+    Kind.CURTAILMENT: CURTAILMENT,
+}
+
+
+def _ordered_nano(held: SlotOrders, phase: Phase) -> int:
+    return sum(order.escrow_nano for order in held.orders) if phase < Phase.CLEARED else 0
+
+
+def _sealed_nano(held: SlotSeals, _: Phase) -> int:
+    return sum(seal.deposit_nano for seal in held.seals)
+
+
+def _contracted_nano(held: SlotContracts, phase: Phase) -> int:
+    return held.escrow_nano if phase < Phase.SETTLED else 0
+
+
+CONTRACTS = Leaf(
+    "contracts",
+    SlotContracts,
+    Privacy.OWNED,
+    of_slot,
+    of_a_slot=True,
+    held_nano=_contracted_nano,
+)
+"""What members have agreed to deliver to each other in a slot."""
+_LEAVES = (
+    Leaf("seals", SlotSeals, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_sealed_nano),
+    Leaf("orders", SlotOrders, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_ordered_nano),
+    CONTRACTS,
+    Leaf("earlier", EarlierGates, Privacy.OWNED, of_slot, of_a_slot=True),
+)
+
+
+_ARCHIVED = ("orders", "contracts", "readings", "parts", "earlier")
+_ANOTHER_GATE: Steps = {(Phase.CLEARED, Phase.OPEN): open_another_gate}
+_SETTLING: dict[Settlement, FirmMarket | MeteredMarket] = {
+    Settlement.FIRM: FirmMarket(archived=_ARCHIVED, held_nano=escrow_nano),
+    Settlement.METERED: MeteredMarket(divide, archived=_ARCHIVED, held_nano=escrow_nano),
+}
+
+
+def order_book(name: str, *, since: int) -> Mechanism:
+    """Return a market that collects orders and turns what it matches into contracts.
+
+    Args:
+        name: as `MARKETS` has it, with the function that matches; every replica computes it.
+        since: version of the rules that brings it.
+    """
+    clear = clear_with(MARKETS[name].match)
+    ways = {
+        (settlement, sealed): way.steps(
+            (Phase.CLOSED, advance(Phase.CLOSED)),
+            *([(Phase.REVEALED, end_revealing)] if sealed else []),
+            (Phase.CLEARED, clear),
+        )
+        for settlement, way in _SETTLING.items()
+        for sealed in (False, True)
+    }
+
+    def steps(market: Market) -> Steps:
+        rules = book_rules(market)
+        way = ways[rules.settlement, rules.sealed_deposit_nano > 0]
+        return way if rules.fee_payer is FeePayer.EACH_BUYER else {**way, **_ANOTHER_GATE}
+
+    return Mechanism(
+        name=name,
+        rules=OrderBookRules,
+        steps=steps,
+        cancel=cancel,
+        residual_wh=contracts_residual_wh,
+        purchases_wh=_purchases_wh,
+        sales=_sales,
+        deliveries=deliveries,
+        kinds=_KINDS,
+        leaves=_LEAVES,
+        any_tariff=lambda market: book_rules(market).settlement is Settlement.METERED,
+        since=since,
+    )
+
+
+def _purchases_wh(
+    draft: Draft, market: Market, start_s: int, slot: SlotState
+) -> Mapping[str, tuple[int, int]]:
+    way = _SETTLING[book_rules(market).settlement]
+    return way.purchases_wh(draft, market, start_s, slot)
+
+
+def _sales(draft: Draft, market: Market, start_s: int, slot: SlotState) -> Sequence[Sale]:
+    way = _SETTLING[book_rules(market).settlement]
+    return way.sales(draft, market, start_s, slot)
+
+
+def contracts_residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
+    """Compare both sides of what was traded, could not be carried, and was shared."""
+    sold = bought = unsold = unbought = 0
+    for key in draft.group(position_group("contracts", market, start_s)):
+        for contract in draft.require(key, SlotContracts).contracts:
+            if contract.side == Side.OFFER:
+                sold += contract.energy_wh
+                unsold += contract.curtailed_wh
+            else:
+                bought += contract.energy_wh
+                unbought += contract.curtailed_wh
+    return (
+        abs(sold - bought)
+        + abs(sold - slot.traded_wh)
+        + abs(unsold - unbought)
+        + abs(unsold - slot.curtailed_wh)
+        + shared_residual_wh(draft, market, start_s, slot)
+    )

@@ -1,0 +1,107 @@
+"""One order book as curves: price over cumulative energy, and where the two sides meet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from itertools import groupby
+from operator import itemgetter
+
+from gridpact.core.model import PlacedOrder, RunResult, Scenario, Side, SlotResult
+from gridpact.core.registry import MARKETS, load
+from gridpact.markets.order_book.ledger.clearing import book_name
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One order in its queue, or trades at one price."""
+
+    price_micro_per_kwh: int
+    energy_wh: int
+    until_wh: int
+    """Energy of this order and all before it."""
+
+
+@dataclass(frozen=True, slots=True)
+class OrderBook:
+    """The queues of one slot and what was traded of them."""
+
+    slot: SlotResult
+    demand: tuple[Step, ...]
+    """Bids by falling price."""
+    supply: tuple[Step, ...]
+    """Offers by rising price."""
+    prices: tuple[Step, ...]
+    """What buyers paid along the queues, without a second stage; empty without trades."""
+
+    @property
+    def first_stage_wh(self) -> int:
+        """Energy traded where the curves overlap."""
+        return self.slot.state.traded_wh - self.slot.state.second_stage_wh
+
+
+def order_book(result: RunResult) -> OrderBook | None:
+    """Return the book of the slot that traded most.
+
+    Returns:
+        None when nobody placed an order in the whole run.
+    """
+    book = result.fullest_book
+    if book is None or not book.orders:
+        return None
+    (slot,) = (each for each in result.slots if each.slot == book.slot)
+    if book.state is not None:
+        slot = replace(slot, state=book.state)
+    bids = [order for order in book.orders if order.side == Side.BID]
+    offers = [order for order in book.orders if order.side == Side.OFFER]
+    bids.sort(key=lambda order: (-order.price_micro_per_kwh, order.participant_id))
+    offers.sort(key=lambda order: (order.price_micro_per_kwh, order.participant_id))
+    name = book_name(result.scenario.market_id, book.slot.start_s)
+    prices = _prices(result.scenario, name, bids, offers) if slot.state.trades else ()
+    return OrderBook(slot, _queue(bids), _queue(offers), prices)
+
+
+def _prices(
+    scenario: Scenario, name: str, bids: list[PlacedOrder], offers: list[PlacedOrder]
+) -> tuple[Step, ...]:
+    """Match the book as its market does, and join trades at one price.
+
+    Who trades may depend on more than the orders show, but not at what prices.
+    """
+    from gridpact.ledger.orderbook.lots import ranked_by_lot
+    from gridpact.ledger.orderbook.orders import Orders, Senders
+
+    market = MARKETS[scenario.mechanism]
+    sides = [
+        Orders.placed(orders, Senders(name, [order.participant_id for order in orders]))
+        for orders in (bids, offers)
+    ]
+    if market.timed:
+        sides = [ranked_by_lot(side) for side in sides]
+    trades = load(market.match)(*sides, scenario.tie).trades
+    paid = [
+        (price_sum // 2, energy_wh)
+        for stage, price_sum, energy_wh in zip(
+            trades.stage.tolist(),
+            trades.price_sum_micro_per_kwh.tolist(),
+            trades.energy_wh.tolist(),
+            strict=True,
+        )
+        if stage == 1
+    ]
+    joined = groupby(paid, key=itemgetter(0))
+    return _steps((price, sum(energy_wh for _, energy_wh in alike)) for price, alike in joined)
+
+
+def _queue(orders: list[PlacedOrder]) -> tuple[Step, ...]:
+    return _steps((order.price_micro_per_kwh, order.energy_wh) for order in orders)
+
+
+def _steps(pairs: Iterable[tuple[int, int]]) -> tuple[Step, ...]:
+    """Add up energies behind their prices."""
+    steps = []
+    until_wh = 0
+    for price_micro_per_kwh, energy_wh in pairs:
+        until_wh += energy_wh
+        steps.append(Step(price_micro_per_kwh, energy_wh, until_wh))
+    return tuple(steps)

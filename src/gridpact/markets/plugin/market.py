@@ -1,0 +1,20 @@
+"""Markets of other packages on the ledger."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING
+
+from gridpact.core.plugins import added
+from gridpact.markets.order_book.market import order_book
+
+if TYPE_CHECKING:
+    from gridpact.ledger.rules.interfaces import Mechanism
+
+
+@cache
+def __getattr__(name: str) -> Mechanism:
+    """Return a market by its name, as `load` asks for it."""
+    if name not in added("markets"):
+        raise AttributeError(name)
+    return order_book(name, since=5)

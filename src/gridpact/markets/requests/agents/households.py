@@ -1,0 +1,218 @@
+"""Homes that request what they lack, and offer what they have to spare when others request."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.core.model import Phase, Verdict
+from gridpact.core.model.assets import Planning
+from gridpact.core.registry import MARKETS
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.requests.agents.price_expectation import ExpectedPrices
+from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.outcome import GateResult, RequestOutcome
+from gridpact.markets.requests.rules import request_market
+from gridpact.markets.requests.settings import requesting_of
+from gridpact.markets.requests.suggested_price import band_of
+from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyCall, call_key
+from gridpact.simulation.runner.contract_totals import contracted_trades
+from gridpact.simulation.runner.household_agents import HomePlayers
+from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, Trade
+from gridpact.simulation.runner.population import Position
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.core.model import Profiles, Scenario, SlotPrices, TradeCut
+    from gridpact.ledger.rules.genesis import Market
+    from gridpact.simulation.runner.outbox import Outbox
+
+PERMILLE = 1000
+MS_PER_S = 1000
+
+
+class RequestPlayers(HomePlayers):
+    """Members that forecast and plan their homes."""
+
+    def __init__(
+        self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
+    ) -> None:
+        self._expected = ExpectedPrices(scenario, profiles, prices)
+        super().__init__(scenario, profiles, self._expected.prices, outbox)
+        self._tariffs = prices
+        self._acting = requesting_of(scenario)
+        self._gates_per_slot = scenario.gates or MARKETS[scenario.mechanism].gates
+        self._turns = [
+            Turns(scenario.seed, member.participant_id, self._gates_per_slot)
+            for member in scenario.members
+        ]
+        self._payer = scenario.fee_payer
+        self._sold_wh: list[int] = []
+        """By member in the slot that is traded."""
+        self._gates: list[GateResult] = []
+
+    @staticmethod
+    def market(scenario: Scenario) -> Market:
+        """Write the market's rules for the genesis file."""
+        return request_market(
+            scenario.market_id,
+            scenario.slot_length_s,
+            msgspec.structs.replace(
+                requesting_of(scenario).rules, tie=scenario.tie, fee_payer=scenario.fee_payer
+            ),
+        )
+
+    @staticmethod
+    def prepare() -> None:
+        """Match one request, so that compiling is not counted as trading."""
+        from gridpact.core.model import TieRule
+        from gridpact.ledger.orderbook.orders import Orders
+        from gridpact.markets.requests.matching import accept_offers
+
+        book = Orders.of(price_micro_per_kwh=[1], energy_wh=[1])
+        accept_offers(book, book, TieRule.PRO_RATA)
+
+    def begin_day(self, first: int, end: int) -> None:
+        """Forecast the day and let every home plan it."""
+        suggested = self._gates[-1].suggested_micro_per_kwh if self._gates else None
+        self._expected.look_ahead(first, suggested)
+        super().begin_day(first, end)
+
+    async def trade(self, index: int) -> Agreed:
+        """Go through the gates of a slot: requests, the call, offers, clearing."""
+        slot, start_s = self._slots[index : index + 1], self._slots[index].start_s
+        self._expected_wh = self._population.orders_wh(index)
+        trades: list[Trade] = []
+        for gate in range(self._gates_per_slot):
+            if gate:
+                await self._outbox.move(slot, Phase.OPEN)
+            requested = await self._request(index, gate)
+            await self._outbox.move(slot, Phase.CLOSED)
+            (call,) = await self._outbox.engine.values(
+                [call_key(self._scenario.market_id, start_s)]
+            )
+            offered = {}
+            if isinstance(call, SupplyCall):
+                offered = await self._offer(index, gate, call, requested, trades)
+            await self._outbox.move(slot, Phase.CLEARED)
+            before_wh = sum(trade.energy_wh for trade in trades)
+            if offered:
+                trades = await self._trades(index)
+            if isinstance(call, SupplyCall):
+                self._gates.append(
+                    GateResult(
+                        start_s,
+                        len(requested),
+                        len(offered),
+                        call.requested_wh,
+                        sum(offered.values()),
+                        sum(trade.energy_wh for trade in trades) - before_wh,
+                        call.suggested_micro_per_kwh,
+                    )
+                )
+        self._sold_wh = [0] * len(self._members)
+        for trade in trades:
+            self._sold_wh[trade.seller] += trade.energy_wh
+        return Agreed(self._expected_wh, trades)
+
+    async def _request(self, index: int, gate: int) -> dict[int, int]:
+        """Send what members need, at the most that serves them; return energies by row."""
+        band = band_of(self._tariffs[index], self._payer)
+        parts_wh = {
+            row: turns.part_wh(gate, max(0, -expected))
+            for row, (turns, expected) in enumerate(
+                zip(self._turns, self._expected_wh, strict=True)
+            )
+        }
+        if not band:
+            return {}
+        wanted = {row: (wh, band[-1]) for row, wh in parts_wh.items() if wh}
+        return await self._send(Kind.REQUEST, index, gate, wanted)
+
+    async def _offer(
+        self,
+        index: int,
+        gate: int,
+        call: SupplyCall,
+        requested: Mapping[int, int],
+        trades: Sequence[Trade],
+    ) -> dict[int, int]:
+        """Answer a call with what is left to sell, each around the suggested price.
+
+        Source: [CESDT23], section 2, step 5. Ours: the normal distribution.
+        """
+        left_wh = list(self._expected_wh)
+        for trade in trades:
+            left_wh[trade.seller] -= trade.energy_wh
+        offered = {
+            row: (wh, self._price(index, gate, row, call.suggested_micro_per_kwh))
+            for row, wh in enumerate(left_wh)
+            if wh > 0 and row not in requested
+        }
+        return await self._send(Kind.SUPPLY_OFFER, index, gate, offered)
+
+    def _price(self, index: int, gate: int, row: int, suggested: int) -> int:
+        """Draw a price, at least what the energy is worth to its owner.
+
+        That is the feed-in tariff, or for a home that sells from its battery the price that it
+        planned on. One member's draw does not depend on who else takes part.
+        """
+        name, start_s = self._members[row].participant_id, self._slots[index].start_s
+        chance = Random(f"{self._scenario.seed}/{name}/{start_s}/{gate}")
+        factor = 1 + chance.gauss(0, self._acting.offer_spread_permille / PERMILLE)
+        band = band_of(self._tariffs[index], self._payer)
+        home = self._members[row].home
+        plans = home is not None and home.planning is not Planning.SELF_CONSUMPTION
+        prices = self._prices if plans else self._tariffs
+        reserve = max(band[0], price_limits(self._payer, prices[index])[0])
+        return min(max(round(suggested * factor), reserve), band[-1])
+
+    async def _send(
+        self, kind: Kind, index: int, gate: int, asked: Mapping[int, tuple[int, int]]
+    ) -> dict[int, int]:
+        """Send (energy, price) of each row; return the energies that were taken."""
+        start_s = self._slots[index].start_s
+        body = RequestBody(self._scenario.market_id, start_s)
+        verdicts = await self._outbox.send(
+            self._outbox.by(
+                self._members[row].participant_id,
+                kind,
+                body,
+                RequestPayload(wh, price, start_s * MS_PER_S + gate),
+                expiry_s=start_s,
+            )
+            for row, (wh, price) in asked.items()
+        )
+        return {
+            row: wh
+            for (row, (wh, _)), verdict in zip(asked.items(), verdicts, strict=True)
+            if verdict == Verdict.ACCEPTED
+        }
+
+    async def _trades(self, index: int) -> list[Trade]:
+        """Return the contracts of a slot so far."""
+        sellers = [name for name, row in self._rows.items() if self._expected_wh[row] > 0]
+        market, start_s = self._scenario.market_id, self._slots[index].start_s
+        return await contracted_trades(self._outbox.engine, market, start_s, self._rows, sellers)
+
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+        """Let homes do what they planned, as far as lines allow."""
+        positions = []
+        for expected, sold, lost_wh in zip(
+            self._expected_wh, self._sold_wh, self._cut_wh(cuts), strict=True
+        ):
+            if expected <= 0:
+                positions.append(Position(expected, expected, lost_wh))
+            elif self._acting.spill:
+                positions.append(Position(expected, expected, lost_wh + expected - sold))
+            else:  # a battery keeps what nobody bought, as far as it can
+                positions.append(Position(expected, sold, lost_wh))
+        return self._population.deliver(index, self._expected_wh, positions)
+
+    def outcome(self) -> Outcome:
+        """Give all gates, what homes did, and how good forecasts were."""
+        return self._outcome(RequestOutcome(tuple(self._gates)))

@@ -1,0 +1,34 @@
+"""Who serves whom: offers are accepted from the cheapest until no request is left."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.ledger.orderbook.matching import Matching, match_quotes
+from gridpact.ledger.orderbook.orders import Orders
+
+if TYPE_CHECKING:
+    from gridpact.core.model import TieRule
+
+
+def accept_offers(requests: Orders, offers: Orders, tie: TieRule) -> Matching:
+    """Accept offers for requests, each at its own price.
+
+    The cheapest offer serves the request that pays most. An offer above what a request pays does
+    not serve it. Among equal prices `tie` decides.
+
+    >>> from gridpact.core.model import TieRule
+    >>> requests = Orders.of(price_micro_per_kwh=[300_000], energy_wh=[505])
+    >>> offers = Orders.of(price_micro_per_kwh=[150_000] * 10, energy_wh=[100] * 10)
+    >>> accept_offers(requests, offers, TieRule.PRO_RATA).trades.energy_wh
+    array([51, 51, 51, 51, 51, 50, 50, 50, 50, 50])
+
+    Source: [CESDT23], section 2, steps 7 and 8, and (12), (13).
+    """
+    matching = match_quotes(requests, offers, tie)
+    trades = matching.trades
+    prices = offers.price_micro_per_kwh[trades.offer].astype(np.int64)
+    return replace(matching, trades=replace(trades, price_sum_micro_per_kwh=2 * prices))

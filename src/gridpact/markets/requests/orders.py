@@ -1,0 +1,117 @@
+"""Requests while a slot is open, offers once its requests are known.
+
+Nothing is held for either. A request replaces energy that its sender would buy from the grid at a
+higher price, and an offer energy that the grid would pay less for.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.model import FeePayer, Side, SlotState, Verdict
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.device_limits import can_do
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.ledger.rules.transactions import CancelOrder
+from gridpact.markets.requests.rules import RequestRules
+from gridpact.markets.requests.suggested_price import band_of
+from gridpact.markets.requests.terms import (
+    WHAT,
+    Asked,
+    RequestBody,
+    RequestPayload,
+    SupplyCall,
+    call_key,
+)
+
+
+def place_request(call: Call, body: RequestBody, payload: RequestPayload) -> Verdict:
+    """Request energy in an open slot, in place of the sender's earlier request.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING.
+    """
+    admitted = admit(call, body.market, body.slot_start_s)
+    if isinstance(admitted, Verdict):
+        return admitted
+    verdict = _judge(call, body, payload, admitted.slot, Side.BID)
+    if verdict == Verdict.ACCEPTED:
+        _keep(call, "requests", body, payload)
+    return verdict
+
+
+def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdict:
+    """Offer energy to those who request it, in place of the sender's earlier offer.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, METER_MISSING,
+    MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST.
+    """
+    if body.market not in call.rules.markets:
+        return Verdict.UNKNOWN_MARKET
+    slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
+    if slot is None:
+        return Verdict.UNKNOWN_SLOT
+    if call.draft.get(account_key(call.sender), Account) is None:
+        return Verdict.UNKNOWN_PARTY
+    verdict = _judge(call, body, payload, slot, Side.OFFER)
+    if verdict != Verdict.ACCEPTED:
+        return verdict
+    if call.draft.get(call_key(body.market, body.slot_start_s), SupplyCall) is None:
+        return Verdict.NOT_CALLED
+    requested = call.draft.get(_key(call, "requests", body), Asked)
+    if requested is not None and requested.energy_wh:
+        return Verdict.OWN_REQUEST
+    _keep(call, "supplies", body, payload)
+    return Verdict.ACCEPTED
+
+
+def cancel(call: Call, body: CancelOrder) -> bool:
+    """Take back a request, by its nonce; False when there is none. Offers bind."""
+    key = position_key("requests", call.sender, body.market, body.slot_start_s)
+    held = call.draft.get(key, Asked)
+    if held is None or not held.energy_wh or held.nonce != body.order_nonce:
+        return False
+    over = msgspec.structs.replace(held, energy_wh=0) if held.most_wh else None
+    call.draft.put_or_delete(key, over)
+    return True
+
+
+def _judge(
+    call: Call, body: RequestBody, payload: RequestPayload, slot: SlotState, side: Side
+) -> Verdict:
+    """Judge what requests and offers have in common."""
+    market = call.rules.markets[body.market]
+    rules = market.rules
+    payer = rules.fee_payer if isinstance(rules, RequestRules) else FeePayer.BUYER
+    if payload.price_micro_per_kwh not in band_of(slot.tariff, payer):
+        return Verdict.PRICE_OUT_OF_BAND
+    if not is_metered(call, slot):
+        return Verdict.METER_MISSING
+    if not isinstance(rules, RequestRules):
+        return Verdict.MECHANISM_WRONG
+    held = call.draft.get(_key(call, WHAT[side], body), Asked)
+    asked_wh = payload.energy_wh + (0 if held is None else held.agreed_wh)
+    if not can_do(call.draft, market, call.sender, body.slot_start_s, side, asked_wh):
+        return Verdict.BEYOND_DEVICES
+    return Verdict.ACCEPTED if payload.energy_wh else Verdict.ENERGY_MISSING
+
+
+def _key(call: Call, what: str, body: RequestBody) -> str:
+    return position_key(what, call.sender, body.market, body.slot_start_s)
+
+
+def _keep(call: Call, what: str, body: RequestBody, payload: RequestPayload) -> None:
+    """Write what the sender asks for at this gate; what it agreed at earlier ones stays."""
+    key = _key(call, what, body)
+    held = call.draft.get(key, Asked)
+    asked = Asked(
+        call.envelope.nonce,
+        payload.energy_wh,
+        payload.price_micro_per_kwh,
+        payload.submitted_ms,
+        0 if held is None else held.agreed_wh,
+        0 if held is None else held.most_wh,
+    )
+    call.draft.put(key, asked)

@@ -1,0 +1,162 @@
+"""What reports say of requests: how much neighbours served, and what it brought to whom."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.text.amounts import (
+    counted,
+    kwh_text,
+    money_digits,
+    money_text,
+    percent_text,
+    price_text,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import slot_text, start_text, zone_of
+from gridpact.markets.requests.outcome import RequestOutcome
+from gridpact.simulation.reports.market import MarketReport
+from gridpact.simulation.reports.page.elements import Heading, Section, rest_note, wide_table
+from gridpact.simulation.reports.totals import Account, accounts_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import RunResult, SlotResult
+    from gridpact.simulation.reports.timeline import Timeline
+
+GATES_SHOWN = 200
+SECONDS_PER_HOUR = 3600
+
+
+def _import_w(slot: SlotResult) -> int:
+    """Return the mean power that members took from the grid."""
+    return slot.state.grid_import_wh * SECONDS_PER_HOUR // slot.slot.length_s
+
+
+class RequestReport(MarketReport):
+    """Consumers and generators apart, and the gates with their suggested prices."""
+
+    placed = "request, offer"
+    why_worse = "readings came later than the day was settled"
+
+    def __init__(self, result: RunResult) -> None:
+        super().__init__(result)
+        if not isinstance(result.own, RequestOutcome):
+            raise InvariantError("this run is of another market")
+        self.gates = result.own.gates
+        self.peak = max(result.slots, key=_import_w)
+        generators = {one.participant_id for one in result.scenario.members if one.pv_column}
+        accounts = accounts_of(result)
+        self.groups = {
+            "Consumers": [one for one in accounts if one.participant_id not in generators],
+            "With generation": [one for one in accounts if one.participant_id in generators],
+            "All": accounts,
+        }
+
+    def facts(self) -> dict[str, str]:
+        """Add how much of the requests neighbours served, and when the grid had to give most."""
+        requested_wh = sum(gate.requested_wh for gate in self.gates)
+        accepted_wh = sum(gate.accepted_wh for gate in self.gates)
+        return super().facts() | {
+            "Requested": f"{kwh_text(requested_wh)} kWh at {counted(len(self.gates), 'gate')}; "
+            f"neighbours agreed to serve {percent_text(accepted_wh, requested_wh)}. The rest, and "
+            "what meters did not confirm, is with the grid",
+            "Grid peak": f"{kwh_text(_import_w(self.peak))} kW, "
+            f"{slot_text(self.peak.slot, zone_of(self.result.scenario.time_zone))}",
+        }
+
+    def details(self, timeline: Timeline) -> list[Section]:
+        """Write costs by group, and the gates."""
+        return [
+            Section("groups", "Consumers and generators", self._costs()),
+            Section("gates", "Requests and offers", self._table()),
+        ]
+
+    def words(self) -> dict[str, str]:
+        """Explain gates and the suggested price."""
+        return super().words() | {
+            "Gate": "Members request energy until a gate closes, then others offer it until the "
+            "next phase. The cheapest offers are accepted first.",
+            "Suggested price": "Where offers begin: the mean of recent trades, moved by scarcity "
+            "if the market says so.",
+        }
+
+    def summary(self) -> dict[str, object]:
+        """Give the gates, and costs by group."""
+        return {
+            "grid_peak": {
+                "power_w": _import_w(self.peak),
+                "slot_start_s": self.peak.slot.start_s,
+            },
+            "gates": [asdict(gate) for gate in self.gates],
+            "groups": {
+                name.lower().replace(" ", "_"): {
+                    "members": len(accounts),
+                    "cost_nano": -sum(one.total_nano for one in accounts),
+                    "cost_without_nano": -sum(one.baseline_nano for one in accounts),
+                }
+                for name, accounts in self.groups.items()
+            },
+        }
+
+    def _costs(self) -> Html:
+        headings = (
+            Heading("Members", holds="words"),
+            Heading("Number"),
+            Heading("Cost without the market", self.currency),
+            Heading("with it", self.currency),
+            Heading("", "%"),
+        )
+        costs_nano = [one.total_nano for each in self.groups.values() for one in each]
+        digits = money_digits(costs_nano)
+        rows = [self._group(name, each, digits) for name, each in self.groups.items()]
+        words = (
+            "What all members of a group pay together, less what they get, for the same readings."
+        )
+        return joined(tag("p", words), wide_table("Costs by group", headings, rows))
+
+    def _group(self, name: str, accounts: Sequence[Account], digits: int) -> tuple[str, ...]:
+        cost_nano = -sum(one.total_nano for one in accounts)
+        without_nano = -sum(one.baseline_nano for one in accounts)
+        return (
+            name,
+            str(len(accounts)),
+            money_text(without_nano, digits),
+            money_text(cost_nano, digits),
+            percent_text(cost_nano, without_nano) if without_nano > 0 else "",
+        )
+
+    def _table(self) -> Html:
+        if not self.gates:
+            return tag("p", "Nobody requested anything.")
+        headings = (
+            Heading("Slot", holds="time"),
+            Heading("Requests"),
+            Heading("Requested", "kWh"),
+            Heading("Offers"),
+            Heading("Offered", "kWh"),
+            Heading("Accepted", "kWh"),
+            Heading("Suggested price", f"{self.currency}/kWh"),
+        )
+        shown = [gate for gate in self.gates if gate.offers] or self.gates
+        zone = zone_of(self.result.scenario.time_zone)
+        rows = [
+            (
+                start_text(gate.slot_start_s, zone),
+                str(gate.requests),
+                kwh_text(gate.requested_wh),
+                str(gate.offers),
+                kwh_text(gate.offered_wh),
+                kwh_text(gate.accepted_wh),
+                price_text(gate.suggested_micro_per_kwh),
+            )
+            for gate in shown[:GATES_SHOWN]
+        ]
+        rest = rest_note(GATES_SHOWN, len(shown), "run.json has all")
+        words = (
+            "Gates at which somebody offered." if shown[0].offers else "Nobody offered anything."
+        )
+        return joined(tag("p", words), wide_table("Gates", headings, rows), rest)

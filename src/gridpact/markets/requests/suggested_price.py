@@ -1,0 +1,71 @@
+"""The suggested price: where suppliers begin, from recent trades and, if wanted, from scarcity."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.model import FeePayer, Phase, SlotPrices, SlotState, SlotTariff
+from gridpact.core.units import floor_divide
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import position_group
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.requests.rules import RequestRules, request_rules
+from gridpact.markets.requests.terms import (
+    NOTHING_RECENT,
+    Asked,
+    RecentTrades,
+    SupplyCall,
+    call_key,
+    recent_key,
+)
+
+PERCENT = 100
+
+
+def band_of(tariff: SlotTariff | SlotPrices, payer: FeePayer = FeePayer.BUYER) -> range:
+    """Return the prices at which neither side does worse than with the grid; there may be none."""
+    lowest, highest = price_limits(payer, tariff)
+    return range(max(0, lowest), highest + 1)
+
+
+def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> int:
+    """Return the price around which suppliers offer.
+
+    It is the mean of recent prices, in the middle of the band before there are any. With
+    `scarcity_percent` half the band times (requested - offered) / (requested + offered) is added.
+    The band must not be empty.
+
+    >>> from gridpact.markets.requests.rules import DEFAULT_RULES
+    >>> recent, band = RecentTrades([120_000, 140_000], 3_000, 1_000), range(100_000, 300_001)
+    >>> suggested_price(DEFAULT_RULES, recent, band)
+    130000
+    >>> scarce = msgspec.structs.replace(DEFAULT_RULES, scarcity_percent=50)
+    >>> suggested_price(scarce, recent, band)
+    155000
+
+    Source: [CESDT23], (5) and (6). Ours: the printed sums add energies to prices, so scarcity is a
+    ratio here; the price stays in the band; gates count alike, however many trades they have.
+    """
+    lowest, highest = band[0], band[-1]
+    prices = recent.prices_micro_per_kwh
+    price = floor_divide(sum(prices), len(prices)) if prices else floor_divide(lowest + highest, 2)
+    both_wh = recent.requested_wh + recent.offered_wh
+    if both_wh:
+        missing_wh = recent.requested_wh - recent.offered_wh
+        price += floor_divide(
+            rules.scarcity_percent * (highest - lowest) * missing_wh, 2 * PERCENT * both_wh
+        )
+    return min(max(price, lowest), highest)
+
+
+def call_for_offers(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
+    """Publish what is requested together, and the suggested price; return the slot `closed`."""
+    group = position_group("requests", market.market, start_s)
+    requested_wh = sum(draft.require(key, Asked).energy_wh for key in draft.group(group))
+    if requested_wh:
+        recent = draft.get(recent_key(market.market), RecentTrades) or NOTHING_RECENT
+        rules = request_rules(market)
+        price = suggested_price(rules, recent, band_of(slot.tariff, rules.fee_payer))
+        draft.put(call_key(market.market, start_s), SupplyCall(requested_wh, price))
+    return msgspec.structs.replace(slot, phase=Phase.CLOSED)

@@ -1,0 +1,99 @@
+"""Members that place no orders: what their meters saw is split afterwards."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.model import Forecasting, Phase
+from gridpact.ledger.rules.genesis import Market
+from gridpact.markets.sharing.allocation import Community
+from gridpact.markets.sharing.market import price_of
+from gridpact.markets.sharing.outcome import SharingOutcome
+from gridpact.markets.sharing.settings import rules_of
+from gridpact.simulation.runner.household_agents import HomePlayers
+from gridpact.simulation.runner.market_agents import NOTHING_COMPARED, Agreed, Delivered, Outcome
+from gridpact.simulation.runner.metering import registers_wh
+from gridpact.simulation.runner.population import NO_POSITION
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Profiles, Scenario, SlotPrices, TradeCut
+    from gridpact.simulation.runner.outbox import Outbox
+
+
+class SharingPlayers(HomePlayers):
+    """Homes that use what they own by the tariff alone."""
+
+    def __init__(
+        self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
+    ) -> None:
+        certain = replace(scenario, forecasting=Forecasting.CERTAIN)
+        super().__init__(certain, profiles, prices, outbox)
+        self._rules, self._profiles = rules_of(scenario), profiles
+        self.substitute_wh = np.zeros_like(self.metered_wh)
+
+    @staticmethod
+    def market(scenario: Scenario) -> Market:
+        """Write the market's rules for the genesis file."""
+        return Market(
+            scenario.market_id,
+            scenario.slot_length_s,
+            scenario.mechanism,
+            rules_of(scenario),
+        )
+
+    async def trade(self, index: int) -> Agreed:
+        """Close the gate, behind which nobody waits."""
+        await self._outbox.move(self._profiles.slots[index : index + 1], Phase.CLOSED)
+        return Agreed([0] * len(self.meters), ())
+
+    def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
+        """Let homes do what they planned.
+
+        The next reading that is late is replaced by what the meter saw in this slot.
+        """
+        nothing = [0] * len(self.meters)
+        delivered = self._population.deliver(index, nothing, [NO_POSITION] * len(self.meters))
+        if index + 1 < len(self._profiles.slots):
+            self.substitute_wh[:, index + 1] = self.metered_wh[:, index]
+        return delivered
+
+    def outcome(self) -> Outcome:
+        """Add up who got whose energy."""
+        return Outcome(
+            own=self._shared(),
+            forecast=NOTHING_COMPARED,
+            homes=self._population.homes(),
+        )
+
+    def _shared(self) -> SharingOutcome:
+        """Split every slot as the ledger does."""
+        order = sorted(range(len(self.meters)), key=lambda row: self.meters[row].meter_id)
+        community = Community(self._rules, [self.meters[row].meter_id for row in order])
+        given_wh = np.zeros((len(order), len(order)))
+        surplus_wh = np.zeros(len(order), dtype=np.int64)
+        slots = 0
+        for index, slot in enumerate(self._profiles.slots):
+            seen = [self._registers_wh(row, index) for row in order]
+            export_wh = [export for _, export in seen]
+            surplus_wh[order] += export_wh
+            if price_of(self._rules, self._prices[index]) is None:
+                continue
+            found = community.split(slot.start_s, export_wh, [taken for taken, _ in seen])
+            shared_wh = np.array(found.shared_wh)
+            if not shared_wh.any():
+                continue
+            slots += 1
+            surplus_wh[order] -= shared_wh
+            mixed = np.outer(shared_wh, found.allocated_wh) / shared_wh.sum()
+            given_wh[np.ix_(order, order)] += mixed if found.pairs_wh is None else found.pairs_wh
+        return SharingOutcome(given_wh, tuple(surplus_wh.tolist()), slots)
+
+    def _registers_wh(self, row: int, index: int) -> tuple[int, int]:
+        """Return what a member's meter saw come in and go out."""
+        net_wh = int(self.metered_wh[row, index])
+        return registers_wh(self._members[row], self._profiles, row, index, net_wh)

@@ -1,0 +1,34 @@
+"""What must balance on a settled day, computed from the state alone."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from gridpact.ledger.kernel import State
+from gridpact.markets.sharing.days.types import CommunityDay, MemberDay
+
+
+def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
+    """Return, in words, where energy that members shared has not two sides.
+
+    Args:
+        keys: that changed. Days with a split of the grid operator are the operator's word.
+    """
+    found = []
+    for key in keys:
+        entry = state.entries.get(key)
+        day = entry.value if entry is not None else None
+        if not isinstance(day, CommunityDay) or day.ended or day.stated:
+            continue
+        points = [
+            point
+            for held in state.group(f"member-{key}")
+            for value in (state.entries[held].value,)
+            if isinstance(value, MemberDay)
+            for point in value.points
+        ]
+        got_wh = sum(point.allocated_wh for point in points)
+        sold_wh = sum(point.sold_wh for point in points)
+        if not got_wh == sold_wh == sum(day.shared_wh):
+            found.append(f"{key}: members got {got_wh} Wh of each other and gave {sold_wh}")
+    return found

@@ -1,0 +1,54 @@
+"""Invoices and credit notes of a community: numbers without a gap, amounts as on the bill."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Bill, BillLine, LineKind, SlotTariff, Verdict
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.markets.sharing.days.participation import is_community
+from gridpact.markets.sharing.days.types import (
+    DocumentCount,
+    Issued,
+    IssueDocuments,
+    count_key,
+    issued_key,
+)
+
+
+def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdict:
+    """Ask for the next numbers. Refusals: UNKNOWN_MARKET, NUMBER_WRONG."""
+    if not is_community(call.rules, body.market):
+        return Verdict.UNKNOWN_MARKET
+    if payload.first_number != body.first_number:
+        return Verdict.NUMBER_WRONG
+    return Verdict.ACCEPTED
+
+
+def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> Verdict:
+    """Enter charges on the bill, and close it with its documents.
+
+    Refusals: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, OVERFLOW.
+    """
+    draft, key = claimed.draft, count_key(body.market)
+    if draft.get(issued_key(body.participant, body.period), Issued) is not None:
+        return Verdict.BILL_ISSUED
+    count = draft.get(key, DocumentCount) or DocumentCount(0)
+    if body.first_number != count.issued + 1:
+        return Verdict.NUMBER_WRONG
+    bill = draft.get(bill_key(body.participant, body.period), Bill)
+    charged_nano = sum(charge.amount_nano for charge in payload.charges)
+    billed_nano = charged_nano + (bill.total_nano if bill is not None else 0)
+    if sum(document.total_nano for document in payload.documents) != billed_nano:
+        return Verdict.TOTAL_WRONG
+    lines = [
+        BillLine(0, LineKind.HANDLING_FEE, 0, charge.text, 0, 0, charge.amount_nano)
+        for charge in payload.charges
+    ]
+    for into in (draft.fork(), draft):  # an amount may be too large: see `settling`
+        postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
+        postings.enter(body.participant, 0, lines)
+        postings.close()
+    draft.put(issued_key(body.participant, body.period), payload)
+    draft.put(key, DocumentCount(count.issued + len(payload.documents)))
+    return Verdict.ACCEPTED

@@ -1,0 +1,118 @@
+"""Who takes part in a community, who holds members' keys, and what metering points see."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.model import Metering, Party, Role, Verdict
+from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.markets.sharing.days.types import (
+    CommunityDay,
+    DayEnergy,
+    MemberKey,
+    Membership,
+    ReportDay,
+    SetMemberKey,
+    SetMembership,
+    day_key,
+    energy_key,
+    member_key_key,
+    membership_key,
+)
+from gridpact.markets.sharing.rules import SharingRules, rule_problems, sharing_rules
+
+
+def is_community(rules: Rules, name: str) -> bool:
+    """Tell whether a market shares by a key; others are unknown to what is done here."""
+    market = rules.markets.get(name)
+    return market is not None and isinstance(market.rules, SharingRules)
+
+
+def terms_of(draft: Draft, market: Market) -> SharingRules:
+    """Return the market's key and price with the terms of all members."""
+    held = [draft.require(key, Membership) for key in draft.group(f"membership/{market.market}")]
+    rules = sharing_rules(market)
+    return SharingRules(
+        rules.key,
+        rules.price_micro_per_kwh,
+        [one for member in held for one in member.participations],
+        [one for member in held for one in member.shares],
+    )
+
+
+def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
+    """Ask for other terms. Refusals: UNKNOWN_MARKET."""
+    known = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+
+
+def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership) -> Verdict:
+    """Put the terms in force, also for days that have not ended and are settled again.
+
+    Refusals: UNKNOWN_PARTY, MEMBERSHIP_WRONG.
+    """
+    draft, market = claimed.draft, claimed.rules.markets[body.market]
+    if draft.get(account_key(body.participant), Account) is None:
+        return Verdict.UNKNOWN_PARTY
+    tried = draft.fork()
+    key = membership_key(body.participant, body.market)
+    tried.put(key, payload)
+    if rule_problems(terms_of(tried, market)):
+        return Verdict.MEMBERSHIP_WRONG
+    draft.put(key, payload)
+    return Verdict.ACCEPTED
+
+
+def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
+    """Ask for another key of a member. Refusals: UNKNOWN_MARKET."""
+    known = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+
+
+def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
+    """Replace the key, and note who holds the new one.
+
+    Orders and contracts of all markets need a meter, so whoever has one trades with its own key,
+    which no operator may replace. The same goes for validators and all others with a role.
+
+    Refusals: UNKNOWN_PARTY, KEY_FOREIGN.
+    """
+    draft, member = claimed.draft, body.participant
+    if draft.get(membership_key(member, body.market), Membership) is None:
+        return Verdict.UNKNOWN_PARTY
+    has_meter = bool(draft.require(metering_key(member), Metering).meters)
+    if has_meter or draft.require(party_key(member), Party).roles != Role.MEMBER:
+        return Verdict.KEY_FOREIGN
+    draft.put(member_key_key(member, body.market), MemberKey(body.public_key, body.own))
+    enter_member_key(draft, claimed.sender, body)
+    return Verdict.ACCEPTED
+
+
+def enter_member_key(draft: Draft, _: str, body: SetMemberKey) -> None:
+    """Write the member's new key."""
+    key = party_key(body.participant)
+    party = draft.require(key, Party)
+    draft.put(key, msgspec.structs.replace(party, public_key=body.public_key))
+
+
+def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
+    """Keep the latest version of what a member's metering points saw.
+
+    Refusals: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
+    """
+    if not is_community(call.rules, body.market):
+        return Verdict.UNKNOWN_MARKET
+    if call.draft.get(membership_key(body.participant, body.market), Membership) is None:
+        return Verdict.UNKNOWN_PARTY
+    key = energy_key(body.participant, body.market, body.day)
+    held = call.draft.get(key, DayEnergy)
+    if payload.version != body.version or (held is not None and held.version >= body.version):
+        return Verdict.VERSION_STALE
+    day = call.draft.get(day_key(body.market, body.day), CommunityDay)
+    if day is not None and day.ended:
+        return Verdict.DAY_ENDED
+    call.draft.put(key, payload)
+    return Verdict.ACCEPTED

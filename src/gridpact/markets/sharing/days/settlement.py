@@ -1,0 +1,269 @@
+"""A day of a community: split interval by interval, booked with one line a side and member."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from gridpact.core.codec import WireType
+from gridpact.core.model import BillLine, LineKind, SlotTariff, Verdict
+from gridpact.core.units import money_nano
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.markets.sharing.allocation import Community
+from gridpact.markets.sharing.days.participation import is_community, terms_of
+from gridpact.markets.sharing.days.types import (
+    CommunityDay,
+    DayEnergy,
+    EndDay,
+    Energies,
+    Issued,
+    MemberDay,
+    Membership,
+    PointDay,
+    PointEnergy,
+    SettleDay,
+    day_key,
+    issued_key,
+    member_day_key,
+    membership_key,
+    midnight_s,
+)
+from gridpact.markets.sharing.rules import SharingRules
+
+
+class Split(NamedTuple):
+    """A day's energy, by metering point and in all."""
+
+    points: dict[str, PointDay]
+    """Of those that take part."""
+    taken_wh: list[int]
+    """Sum over them in each interval."""
+    given_wh: list[int]
+    shared_wh: list[int]
+    """What members got of each other."""
+
+
+class Registers(NamedTuple):
+    """Energies of a metering point in each interval of a day, as `PointEnergy` has them."""
+
+    taken_wh: Energies
+    given_wh: Energies
+    allocated_wh: Energies
+    sold_wh: Energies
+
+
+def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
+    """Ask for the settlement of a day.
+
+    Refusals: UNKNOWN_MARKET, PRICE_OUT_OF_BAND when producers would get more than members pay.
+    """
+    if not is_community(call.rules, body.market):
+        return Verdict.UNKNOWN_MARKET
+    if body.paid_micro_per_kwh > body.price_micro_per_kwh:
+        return Verdict.PRICE_OUT_OF_BAND
+    return Verdict.ACCEPTED
+
+
+def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
+    """Book a day, or what has changed of it since it was booked, on the period's bills.
+
+    Refusals: DAY_ENDED, READINGS_MISSING, RANGE_WRONG when metering points saw other numbers of
+    intervals, BILL_ISSUED, OVERFLOW.
+    """
+    draft, market = claimed.draft, claimed.rules.markets[body.market]
+    known = draft.get(day_key(body.market, body.day), CommunityDay)
+    if known is not None and known.ended:
+        return Verdict.DAY_ENDED
+    energies = _held(draft, "energy", body.market, body.day, DayEnergy)
+    seen = {one.point: one for held in energies.values() for one in held.points}
+    split = split_day(terms_of(draft, market), body.day, seen, stated=bool(body.stated))
+    if isinstance(split, Verdict):
+        return split
+    before = _held(draft, "member-day", body.market, body.day, MemberDay)
+    after = {}
+    for owner in sorted({*energies, *before}):
+        held = energies.get(owner)
+        points = [
+            split.points[one.point]
+            for one in (held.points if held is not None else ())
+            if one.point in split.points
+        ]
+        times = before[owner].settled + 1 if owner in before else 1
+        prices = _prices(draft, owner, body)
+        version = held.version if held is not None else 0
+        after[owner] = MemberDay(times, version, _lines(body, points, prices), points)
+    settled = CommunityDay(
+        split.taken_wh,
+        split.given_wh,
+        split.shared_wh,
+        body.price_micro_per_kwh,
+        body.paid_micro_per_kwh,
+        body.stated,
+        ended=0,
+    )
+    if settled == known and all(
+        owner in before and msgspec.structs.replace(before[owner], settled=day.settled) == day
+        for owner, day in after.items()
+    ):
+        return Verdict.ACCEPTED  # nothing has changed since it was settled
+    changes = {owner: _changes(before.get(owner), now) for owner, now in after.items()}
+    if any(
+        lines and draft.get(issued_key(owner, body.period), Issued) is not None
+        for owner, lines in changes.items()
+    ):
+        return Verdict.BILL_ISSUED
+    # An amount may be too large. That shows after lines were written, so try.
+    for into in (draft.fork(), draft):
+        postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
+        for owner, lines in changes.items():
+            postings.enter(owner, 0, lines)
+        postings.close()
+    for owner, day in after.items():
+        draft.put(member_day_key(owner, body.market, body.day), day)
+    draft.put(day_key(body.market, body.day), settled)
+    return Verdict.ACCEPTED
+
+
+def split_day(
+    rules: SharingRules, day: str, seen: Mapping[str, PointEnergy], *, stated: bool
+) -> Split | Verdict:
+    """Split a day's energy among the metering points that take part in it.
+
+    Args and returns: as `split_intervals`, with sums in place of intervals.
+    """
+    points = split_intervals(rules, day, seen, stated=stated)
+    if isinstance(points, Verdict):
+        return points
+    taken, given, allocated, _ = zip(*points.values(), strict=True) if points else ((),) * 4
+    return Split(
+        {point: PointDay(point, *map(sum, columns)) for point, columns in points.items()},
+        *([sum(wh) for wh in zip(*each, strict=True)] for each in (taken, given, allocated)),
+    )
+
+
+def split_intervals(
+    rules: SharingRules, day: str, seen: Mapping[str, PointEnergy], *, stated: bool
+) -> dict[str, Registers] | Verdict:
+    """Split each interval of a day among the metering points that take part in it.
+
+    Args:
+        rules: with the terms of all members.
+        seen: by metering point; others may be among them.
+        stated: whether the grid operator's split counts.
+    Returns:
+        energies by metering point; READINGS_MISSING or RANGE_WRONG where they cannot be split.
+    """
+    at_s = midnight_s(day)
+    points = sorted(one.meter for one in rules.participations if one.since_s <= at_s < one.until_s)
+    if any(point not in seen for point in points):
+        return Verdict.READINGS_MISSING
+    registers = [_registers(seen[point]) for point in points]
+    count = max((len(column) for four in registers for column in four), default=0)
+    taken, given, allocated, sold = (
+        [four[which] or [0] * count for four in registers] for which in range(4)
+    )
+    if any(len(column) != count for each in (taken, given, allocated, sold) for column in each):
+        return Verdict.RANGE_WRONG
+    if not stated:
+        key = Community(rules, points)
+        parts = [
+            key.split(
+                at_s, [column[place] for column in given], [column[place] for column in taken]
+            )
+            for place in range(count)
+        ]
+        allocated = [[part.allocated_wh[row] for part in parts] for row in range(len(points))]
+        sold = [[part.shared_wh[row] for part in parts] for row in range(len(points))]
+    columns = zip(taken, given, allocated, sold, strict=True)
+    return {point: Registers(*four) for point, four in zip(points, columns, strict=True)}
+
+
+def _registers(seen: PointEnergy) -> Registers:
+    return Registers(seen.taken_wh, seen.given_wh, seen.allocated_wh, seen.sold_wh)
+
+
+def _held(
+    draft: Draft, what: str, market: str, day: str, wire_type: type[WireType]
+) -> dict[str, WireType]:
+    """Return what members have of a day under one name, by member."""
+    keys = sorted(draft.group(f"{what}/{market}/{day}"), key=owner_of)
+    return {owner_of(key): draft.require(key, wire_type) for key in keys}
+
+
+def _changes(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
+    """Return the lines to enter: all, or what takes wrong ones back and puts right ones instead."""
+    if before is None:
+        return now.lines
+    times = now.settled - 1
+    gone = [line for line in before.lines if line not in now.lines]
+    new = [line for line in now.lines if line not in before.lines]
+    return [
+        *(
+            msgspec.structs.replace(line, correction=-times, amount_nano=-line.amount_nano)
+            for line in gone
+        ),
+        *(msgspec.structs.replace(line, correction=times) for line in new),
+    ]
+
+
+def _prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
+    """Return the prices of a member's metering points that are not the day's."""
+    held, at_s = draft.get(membership_key(owner, body.market), Membership), midnight_s(body.day)
+    return {
+        one.point: one.price_micro_per_kwh
+        for one in reversed(held.prices if held is not None else ())
+        if one.since_s <= at_s < one.until_s
+    }
+
+
+def _lines(
+    body: SettleDay, points: Sequence[PointDay], prices: Mapping[str, int]
+) -> list[BillLine]:
+    """Return what a member pays and gets for a day, a line for each price."""
+    reference = f"{body.market}.{body.day}.shared"
+    sums: dict[tuple[LineKind, int], int] = defaultdict(int)
+    for one in points:
+        bought = LineKind.PURCHASE, prices.get(one.point, body.price_micro_per_kwh)
+        sold = LineKind.SALE, prices.get(one.point, body.paid_micro_per_kwh)
+        sums[bought] += one.allocated_wh
+        sums[sold] += one.sold_wh
+    return [
+        BillLine(
+            midnight_s(body.day),
+            kind,
+            0,
+            reference,
+            energy_wh,
+            2 * price,
+            money_nano(price, energy_wh if kind == LineKind.SALE else -energy_wh),
+        )
+        for (kind, price), energy_wh in sorted(sums.items())
+        if energy_wh
+    ]
+
+
+def end_day(call: Call, body: EndDay, _: None) -> Verdict:
+    """Ask for the end of a day's corrections. Refusals: UNKNOWN_MARKET."""
+    known = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+
+
+def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
+    """Take what members saw on a day out of the state.
+
+    Refusals: DAY_ENDED, also of a day that was never settled.
+    """
+    draft, key = claimed.draft, day_key(body.market, body.day)
+    day = draft.get(key, CommunityDay)
+    if day is None or day.ended:
+        return Verdict.DAY_ENDED
+    for what in ("energy", "member-day"):
+        for held in draft.group(f"{what}/{body.market}/{body.day}"):
+            draft.delete(held)
+    draft.put(key, msgspec.structs.replace(day, ended=1))
+    return Verdict.ACCEPTED

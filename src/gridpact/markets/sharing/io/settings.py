@@ -1,0 +1,89 @@
+"""Keys of a scenario file that communities have: how energy is shared, and at what price."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import Problem
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.markets.sharing.io.terms import PPM_PER_PERCENT
+from gridpact.markets.sharing.rules import (
+    KEYS,
+    MIDDLE,
+    WHOLE_PERCENT,
+    WITH_SHARES,
+    SharingKey,
+    rule_problems,
+)
+from gridpact.markets.sharing.settings import Agreement, agreement_of, rules_of
+from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
+
+if TYPE_CHECKING:
+    from gridpact.core.model import Scenario
+    from gridpact.energy.tables.toml_table import TableReader
+
+OF_FORECASTS = ("forecast", "quoting", "season_days", "shade_max_percent")
+
+
+class SharingSettings(SettingsReader):
+    """[market] with key, price, shares, participation and priorities."""
+
+    def market(self, market: TableReader, agents: TableReader) -> Agreement:
+        """Read what the members agreed on."""
+        market.refuse(OF_ORDERS, "members share what meters saw and place no orders")
+        agents.refuse(OF_FORECASTS, "members share what meters saw and forecast nothing")
+        key = market.choice("key", KEYS, default="dynamic")
+        price = MIDDLE
+        if market.has("price_micro_per_kwh"):
+            price = market.integer("price_micro_per_kwh", 0, QUANTITY_MAX)
+        of_pairs = key is SharingKey.PAIRS
+        if key not in WITH_SHARES:
+            market.refuse(("shares",), f"key {key.name.lower()} splits without shares")
+        if key is not SharingKey.PRIORITY:
+            market.refuse(("priority",), "only key priority serves some members first")
+        shares = market.table("shares")
+        percents, priorities = market.table("participation_percent"), market.table("priority")
+        return Agreement(
+            key=key,
+            price_micro_per_kwh=price,
+            shares_ppm={} if of_pairs else _shares_ppm(shares),
+            pairs_ppm={plant: _shares_ppm(shares.table(plant)) for plant in shares.names()}
+            if of_pairs
+            else {},
+            percents={name: percents.integer(name, 1, WHOLE_PERCENT) for name in percents.names()},
+            priorities={
+                name: priorities.integer(name, 0, QUANTITY_MAX) for name in priorities.names()
+            },
+        )
+
+    def problems(self, scenario: Scenario) -> list[Problem]:
+        """Name strangers, missing shares, and shares above the whole."""
+        agreed = agreement_of(scenario)
+        members = {member.participant_id for member in scenario.members}
+        named = {
+            "shares": {*agreed.shares_ppm, *agreed.pairs_ppm}.union(*agreed.pairs_ppm.values()),
+            "participation_percent": set(agreed.percents),
+            "priority": set(agreed.priorities),
+        }
+        found = [
+            Problem(f"market.{table}", f"{name} is no participant; correct the name or remove it")
+            for table, names in named.items()
+            for name in sorted(names - members)
+        ]
+        if agreed.key in WITH_SHARES and not (agreed.shares_ppm or agreed.pairs_ppm):
+            key = next(name for name, key in KEYS.items() if key is agreed.key)
+            message = (
+                f"is missing, and key {key} splits by shares; add [market.shares] with percent"
+            )
+            found.append(Problem("market.shares", f"{message} of each participant"))
+        if not found:
+            found = [Problem("market.shares", each) for each in rule_problems(rules_of(scenario))]
+        return found
+
+
+def _shares_ppm(table: TableReader) -> dict[str, int]:
+    """Read shares in percent, to a ten-thousandth."""
+    return {
+        name: round(PPM_PER_PERCENT * table.real(name, 0, WHOLE_PERCENT, default=0))
+        for name in table.names()
+    }

@@ -1,0 +1,142 @@
+"""Terms of a community's meters from CSV: from when to when they take part, how far, what share.
+
+All columns but `meter` may be left out or empty: `from` and `to` (first and last day),
+`participation_percent`, `priority`, `share_percent`, and `plant` where the share is one of that
+plant's energy alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import date, timedelta, tzinfo
+from pathlib import Path
+from typing import NamedTuple
+
+from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.units import QUANTITY_MAX, floor_divide
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, midnight_s
+from gridpact.energy.tables.fixed_point import ONE, parse_odd
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.markets.sharing.io.energies import METER
+from gridpact.markets.sharing.keys import WHOLE_PPM
+from gridpact.markets.sharing.rules import ALWAYS_S, WHOLE_PERCENT, Participation, Share
+
+COLUMNS = (METER, "from", "to", "participation_percent", "priority", "share_percent", "plant")
+PPM_PER_PERCENT = WHOLE_PPM // WHOLE_PERCENT
+
+
+class Terms(NamedTuple):
+    """What a file says."""
+
+    participations: list[Participation]
+    shares: list[Share]
+
+
+def read_terms(path: Path, zone: tzinfo) -> Terms:
+    """Read a file of terms.
+
+    Args:
+        zone: of its days.
+    Raises:
+        InputError: all that is wrong with single rows; what does not fit together
+            `rules.rule_problems` tells.
+    """
+    table = open_table(path, landmarks=(METER,))
+    header = table.header
+    problems = [
+        Problem(path.name, f"{shown(name)} is not a column of terms{closest(name, COLUMNS)}")
+        for name in header
+        if name not in COLUMNS
+    ]
+    if header.count(METER) != 1 or len(set(header)) != len(header):
+        problems.append(Problem(path.name, f"needs the column {METER!r}, and each column once"))
+    if problems:
+        raise InputError(problems)
+    complaints = Complaints(path.name, table.place)
+    rows = _Rows(complaints, zone)
+    frame, _ = table.rows(header, complaints)
+    for line, *fields in frame.fill_null("").iter_rows():
+        rows.take(line, dict(zip(header, map(str.strip, fields), strict=True)))
+    if complaints.count:
+        raise InputError(complaints.problems())
+    return rows.terms
+
+
+class _Rows:
+    """Reads rows, notes what is wrong and goes on."""
+
+    def __init__(self, complaints: Complaints, zone: tzinfo) -> None:
+        self._complaints, self._zone = complaints, zone
+        self.terms = Terms([], [])
+
+    def take(self, line: int, row: dict[str, str]) -> None:
+        """Add the participation and the share of one row."""
+        meter, plant = row[METER], row.get("plant", "")
+        if not meter:
+            self._complaints.note(line, "has no meter; name it")
+        since_s = self._day(line, "from", row, 0, after=0)
+        until_s = self._day(line, "to", row, ALWAYS_S, after=1)
+        if since_s >= until_s:
+            self._complaints.note(line, f"ends on {row['to']}, before it begins; correct a day")
+        percent = self._number(
+            line, "participation_percent", row, (1, WHOLE_PERCENT), WHOLE_PERCENT
+        )
+        priority = self._number(line, "priority", row, (0, QUANTITY_MAX), QUANTITY_MAX)
+        if not plant:
+            one = Participation(meter, since_s, until_s, percent, priority)
+            self.terms.participations.append(one)
+        elif row.get("participation_percent") or row.get("priority"):
+            message = (
+                "is the share of a plant; give participation and priority in a row without one"
+            )
+            self._complaints.note(line, message)
+        if row.get("share_percent"):
+            share_ppm = self._share_ppm(line, row["share_percent"])
+            self.terms.shares.append(Share(meter, plant, since_s, until_s, share_ppm))
+        elif plant:
+            self._complaints.note(line, "names a plant and no share_percent; give one")
+
+    def _day(
+        self, line: int, column: str, row: dict[str, str], otherwise_s: int, *, after: int
+    ) -> int:
+        """Return the midnight before a day, or `after` one day that after it."""
+        text = row.get(column)
+        if not text:
+            return otherwise_s
+        try:
+            day = date.fromisoformat(text)
+        except ValueError:
+            day = date.min
+        if not FIRST_DATE <= day < LAST_DATE:
+            self._complaints.note(line, f"{column} {shown(text)} is no day; write 2024-06-01")
+            return otherwise_s
+        return midnight_s(day + timedelta(days=after), self._zone)
+
+    def _number(
+        self, line: int, column: str, row: dict[str, str], span: tuple[int, int], otherwise: int
+    ) -> int:
+        text = row.get(column)
+        if not text:
+            return otherwise
+        low, high = span
+        if text.isascii() and text.isdigit() and len(text) < 12 and low <= int(text) <= high:
+            return int(text)
+        message = f"{column} {shown(text)} is not allowed; allowed: a whole number from {low} to "
+        self._complaints.note(line, f"{message}{high}; correct it")
+        return otherwise
+
+    def _share_ppm(self, line: int, text: str) -> int:
+        value = parse_odd(text.replace(",", "."), ".")
+        if value is not None and 0 <= value <= WHOLE_PERCENT * ONE:
+            return floor_divide(value * PPM_PER_PERCENT + ONE // 2, ONE)
+        message = f"share_percent {shown(text)} is not allowed; allowed: 0 to 100, such as 12.5"
+        self._complaints.note(line, f"{message}; correct it")
+        return 0
+
+
+def unnamed(terms: Terms, meters: Sequence[str]) -> list[str]:
+    """Return the meters that no row of the terms names."""
+    named = {one.meter for one in terms.participations}
+    named |= {name for share in terms.shares for name in (share.meter, share.plant)}
+    return [meter for meter in meters if meter not in named]

@@ -1,0 +1,91 @@
+"""Who gets which part of the energy that plants feed in during one interval.
+
+All energies are whole Wh. What cannot be split evenly goes to the largest remainders, equal ones in
+the order given, so callers list meters by id. Nobody gets more than it takes, and all together no
+more than was fed in.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from gridpact.core.units import split_by_largest_remainder
+
+WHOLE_PPM = 10**6
+"""All of a plant's energy, as shares count it."""
+
+
+def dynamic(available_wh: int, taken_wh: Sequence[int]) -> list[int]:
+    """Split energy in proportion to what each meter takes.
+
+    >>> dynamic(10_000, [6_000, 3_000, 1_000]), dynamic(10_001, [7_000, 7_000, 7_000])
+    ([6000, 3000, 1000], [3334, 3334, 3333])
+    """
+    return split_by_largest_remainder(min(available_wh, sum(taken_wh)), taken_wh)
+
+
+def static(available_wh: int, taken_wh: Sequence[int], shares_ppm: Sequence[int]) -> list[int]:
+    """Split energy by fixed shares, together at most a million; what a meter does not take is left.
+
+    >>> static(10_000, [6_000, 3_000, 1_000], [500_000, 300_000, 200_000])
+    [5000, 3000, 1000]
+    """
+    parts = _by_shares(available_wh, shares_ppm)
+    return [min(part, taken) for part, taken in zip(parts, taken_wh, strict=True)]
+
+
+def static_then_dynamic(
+    available_wh: int, taken_wh: Sequence[int], shares_ppm: Sequence[int]
+) -> list[int]:
+    """Split by fixed shares first, and what is left in proportion to what each still needs.
+
+    >>> static_then_dynamic(10_000, [6_000, 3_000, 1_000], [500_000, 300_000, 200_000])
+    [6000, 3000, 1000]
+    """
+    first = static(available_wh, taken_wh, shares_ppm)
+    needed = [taken - part for taken, part in zip(taken_wh, first, strict=True)]
+    rest = dynamic(available_wh - sum(first), needed)
+    return [part + more for part, more in zip(first, rest, strict=True)]
+
+
+def by_priority(available_wh: int, taken_wh: Sequence[int], priorities: Sequence[int]) -> list[int]:
+    """Serve groups of meters, the smallest priority first, each in proportion to what they take.
+
+    >>> by_priority(7_000, [6_000, 3_000, 1_000], [2, 1, 2])
+    [3429, 3000, 571]
+    """
+    allocated = [0] * len(taken_wh)
+    for priority in sorted(set(priorities)):
+        rows = [row for row, other in enumerate(priorities) if other == priority]
+        parts = dynamic(available_wh - sum(allocated), [taken_wh[row] for row in rows])
+        for row, part in zip(rows, parts, strict=True):
+            allocated[row] = part
+    return allocated
+
+
+def by_pair(
+    fed_in_wh: Sequence[int], taken_wh: Sequence[int], shares_ppm: Sequence[Sequence[int]]
+) -> list[list[int]]:
+    """Split each plant's energy by shares of its own.
+
+    A meter that is offered more than it takes leaves each plant a part in proportion to its offer.
+    `shares_ppm` and the result are by plant, then by meter; a plant's shares sum to a million at
+    most.
+
+    >>> by_pair([6_000, 3_000], [4_000, 5_000], [[500_000, 500_000], [1_000_000, 0]])
+    [[2000, 3000], [2000, 0]]
+    """
+    offered = [_by_shares(wh, shares) for wh, shares in zip(fed_in_wh, shares_ppm, strict=True)]
+    given = [[0] * len(taken_wh) for _ in fed_in_wh]
+    for column, taken in enumerate(taken_wh):
+        offers = [row[column] for row in offered]
+        parts = split_by_largest_remainder(min(sum(offers), taken), offers)
+        for row, part in zip(given, parts, strict=True):
+            row[column] = part
+    return given
+
+
+def _by_shares(available_wh: int, shares_ppm: Sequence[int]) -> list[int]:
+    """Split by shares; the part that nobody has a share of is left out."""
+    unshared_ppm = WHOLE_PPM - sum(shares_ppm)
+    return split_by_largest_remainder(available_wh, [*shares_ppm, unshared_ppm])[:-1]

@@ -1,0 +1,211 @@
+"""What reports say of members that share."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import LineKind, RunResult
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    count_text,
+    counted,
+    kwh_text,
+    mean_price_text,
+    money_digits,
+    money_text,
+    money_with_code,
+    percent_text,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import duration_text
+from gridpact.markets.sharing.outcome import SharingOutcome
+from gridpact.markets.sharing.report.figure import pairs_figure
+from gridpact.markets.sharing.rules import MIDDLE, SharingKey
+from gridpact.markets.sharing.settings import agreement_of
+from gridpact.simulation.reports.market import MarketReport
+from gridpact.simulation.reports.names import labels_of, member_name
+from gridpact.simulation.reports.page.elements import Heading, Section, plot, plotted, wide_table
+from gridpact.simulation.reports.page.market_figures import price_figure
+from gridpact.simulation.reports.totals import Account, accounts_of, all_accounts, range_text
+from gridpact.simulation.reports.winners import sides_of
+
+if TYPE_CHECKING:
+    from gridpact.simulation.reports.timeline import Timeline
+
+
+_SPLIT = {
+    SharingKey.DYNAMIC: "in proportion to what each takes",
+    SharingKey.STATIC: "by fixed shares",
+    SharingKey.STATIC_THEN_DYNAMIC: "by fixed shares, and what is left by what each still needs",
+    SharingKey.PRIORITY: "group after group, in each in proportion to what members take",
+    SharingKey.PAIRS: "by fixed shares of each plant",
+}
+
+
+class SharingReport(MarketReport):
+    """Who got how much of whose energy, and what it brought each."""
+
+    rules = "what members feed in is allocated to what members take, by a key"
+    why_worse = "corrections came later than the prices they were paid at"
+    fee_payer = "the buyer pays it"
+    charged = frozenset({LineKind.PURCHASE})
+
+    def __init__(self, result: RunResult) -> None:
+        super().__init__(result)
+        if not isinstance(result.own, SharingOutcome):
+            raise InvariantError("this run is of another market")
+        self.outcome = result.own
+        self.everybody, self.labels = all_accounts(result), labels_of(result)
+        self.accounts = {account.participant_id: account for account in accounts_of(result)}
+
+    def headline(self) -> Html:
+        """Say how much was shared, and what it brought."""
+        shared_wh = self.everybody.bought_wh
+        if not shared_wh:
+            return joined("Members shared ", tag("b", "nothing"), ".")
+        energy = tag("b", f"{kwh_text(shared_wh)}{NO_BREAK}kWh")
+        gain = tag("b", money_with_code(self.everybody.difference_nano, self.currency))
+        return joined("Members shared ", energy, ", which brought them ", gain, ".")
+
+    def lead(self) -> str:
+        """Say what the headline compares, and how the energy was split."""
+        return (
+            "Compared with the feed-in and retail tariffs alone, for the same meter readings. "
+            f"{counted(len(self.result.scenario.members), 'member')}, "
+            f"{counted(len(self.result.slots), 'slot')} "
+            f"of {duration_text(self.result.scenario.slot_length_s)}. What some feed in is split "
+            f"{_SPLIT[agreement_of(self.result.scenario).key]}."
+        )
+
+    @property
+    def price_rule(self) -> str:
+        """Say where the price of shared energy comes from."""
+        feed_in = range_text(self.totals.feed_in_micro_per_kwh)
+        retail = range_text(self.totals.retail_micro_per_kwh)
+        if agreement_of(self.result.scenario).price_micro_per_kwh != MIDDLE:
+            return f"as the community agreed; the grid pays {feed_in} and asks {retail}"
+        _, highest = fees = self.totals.network_fee_micro_per_kwh
+        less = f" less {range_text(fees)} network fee" if highest else ""
+        return f"the middle between what the grid pays, {feed_in}, and what it asks, {retail}{less}"
+
+    def amounts(self) -> Sequence[tuple[str, str, str]]:
+        """Shared energy, its part of what was taken and fed in, gain, price."""
+        all_, totals = self.everybody, self.totals
+        worse = len(sides_of(self.gains_nano().values()).lost)
+        fees = money_with_code(-all_.fees_nano, self.currency)
+        losers = count_text(worse) if worse else "nobody"
+        return (
+            (
+                "Taken from members",
+                percent_text(all_.bought_wh, all_.bought_wh + all_.grid_import_wh),
+                f"{kwh_text(all_.bought_wh)} kWh of what meters took",
+            ),
+            (
+                "Given to members",
+                percent_text(all_.sold_wh, all_.sold_wh + all_.grid_export_wh),
+                "of what meters fed in",
+            ),
+            (
+                "All members together",
+                money_with_code(all_.difference_nano, self.currency, signed=True),
+                f"after {fees} of network fees; {losers} worse off",
+            ),
+            (
+                "Mean price",
+                mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency),
+                self.price_rule,
+            ),
+        )
+
+    def facts(self) -> dict[str, str]:
+        """Say what was shared where other markets say what was traded."""
+        all_ = self.everybody
+        share = percent_text(all_.bought_wh, all_.bought_wh + all_.grid_import_wh)
+        slots = counted(self.outcome.slots, "slot")
+        text = f"{kwh_text(all_.bought_wh)} kWh shared in {slots}, {share} of what meters took"
+        totals = self.totals
+        price = mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency)
+        return super().facts() | {"Traded": text, "Mean price": f"{price}; {self.price_rule}"}
+
+    def sections(self, timeline: Timeline) -> list[Section]:
+        """Write prices over time."""
+        words = (
+            "Shared energy costs more than the feed-in tariff pays, and with the network fee less "
+            f"than the retail tariff. {timeline.note}"
+        )
+        figure = price_figure(self.result, timeline)
+        return [plotted("prices", "Prices and volumes", words, figure, self.result.scenario.name)]
+
+    def details(self, timeline: Timeline) -> list[Section]:
+        """Write each member's sums, and who gave to whom."""
+        return [Section("shared", "What each member shared", self._sums()), self._pairs()]
+
+    def words(self) -> dict[str, str]:
+        """Explain what is compared."""
+        return {
+            "Without the market": "The same readings, all energy sold at the feed-in tariff and "
+            "bought at the retail tariff.",
+            "Shared": "Fed in and taken by members in the same slot, as far as the key allocates "
+            "it. A home that did both in one slot may get some of its own energy. The rest is with "
+            "the grid.",
+        }
+
+    def summary(self) -> dict[str, object]:
+        """Give what each member shared and gained."""
+        return {
+            "shared_slots": self.outcome.slots,
+            "members": {
+                name: {
+                    "received_wh": account.bought_wh,
+                    "given_wh": account.sold_wh,
+                    "gain_nano": account.difference_nano,
+                }
+                for name, account in self.accounts.items()
+            },
+        }
+
+    def _sums(self) -> Html:
+        headings = (
+            Heading("Member", holds="words"),
+            Heading("Taken", "kWh"),
+            Heading("of it from members", "kWh"),
+            Heading("", "%"),
+            Heading("Fed in", "kWh"),
+            Heading("of it to members", "kWh"),
+            Heading("", "%"),
+            Heading("Gain", self.currency),
+        )
+        accounts = [*self.accounts.values(), self.everybody]
+        digits = money_digits(account.difference_nano for account in accounts)
+        rows = [self._row(account, digits) for account in accounts]
+        words = "The gain is against the same readings at the feed-in and retail tariffs."
+        return joined(tag("p", words), wide_table("What each member shared", headings, rows))
+
+    def _row(self, account: Account, digits: int) -> tuple[str, ...]:
+        taken_wh = account.bought_wh + account.grid_import_wh
+        fed_in_wh = account.sold_wh + account.grid_export_wh
+        return (
+            member_name(account.participant_id, self.labels) or "All",
+            kwh_text(taken_wh),
+            kwh_text(account.bought_wh),
+            percent_text(account.bought_wh, taken_wh),
+            kwh_text(fed_in_wh),
+            kwh_text(account.sold_wh),
+            percent_text(account.sold_wh, fed_in_wh),
+            money_text(account.difference_nano, digits, signed=True),
+        )
+
+    def _pairs(self) -> Section:
+        name, title = "pairs", "Who gave to whom"
+        if not self.outcome.given_wh.any():
+            return Section(name, title, tag("p", "Nobody shared anything."))
+        names = [member.participant_id for member in self.result.scenario.members]
+        figure = pairs_figure(names, self.outcome.given_wh)
+        words = (
+            "Energy has no name on it: who gets a part of what all plants fed in gets that part of "
+            "each plant's. With shares for each plant it is what these say."
+        )
+        shown = plot(figure, self.result.scenario.name)
+        return Section(name, title, joined(tag("p", words), shown), (figure,))

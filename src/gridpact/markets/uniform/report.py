@@ -1,0 +1,16 @@
+"""What reports say of the market with one price."""
+
+from __future__ import annotations
+
+from gridpact.core.model import SlotState
+from gridpact.core.text.amounts import price_text
+from gridpact.markets.order_book.report.page import OrderBookReport
+
+
+class UniformReport(OrderBookReport):
+    """One book and the price where its curves meet."""
+
+    def pricing(self, state: SlotState) -> str:
+        """Name the one price."""
+        price = price_text(state.reference_price_micro_per_kwh)
+        return f"All trade at one price, {price} {self.currency}/kWh: where supply meets demand."

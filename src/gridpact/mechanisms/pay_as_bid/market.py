@@ -1,5 +1,0 @@
-"""The market in which buyers pay their bids, on the ledger."""
-
-from gridpact.mechanisms.order_book.market import order_book
-
-PAY_AS_BID = order_book("pay-as-bid", since=5)

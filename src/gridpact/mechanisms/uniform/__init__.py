@@ -1,5 +1,0 @@
-"""Centralised matching at one price, [WANG24] section 3.2.1 (3).
-
-The price rule is in `gridpact.mechanisms.order_book.uniform_price`, because certificates and
-allowances trade by it too.
-"""

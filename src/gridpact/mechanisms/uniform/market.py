@@ -1,5 +1,0 @@
-"""The market with one price on the ledger."""
-
-from gridpact.mechanisms.order_book.market import order_book
-
-UNIFORM = order_book("uniform", since=5)

@@ -1,0 +1,170 @@
+"""Send what parties sign from a command: to a validator that runs, or into a ledger at rest."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+from nacl.bindings import crypto_sign
+from nacl.utils import random
+
+from gridpact.core.codec import Wire, sha256
+from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.model import Clock, Party, Phase, Verdict
+from gridpact.ledger.kernel import Entry
+from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
+from gridpact.ledger.rules.keys import CLOCK, party_key
+from gridpact.ledger.rules.transactions import Kind, MovePhase
+from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.engine.embedded import EmbeddedEngine
+from gridpact.node.engine.identity import EMBEDDED, stored_engine
+from gridpact.node.engine.port import EnginePort
+from gridpact.node.privacy.erasure import final_slot
+from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.runtime.loops import starts_a_loop
+from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
+from gridpact.node.storage.store import LedgerStore
+
+NEVER_S = 2**40
+"""Expiry of what is sent: none."""
+ANSWER_S = 30
+"""How long a validator may take to answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Author:
+    """A party with what signs for it."""
+
+    party: str
+    sign: Callable[[bytes], bytes]
+
+
+class Written(NamedTuple):
+    """A transaction before it is signed."""
+
+    author: Author
+    kind: Kind
+    body: Wire
+    payload: Wire | None
+
+
+def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
+    """Return a party that signs with a key of its own.
+
+    Raises:
+        InputError: the ledger has another key of it.
+    """
+    if _public_key(entries, party) != key.public:
+        text = f"{key.public.hex()} is not the key of {party} on this ledger; give that one"
+        raise InputError([Problem("--key", text)])
+    return Author(party, key.sign)
+
+
+def simulated_author(entries: Mapping[str, Entry], party: str, seed: int) -> Author:
+    """Return a party of a simulated ledger, whose keys come from the scenario's seed.
+
+    Raises:
+        InputError: the seed gives it another key.
+    """
+    public, secret = SimulatedKeys(seed).pair(party)
+    if _public_key(entries, party) != public:
+        text = (
+            f"{seed} does not give {party} its key; give the seed of the scenario, as in run.json"
+        )
+        raise InputError([Problem("--seed", text)])
+    return Author(party, lambda digest: crypto_sign(digest, secret)[:SIGNATURE_BYTES])
+
+
+def _public_key(entries: Mapping[str, Entry], party: str) -> bytes:
+    entry = entries.get(party_key(party))
+    return entry.value.public_key if entry is not None and isinstance(entry.value, Party) else b""
+
+
+def runs_by_itself(ledger: Path) -> bool:
+    """Tell whether a ledger belongs to a validator of a network, which others move on."""
+    return (ledger.parent / "node.json").is_file()
+
+
+@starts_a_loop
+def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
+    """Send transactions and wait until they are durable or refused.
+
+    Args:
+        ledger: of a validator that runs, or of the embedded engine with nobody using it.
+        written: in the order of each author's nonces.
+    Raises:
+        InputError: the validator does not run, or others decide what is in this ledger.
+        StoreError: another program holds the ledger.
+    """
+
+    async def deliver() -> list[Verdict]:
+        engine = await _engine_of(ledger)
+        try:
+            return await _send(engine, written)
+        finally:
+            await engine.close()
+
+    return asyncio.run(deliver())
+
+
+async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:
+    if runs_by_itself(ledger):
+        home = ledger.parent
+        try:
+            return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
+        except TimeoutError as error:
+            text = f"its validator does not answer; start it: gridpact node {home}"
+            raise InputError([Problem(str(home), text)]) from error
+    store = LedgerStore.open(ledger)
+    engine = stored_engine(store)
+    if engine != EMBEDDED:
+        store.close()
+        text = f"the engine {engine} makes its blocks; name the folder of a validator that runs"
+        raise InputError([Problem(str(ledger), text)])
+    return await EmbeddedEngine.start(store)
+
+
+async def _send(engine: EnginePort, written: Sequence[Written]) -> list[Verdict]:
+    authors = sorted({one.author.party for one in written})
+    parties = await engine.values([party_key(party) for party in authors])
+    nonces = {
+        party: value.nonce
+        for party, value in zip(authors, parties, strict=True)
+        if isinstance(value, Party)
+    }
+    signed = []
+    for author, kind, body, payload in written:
+        nonces[author.party] += 1
+        sealed = b"" if payload is None else sealed_payload(random(SALT_BYTES), payload)
+        envelope = envelope_signed_by(
+            author.sign,
+            genesis_hash=engine.genesis_hash,
+            sender=author.party,
+            nonce=nonces[author.party],
+            kind=int(kind),
+            expiry_s=NEVER_S,
+            body=body,
+            sealed=sealed,
+        )
+        signed.append((envelope, sealed))
+    taken = await asyncio.gather(*(engine.submit(*one) for one in signed))
+    ids = [sha256(envelope) for envelope, _ in signed]
+    waiting = [one for one, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
+    receipts = dict(zip(waiting, await engine.receipts(waiting), strict=True))
+    return [
+        Verdict(receipts[one].verdict) if one in receipts else verdict
+        for one, verdict in zip(ids, taken, strict=True)
+    ]
+
+
+def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:
+    """Return the transaction that lets everything take effect that waits on a ledger at rest."""
+    clock = entries[CLOCK].value
+    invariant(isinstance(clock, Clock), "no clock")
+    phase = clock.phase if isinstance(clock, Clock) else 0
+    market, start_s = final_slot(entries)
+    body = MovePhase(market, phase + 1, Phase.FINAL, start_s, 1, 0)
+    return Written(operator, Kind.PHASE, body, None)

@@ -1,0 +1,62 @@
+"""Writing transactions: counts nonces, seals payloads, signs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from nacl.bindings import crypto_sign, crypto_sign_BYTES
+
+from gridpact.core.codec import Wire
+from gridpact.ledger.kernel.envelope import sealed_payload, signing_digest, unsigned_envelope
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.keys import SimulatedKeys
+
+
+class Wallet:
+    """Signs for the parties of a simulated population on one chain."""
+
+    def __init__(self, keys: SimulatedKeys, genesis_hash: bytes) -> None:
+        self.keys = keys
+        self.genesis_hash = genesis_hash
+        self._nonces: dict[str, int] = defaultdict(int)
+
+    def next_nonce(self, sender: str) -> int:
+        """Return the nonce of the sender's next transaction."""
+        return self._nonces[sender] + 1
+
+    def resume(self, sender: str, nonce: int) -> None:
+        """Count on from `nonce`, the last that the sender has used on the ledger."""
+        self._nonces[sender] = nonce
+
+    def write(
+        self,
+        sender: str,
+        kind: Kind,
+        body: Wire,
+        payload: Wire | None,
+        *,
+        expiry_s: int,
+        salt: bytes = b"",
+    ) -> tuple[bytes, bytes]:
+        """Write the sender's next transaction; return its envelope and its sealed payload.
+
+        Args:
+            payload: the private part, or None for a kind without one.
+            expiry_s: slot start from which on it may not be executed any more.
+            salt: of the payload, 32 bytes, where a seal has fixed it; otherwise the nonce's own.
+        """
+        self._nonces[sender] += 1
+        nonce = self._nonces[sender]
+        sealed = b""
+        if payload is not None:
+            sealed = sealed_payload(salt or self.keys.salt(sender, nonce), payload)
+        unsigned = unsigned_envelope(
+            sender=sender, nonce=nonce, kind=int(kind), expiry_s=expiry_s, body=body, sealed=sealed
+        )
+        return self.signed(sender, unsigned), sealed
+
+    def signed(self, sender: str, unsigned: bytes) -> bytes:
+        """Sign an envelope that has zeros in place of its signature."""
+        digest = signing_digest(self.genesis_hash, unsigned)
+        signature = crypto_sign(digest, self.keys.pair(sender)[1])[:crypto_sign_BYTES]
+        return unsigned[:-crypto_sign_BYTES] + signature

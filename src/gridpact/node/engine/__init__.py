@@ -1,0 +1,1 @@
+"""The engine interface, and the engines that run in one process: embedded and memory."""

@@ -1,0 +1,43 @@
+"""Which engine made a ledger, and what it says about itself in the engine root."""
+
+from __future__ import annotations
+
+from gridpact.consensus.engines import ENGINES
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.ledger.kernel.blocks import EngineState
+from gridpact.ledger.kernel.versions import newer_gridpact
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.storage.tables import LedgerTables
+
+EMBEDDED = "embedded"
+MEMORY = "memory"
+COMETBFT = "cometbft"
+
+
+def engine_state(genesis: Genesis, engine: str) -> EngineState:
+    """Return the state of an engine at height 0."""
+    validators = sorted((v.party, v.weight) for v in genesis.validators)
+    return EngineState(engine, 0, 0, validators)
+
+
+def require_engine(store: LedgerTables, engine: str) -> None:
+    """Refuse a ledger whose blocks another engine has made: this one cannot go on with them."""
+    if store.height() and (found := stored_engine(store)) != engine:
+        text = f"was made by the engine {found}, not by {engine}; begin with an empty folder"
+        raise InputError([Problem(str(store.folder), text)])
+
+
+def stored_engine(store: LedgerTables) -> str:
+    """Return the engine that the last record names; the embedded one before the first block.
+
+    Raises:
+        StoreError: an engine that this release does not know, or a damaged record.
+    """
+    tip = store.tip()
+    engine = EMBEDDED if tip is None else store.record(tip[0]).engine
+    if engine not in ENGINES:
+        raise StoreError(
+            f"{store.folder}: was made by the engine {engine!r}, known are {', '.join(ENGINES)}; "
+            f"{newer_gridpact(store.last_writer)}"
+        )
+    return engine

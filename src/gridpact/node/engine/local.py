@@ -1,0 +1,119 @@
+"""What all engines with the ledger in their own process do alike: answer, read and prove."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+
+from gridpact.consensus.protocol import Leadership
+from gridpact.core.codec import Wire
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.application import Application
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.node.engine.identity import engine_state
+from gridpact.node.engine.intake import Intake, Outcome
+from gridpact.node.engine.port import QueryResult
+from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.storage.integrity import check_soundness, remedy
+from gridpact.node.storage.store import LedgerStore
+
+
+class LiveLedger:
+    """A store, and in memory the state that its blocks lead to."""
+
+    def __init__(self, store: LedgerStore, engine: str) -> None:
+        """Bring an application to the height of a store, which may be new.
+
+        Args:
+            store: that nobody else writes.
+            engine: that makes its blocks.
+        Raises:
+            StoreError: the disk has damaged the ledger: says where, and what to do.
+        """
+        self.engine, self.store = engine, store
+        self._load()
+
+    def _load(self) -> None:
+        """Take the state from the store, which may be another one than before."""
+        store, genesis = self.store, self.store.genesis
+        application = Application(genesis, engine_state(genesis, self.engine), verify_signature)
+        self.application = application
+        if not store.is_initialised:
+            store.save_initial(application.init_chain())
+            return
+        check_soundness(store)
+        tip = store.tip() or (0, application.genesis_hash)
+        application.restore(store.entries(), *tip)
+        if tip[0] and application.state_map.root != store.record(tip[0]).market_root:
+            raise StoreError(
+                f"{store.folder}: the stored state does not have the root of block {tip[0]}; "
+                f"{remedy(store.folder)}"
+            )
+
+
+class LocalEngine(ABC):
+    """The part of the engine port that only needs a ledger and what was taken in."""
+
+    def __init__(self, ledger: LiveLedger) -> None:
+        self.ledger = ledger
+        self._intake = Intake(lambda: ledger.application, self._stored)
+
+    @property
+    def store(self) -> LedgerStore:
+        """The ledger on the disk."""
+        return self.ledger.store
+
+    @property
+    def application(self) -> Application:
+        """The ledger in memory."""
+        return self.ledger.application
+
+    @property
+    def genesis_hash(self) -> bytes:
+        """Name of the chain."""
+        return self.application.genesis_hash
+
+    @property
+    def leadership(self) -> Leadership:
+        """Who leads and who votes, where the engine says so."""
+        return Leadership(0, "", ready=False)
+
+    @property
+    def waiting(self) -> int:
+        """Transactions that were taken in and not answered."""
+        return len(self._intake)
+
+    def fail(self, error: Exception) -> None:
+        """Fail all pending requests and keep the first error."""
+        self._intake.fail(error)
+
+    @abstractmethod
+    async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
+        """See `EnginePort.submit`."""
+
+    async def receipts(self, ids: Sequence[bytes]) -> list[Outcome]:
+        """See `EnginePort.receipts`."""
+        return [await self._intake.outcome(transaction_id) for transaction_id in ids]
+
+    async def values(self, keys: Sequence[str]) -> list[Wire | None]:
+        """See `EnginePort.values`."""
+        await self._until_readable()
+        entries = map(self.application.state.entries.get, keys)
+        return [None if entry is None else entry.value for entry in entries]
+
+    async def query(self, key: str) -> QueryResult:
+        """See `EnginePort.query`; InputError before the first block."""
+        await self._until_readable()
+        height = self.application.height
+        if height == 0:
+            raise InputError([Problem(key, "nothing can be proved before the first block")])
+        entry, proof = self.application.query(key)
+        return QueryResult(self.store.record(height), entry, proof)
+
+    def _stored(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
+        return self.store.find_transaction(transaction_id)
+
+    async def _until_readable(self) -> None:
+        """Wait until the state in memory may be read, or raise what made the engine stop."""
+        self._intake.check()

@@ -1,0 +1,136 @@
+"""Signature checks in a process of their own, so that execution and checking use two cores.
+
+The worker is the script `signature_worker.py`, which imports nothing of ours and starts fast.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+from collections import deque
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple, cast
+
+from gridpact.node.engine import signature_worker
+
+PIPE_BYTES = 2**20
+"""What the worker can check while this process executes a block and writes nothing."""
+
+Check = tuple[bytes, bytes, bytes]
+"""(public key, digest, signature)."""
+
+
+class _Asked(NamedTuple):
+    """Checks that the worker has not answered."""
+
+    frame: bytes
+    checks: int
+    answer: asyncio.Future[bytes]
+    """A byte for each check: 1 for a good signature."""
+
+
+class VerifierProcess(asyncio.SubprocessProtocol):
+    """A worker that checks signatures, and the pipe to it."""
+
+    def __init__(self) -> None:
+        self._asked: deque[_Asked] = deque()
+        """Answered in this order."""
+        self._answers = bytearray()
+        self._starting: asyncio.Task[None] | None = None
+        self._worker: asyncio.SubprocessTransport | None = None
+        self._ended = asyncio.Event()
+        self._deaths = 0
+        """Workers that ended one after the other without an answer."""
+
+    async def verify(self, checks: Sequence[Check]) -> list[bool]:
+        """Check signatures; return the verdicts in order."""
+        return [good == 1 for good in await self.ask(checks)] if checks else []
+
+    def ask(self, checks: Sequence[Check]) -> asyncio.Future[bytes]:
+        """Send checks at once; the answer has a 1 for each good signature.
+
+        Answers come in the order of the questions. A worker that dies is replaced and asked again
+        once; then BrokenPipeError.
+        """
+        parts = [part for check in checks for part in check]
+        frame = signature_worker.HEADER.pack(len(checks)) + b"".join(parts)
+        answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        self._asked.append(_Asked(frame, len(checks), answer))
+        if self._worker is not None:
+            self._stdin().write(frame)
+        elif self._starting is None:
+            self._starting = asyncio.create_task(self._start())
+        return answer
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Ask a worker that has just started."""
+        self._worker = cast(asyncio.SubprocessTransport, transport)
+        with contextlib.suppress(ImportError, AttributeError, OSError):  # only Linux has it
+            import fcntl
+
+            pipe = self._stdin().get_extra_info("pipe")
+            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+        for asked in self._asked:
+            self._stdin().write(asked.frame)
+
+    def pipe_data_received(self, fd: int, data: bytes) -> None:
+        """Take answers from the worker."""
+        answers = self._answers
+        answers += data
+        while self._asked and len(answers) >= self._asked[0].checks:
+            _, count, answer = self._asked.popleft()
+            if not answer.done():  # who asked may have stopped waiting
+                answer.set_result(bytes(answers[:count]))
+            del answers[:count]
+            self._deaths = 0
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """Replace a worker that leaves questions open."""
+        if self._worker is not None:
+            self._worker.close()
+        self._worker, self._starting = None, None
+        self._answers.clear()
+        self._ended.set()
+        if self._asked:
+            self._deaths += 1
+            if self._deaths > 1:
+                self._fail(BrokenPipeError("signatures cannot be checked: the worker ends at once"))
+            else:
+                self._starting = asyncio.create_task(self._start())
+
+    async def close(self) -> None:
+        """End the worker."""
+        for asked in self._asked:
+            asked.answer.cancel()
+        self._asked.clear()
+        if self._starting is not None:
+            await self._starting
+        if self._worker is not None:
+            self._stdin().close()
+            await self._ended.wait()
+
+    async def _start(self) -> None:
+        self._ended.clear()
+        try:
+            await asyncio.get_running_loop().subprocess_exec(
+                lambda: self,
+                sys.executable,
+                "-I",
+                str(Path(signature_worker.__file__)),
+                stderr=None,
+                process_group=0,  # Ctrl-C is for this process, which then closes the worker's input
+            )
+        except OSError as error:
+            self._fail(error)
+
+    def _stdin(self) -> asyncio.WriteTransport:
+        worker = cast(asyncio.SubprocessTransport, self._worker)
+        return cast(asyncio.WriteTransport, worker.get_pipe_transport(0))
+
+    def _fail(self, error: OSError) -> None:
+        while self._asked:
+            answer = self._asked.popleft().answer
+            if not answer.done():
+                answer.set_exception(error)

@@ -1,0 +1,104 @@
+"""Where a run trades: the embedded engine, or a network of validators on this machine."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, closing
+from pathlib import Path
+
+from gridpact.core.errors import GridpactError
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.devnet import LEDGER, Devnet
+from gridpact.node.engine.embedded import EmbeddedEngine
+from gridpact.node.engine.identity import EMBEDDED, MEMORY
+from gridpact.node.engine.memory import MemoryEngine
+from gridpact.node.engine.port import EnginePort
+from gridpact.node.rpc import RemoteEngine
+from gridpact.node.storage.store import LedgerStore
+
+NETWORK = "network"
+"""Folder of the validators, beside the ledger."""
+LOG_LINES = 20
+"""Of a validator that stopped: enough for a traceback."""
+
+
+@asynccontextmanager
+async def hosted(engine: str, folder: Path, genesis: Genesis) -> AsyncIterator[EnginePort]:
+    """Run an engine on a new ledger until the block ends; the ledger is then at its place.
+
+    Args:
+        engine: `embedded`, `memory`, which leaves no ledger, or one of `NETWORK_ENGINES`; those
+            start a process for each validator.
+        folder: of the ledger, empty or absent. A network leaves a copy of its first validator's
+            there, and the validators' own folders beside it.
+    Raises:
+        InputError: there is a ledger, or the engine is not installed.
+        StoreError: the disk refused.
+        GridpactError: a validator stopped, or they did not agree in the end.
+    """
+    if engine == MEMORY:
+        yield MemoryEngine(genesis)
+        return
+    if engine == EMBEDDED:
+        embedded = await EmbeddedEngine.create(folder, genesis)
+        try:
+            yield embedded
+        finally:
+            await embedded.close()
+        return
+    network = await asyncio.to_thread(Devnet.create, folder.with_name(NETWORK), genesis, engine)
+    try:
+        network.start()
+        async with _while_all_run(network):
+            remote = await RemoteEngine.connect(network.doors)
+            try:
+                yield remote
+                height = (await remote.status()).height
+            finally:
+                await remote.close()
+            await network.until_equal(height=height)
+            if await asyncio.to_thread(_is_unproved, network.ledger()):
+                await network.until_equal(height=height + 1)
+    finally:
+        await asyncio.to_thread(network.stop)
+    await asyncio.to_thread(shutil.copytree, network.ledger(), folder)
+
+
+def running_ledger(folder: Path) -> Path:
+    """Return the ledger to read while `hosted` runs an engine for a folder."""
+    homes = sorted(folder.with_name(NETWORK).glob(f"*/{LEDGER}"))
+    return homes[0] if homes else folder
+
+
+def _is_unproved(ledger: Path) -> bool:
+    with closing(LedgerStore.open(ledger, writable=False)) as store:
+        return store.is_unproved()
+
+
+@asynccontextmanager
+async def _while_all_run(network: Devnet) -> AsyncIterator[None]:
+    """Cancel the block when a validator stops: it might wait for ever.
+
+    Raises:
+        GridpactError: a validator stopped. Has the end of its log, since a run that fails removes
+            its folder.
+    """
+
+    async def watch() -> None:
+        name = await network.until_one_stops()
+        log = "\n".join(network.log_end(name, LOG_LINES))
+        raise GridpactError(f"{network.why_stopped(name)}\nThe end of its log:\n{log}")
+
+    try:
+        async with asyncio.TaskGroup() as group:
+            watching = group.create_task(watch())
+            yield
+            watching.cancel()
+    except BaseExceptionGroup as failures:
+        first = failures.exceptions[0]
+    else:
+        return
+    # Callers tell errors apart by their type. Raised out here, it keeps its own cause.
+    raise first

@@ -1,0 +1,18 @@
+"""Links between validators: TLS 1.3 with pinned certificates, frames that may be lost."""
+
+from gridpact.node.p2p.connection import Limits
+from gridpact.node.p2p.identity import Member, make_identity, write_key
+from gridpact.node.p2p.mesh import UNKNOWN, Counts, Mesh
+from gridpact.node.p2p.rejections import LinkError, Reason
+
+__all__ = [
+    "UNKNOWN",
+    "Counts",
+    "Limits",
+    "LinkError",
+    "Member",
+    "Mesh",
+    "Reason",
+    "make_identity",
+    "write_key",
+]

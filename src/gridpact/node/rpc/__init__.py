@@ -1,0 +1,7 @@
+"""The local API of a node: programs on its machine use its engine over a Unix socket."""
+
+from gridpact.node.rpc.client import RemoteEngine
+from gridpact.node.rpc.messages import NodeStatus
+from gridpact.node.rpc.server import LocalApi, door_path
+
+__all__ = ["LocalApi", "NodeStatus", "RemoteEngine", "door_path"]

@@ -1,0 +1,1 @@
+"""Process utilities: framing, logs, metrics, event loops, ports and worker pools."""

@@ -1,0 +1,8 @@
+"""A signer as a process of its own: `python -m gridpact.node.signer FOLDER`."""
+
+import sys
+
+from gridpact.node.signer.process import main
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

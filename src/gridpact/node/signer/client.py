@@ -1,0 +1,113 @@
+"""The node's side of the signer's Unix socket, and checking what others have signed."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from gridpact.consensus.frames import Frame
+from gridpact.consensus.protocol import Position
+from gridpact.core.errors import GridpactError
+from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.node.runtime.frames import FrameError
+from gridpact.node.runtime.ports import unix_address
+from gridpact.node.signer import wire
+from gridpact.node.signer.errors import SignerGoneError, SignerRefusedError
+from gridpact.node.signer.folder import SOCKET
+from gridpact.node.signer.replica_signer import WITHHELD, Begun
+
+_encode = msgspec.msgpack.Encoder().encode
+_Expected = TypeVar("_Expected", wire.Known, wire.Compared, wire.Advanced, wire.Signed)
+
+
+class SignerClient:
+    """The node's end of the signer's socket: each call waits for its answer.
+
+    Implements the consensus `Signer`, so that a replica signs in the middle of a step.
+
+    Args:
+        timeout_s: how long the signer's disk may take.
+    Raises:
+        SignerGoneError: no signer listens.
+        SignerRefusedError: another chain or name, or another process uses the signer.
+    """
+
+    def __init__(self, folder: Path, chain: bytes, name: str, *, timeout_s: float = 30.0) -> None:
+        self._connection = socket.socket(socket.AF_UNIX)
+        self._connection.settimeout(timeout_s)
+        self._channel = wire.Channel[wire.Answer](self._connection, wire.Answer)
+        try:
+            with unix_address(folder / SOCKET) as address:
+                self._connection.connect(address)
+            known = self._ask(wire.Hello(wire.VERSION, chain, name), wire.Known)
+        except OSError as error:
+            self._connection.close()
+            raise self._gone(error) from error
+        except GridpactError:
+            self._connection.close()
+            raise
+        self.public = known.public
+        """Key in use."""
+
+    def sign(self, data: bytes) -> bytes:
+        """See `ReplicaSigner.sign`; the node stops on any error."""
+        return self._ask(wire.Sign(data), wire.Signed).signature
+
+    def begin(self, log: Position) -> Begun:
+        """See `ReplicaSigner.begin`."""
+        begun = self._ask(wire.Begin(_raw(log)), wire.Compared).begun
+        position = msgspec.convert(begun.position, type(log))
+        return Begun(begun.status, position, begun.reach)
+
+    def advance(self, log: Position) -> None:
+        """See `ReplicaSigner.advance`; returns once it is durable."""
+        self._ask(wire.Advance(_raw(log)), wire.Advanced)
+
+    def close(self) -> None:
+        """Let the signer serve another process."""
+        self._connection.close()
+
+    def _ask(self, request: wire.Request, expected: type[_Expected]) -> _Expected:
+        try:
+            self._channel.send(request)
+            answer = self._channel.receive()
+        except (OSError, msgspec.MsgspecError, FrameError) as error:
+            self._connection.close()
+            raise self._gone(error) from error
+        if isinstance(answer, wire.No):
+            raise SignerRefusedError(answer.reason)
+        if not isinstance(answer, expected):
+            raise self._gone(f"answered {type(answer).__name__}")
+        return answer
+
+    def _gone(self, why: object) -> SignerGoneError:
+        return SignerGoneError(f"the signer is gone: {why}; nothing is sent without it")
+
+
+def _raw(log: Position) -> msgspec.Raw:
+    return msgspec.Raw(_encode(log))
+
+
+class Ed25519Verifier:
+    """Implements the consensus `Verifier`.
+
+    Args:
+        keys: public key of each member by name, 32 bytes; changes in it count at once.
+    """
+
+    def __init__(self, keys: Mapping[str, bytes]) -> None:
+        self._keys = keys
+
+    def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
+        """Check that a known sender signed the data."""
+        key = self._keys.get(sender)
+        return key is not None and len(signature) == 64 and verify_signature(key, data, signature)
+
+
+def is_withheld(frame: bytes) -> bool:
+    """Tell whether a frame has no signature, since its replica catches up: it is not sent."""
+    return msgspec.msgpack.decode(frame, type=Frame).signature == WITHHELD

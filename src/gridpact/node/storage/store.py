@@ -1,0 +1,386 @@
+"""The ledger's folder: one SQLite file that a crash leaves at one height or the next.
+
+Write-ahead log with synchronous FULL; a block with its state, receipts and height is one
+transaction. Rows have sequential ids with an index on hashes, since hashes as clustered keys
+scatter every write. The table of columns is `docs/ledger-folder.md`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import sqlite3
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+
+import msgspec
+
+from gridpact.core.codec import encode
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import OWNER_ONLY, sync_folder, take_lock, write_durably
+from gridpact.core.model import LineKind
+from gridpact.core.version import __version__
+from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Document, Entry, Privacy
+from gridpact.ledger.kernel.blocks import Proposal, Record, record_hash
+from gridpact.ledger.kernel.versions import version_problem
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import RULES
+from gridpact.ledger.rules.upgrades import rules_problem
+from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
+from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
+from gridpact.node.storage.tables import TOTALS, LedgerTables, translated
+from gridpact.node.storage.writer_versions import last_writer, note_writer
+
+DATABASE = "ledger.sqlite"
+GENESIS = "genesis.json"
+LOCK = "lock"
+_WHO_KEEPS_ONE = "runs with the engine memory leave none, with others, such as embedded, they do"
+CACHE_KIB = 32_768
+"""Pages that a writer keeps: hashes and keys fall anywhere in their indexes, and a year of them
+does not fit SQLite's own 2 MB."""
+CHECKPOINT_PAGES = 8_000
+"""Of the log before it is written back: the same index page changes in many blocks."""
+WIPE_WAITS_MS = 2_000
+"""How long old bytes wait for readers to end before somebody is asked to end them."""
+
+
+class Forgetting(msgspec.Struct, frozen=True):
+    """What goes when a participant is forgotten."""
+
+    participant: str
+    payloads: list[int]
+    """Numbers of the transactions whose payloads go."""
+    totals: dict[str, dict[LineKind, int]]
+    """Year -> kind of line -> nano-currency: what stays of its bills."""
+
+
+class LedgerStore(LedgerTables):
+    """One ledger on disk. A writer holds the folder's lock; readers need none."""
+
+    def __init__(self, folder: Path, genesis: Genesis, connection: sqlite3.Connection) -> None:
+        super().__init__(folder, genesis, connection)
+        self._lock: int | None = None
+        self._next_seq = 1
+        self._is_synced = True
+
+    @classmethod
+    def create(cls, folder: Path, genesis: Genesis) -> LedgerStore:
+        """Make a new ledger.
+
+        It is built aside and moved into place, so a crash leaves either no ledger or a whole one.
+
+        Raises:
+            InputError: the folder is there and not empty.
+            StoreError: the folder cannot be written.
+        """
+        return cls._built(folder, genesis, lambda _: None)
+
+    @classmethod
+    def restored(
+        cls,
+        folder: Path,
+        genesis: Genesis,
+        record: Record,
+        entries: Mapping[str, Entry],
+        documents: Sequence[Document],
+        first_state: Mapping[str, Entry],
+    ) -> LedgerStore:
+        """Make a new ledger that goes on from a snapshot; raises as `create`.
+
+        Args:
+            record: of the block that the state belongs to.
+            entries: the state.
+            documents: what its values commit to.
+            first_state: see `first_rows`.
+        """
+
+        def fill(store: LedgerStore) -> None:
+            first_rows = [(key, entry.encoded) for key, entry in first_state.items()]
+            with store._transaction():
+                store._save_entries(dict(entries))
+                store._save_documents(documents)
+                block = (record.height, encode(record))
+                store._db.execute("INSERT INTO blocks VALUES (?, ?)", block)
+                store._db.executemany("INSERT INTO first_state VALUES (?, ?)", first_rows)
+                store._set_base(record.height, record.height + 1, record_hash(record))
+                store._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
+
+        return cls._built(folder, genesis, fill)
+
+    @classmethod
+    def _built(
+        cls, folder: Path, genesis: Genesis, fill: Callable[[LedgerStore], None]
+    ) -> LedgerStore:
+        with translated(folder):
+            if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
+                raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
+            aside = folder.with_name(f".{folder.name}.new")
+            if aside.exists():
+                shutil.rmtree(aside)
+            aside.mkdir(parents=True)
+            write_durably(aside / GENESIS, genesis_to_json(genesis))
+            # Payloads say who used how much energy when; SQLite gives its log the same rights.
+            write_durably(aside / DATABASE, b"", OWNER_ONLY)
+            connection = _connect(aside / DATABASE, "rw")
+            connection.executescript(f"BEGIN; {SCHEMA} COMMIT;")
+            fill(cls(aside, genesis, connection))
+            connection.close()
+            sync_folder(aside)
+            aside.rename(folder)
+            sync_folder(folder.parent)
+        return cls.open(folder)
+
+    @classmethod
+    def open(cls, folder: Path, *, writable: bool = True) -> LedgerStore:
+        """Open an existing ledger.
+
+        Raises:
+            InputError: no ledger there, or not one that this release reads.
+            StoreError: locked by another process, unreadable or damaged.
+        """
+        path = folder / GENESIS
+        if not path.is_file() or not (folder / DATABASE).is_file():
+            text = f"holds no ledger ({GENESIS} and {DATABASE} expected); {_WHO_KEEPS_ONE}"
+            raise InputError([Problem(str(folder), text)])
+        with translated(folder), contextlib.ExitStack() as stack:
+            connection = _connect(folder / DATABASE, "rw" if writable else "ro")
+            stack.callback(connection.close)
+            genesis = genesis_from_json(path.read_bytes(), str(path), last_writer(connection))
+            store = cls(folder, genesis, connection)
+            stack.callback(store.close)
+            store._begin(writable)
+            stack.pop_all()
+        return store
+
+    def _begin(self, writable: bool) -> None:
+        """Take the lock, see that the ledger can be read, and find out how far it is."""
+        if writable:
+            self._take_lock()
+        problem = self._version_problem(writable)
+        if problem:
+            raise InputError([Problem(str(self.folder), problem)])
+        last = self._db.execute("SELECT max(seq) FROM transactions").fetchone()[0]
+        self._next_seq = (last or 0) + 1
+        if writable and self.last_writer != __version__:
+            with self._transaction():
+                note_writer(self._db, self.height(), __version__)
+
+    def _version_problem(self, writable: bool) -> str:
+        """Return why a ledger of this store or under these rules cannot be read, or nothing."""
+        query = "SELECT value FROM meta WHERE key = 'store_version'"
+        found = self._db.execute(query).fetchone()
+        if found is None and writable:  # created, and not yet begun
+            return ""
+        version = None if found is None else found[0]
+        if version != STORE_VERSION:
+            return (
+                version_problem("store version", version, [STORE_VERSION], self.last_writer)
+                or f"store version {version!r} is none: the ledger was never begun, or is damaged"
+            )
+        rules = self._db.execute("SELECT value FROM state WHERE key = ?", (RULES,)).fetchone()
+        return rules_problem(rules and rules[0], self.last_writer)
+
+    def close(self) -> None:
+        """Close the database and release the lock."""
+        self._db.close()
+        if not self._is_synced:
+            with translated(self.folder), (self.folder / DATABASE).open("rb") as database:
+                os.fsync(database.fileno())
+        if self._lock is not None:
+            os.close(self._lock)
+            self._lock = None
+
+    def sync_late(self) -> None:
+        """Leave it to `close` to make blocks durable; for runs of which only the end counts.
+
+        A killed process still loses none. What a power cut leaves may be unreadable.
+        """
+        self._db.execute("PRAGMA synchronous = OFF")
+        self._is_synced = False
+
+    def save_initial(self, entries: dict[str, Entry | None]) -> None:
+        """Store the state at height 0."""
+        with translated(self.folder), self._transaction():
+            self._save_entries(entries)
+            self._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
+
+    def save_block(
+        self,
+        proposal: Proposal,
+        candidates: Sequence[Candidate | Unreadable],
+        result: BlockResult,
+        proof: bytes = b"",
+    ) -> None:
+        """Make one block durable, whole or not at all, with the proof of its decision if any.
+
+        Raises:
+            StoreError: disk full, folder read-only, database damaged; nothing was changed.
+        """
+        height = proposal.height
+        first = self._next_seq
+        with translated(self.folder), self._transaction():
+            self._db.execute("INSERT INTO blocks VALUES (?, ?)", (height, encode(result.record)))
+            self._db.executemany(
+                "INSERT INTO transactions VALUES (?, ?, ?, ?, ?, ?)",
+                [
+                    (
+                        first + i,
+                        height,
+                        receipt.transaction,
+                        proposal.transactions[i],
+                        receipt.verdict,
+                        receipt.postings_hash,
+                    )
+                    for i, receipt in enumerate(result.receipts)
+                ],
+            )
+            self._db.executemany(
+                "INSERT INTO private_payloads VALUES (?, ?)",
+                [
+                    (first + i, candidate.sealed)
+                    for i, candidate in enumerate(candidates)
+                    if isinstance(candidate, Candidate) and candidate.sealed
+                ],
+            )
+            self._db.executemany(
+                "INSERT INTO events (height, subject, verdict) VALUES (?, ?, ?)",
+                [(height, event.subject, event.verdict) for event in result.events],
+            )
+            self._save_documents(result.documents)
+            self._save_entries(result.changes)
+            if proof:
+                save_proof(self._db, height, proof)
+        self._next_seq = first + len(result.receipts)
+
+    def decision_proof(self, height: int) -> bytes:
+        """Return what proves that a block was decided; empty when its engine proves nothing."""
+        with translated(self.folder):
+            return proof_at(self._db, height)
+
+    def is_unproved(self) -> bool:
+        """Tell whether an empty block is to come, whose decision proves the last record."""
+        last = self.last_filled()
+        return last is not None and last == self.tip() and bool(self.decision_proof(last[0]))
+
+    def next_proof(self, height: int) -> bytes:
+        """Return the first proof of a decision from a height on; empty when there is none."""
+        with translated(self.folder):
+            return first_proof(self._db, height)
+
+    def _save_documents(self, documents: Sequence[Document]) -> None:
+        self._db.executemany(
+            "INSERT INTO private_documents VALUES (?, ?, ?, ?, ?)",
+            [(d.series, d.index, d.owner, d.salt, d.data) for d in documents],
+        )
+
+    def _save_entries(self, changes: dict[str, Entry | None]) -> None:
+        public, private = [], []
+        gone: dict[bool, list[tuple[str]]] = {True: [], False: []}
+        for key, entry in changes.items():
+            is_public = LEAVES[key.partition("/")[0]].privacy is Privacy.PUBLIC
+            if entry is None:
+                gone[is_public].append((key,))
+            elif is_public:
+                public.append((key, entry.encoded))
+            else:
+                private.append((key, entry.salt, entry.encoded))
+        self._db.executemany("REPLACE INTO state VALUES (?, ?)", public)
+        self._db.executemany("REPLACE INTO private_state VALUES (?, ?, ?)", private)
+        self._db.executemany("DELETE FROM state WHERE key = ?", gone[True])
+        self._db.executemany("DELETE FROM private_state WHERE key = ?", gone[False])
+
+    def forget(self, forgetting: Forgetting, base: tuple[int, bytes]) -> None:
+        """Remove a participant's rows and make the last block the base, whole or not at all.
+
+        The bytes are gone only after `wipe`.
+
+        Args:
+            base: height and record hash of the last block.
+        """
+        with translated(self.folder):
+            self._db.execute("PRAGMA secure_delete = ON")
+            with self._transaction():
+                self._db.executemany(
+                    "DELETE FROM private_payloads WHERE seq = ?",
+                    [(seq,) for seq in forgetting.payloads],
+                )
+                self._db.execute(
+                    "DELETE FROM private_documents WHERE owner = ?", (forgetting.participant,)
+                )
+                self._db.executemany(
+                    "INSERT INTO annual_totals VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+                    [
+                        (forgetting.participant, year, *(amounts[kind] for kind in TOTALS))
+                        for year, amounts in sorted(forgetting.totals.items())
+                    ],
+                )
+                before = self.base()
+                self._set_base(base[0], before.first if before is not None else 1, base[1])
+
+    def _set_base(self, height: int, first: int, record: bytes) -> None:
+        """Make the state as it is the one from which execution starts."""
+        for table in ("base_state", "private_base_state"):
+            now = table.replace("base_", "")
+            self._db.execute(f"DELETE FROM {table}")  # noqa: S608
+            self._db.execute(f"INSERT INTO {table} SELECT * FROM {now}")  # noqa: S608
+        kept = self.kept_hash(height)
+        self._db.execute("DELETE FROM base")
+        self._db.execute("INSERT INTO base VALUES (?, ?, ?, ?)", (height, first, record, kept))
+
+    def wipe(self) -> None:
+        """Write the database anew, so that nothing of deleted rows is left in any file.
+
+        Raises:
+            StoreError: another program reads the ledger, or the disk is full.
+        """
+        with translated(self.folder):
+            self._db.execute("PRAGMA secure_delete = ON")
+            self._db.execute(f"PRAGMA busy_timeout = {WIPE_WAITS_MS}")
+            self._db.execute("VACUUM")
+            busy, _, _ = self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
+        if busy:
+            raise StoreError(
+                f"{self.folder}: another program reads this ledger, so old bytes are still in its "
+                "log; close it and run the same command again"
+            )
+
+    @contextlib.contextmanager
+    def _transaction(self) -> Iterator[None]:
+        self._db.execute("BEGIN IMMEDIATE")
+        try:
+            yield
+            self._db.execute("COMMIT")
+        except BaseException:
+            with contextlib.suppress(sqlite3.Error):
+                self._db.execute("ROLLBACK")
+            raise
+
+    def _take_lock(self) -> None:
+        self._lock = os.open(self.folder / LOCK, os.O_RDWR | os.O_CREAT, 0o644)
+        if not take_lock(self._lock):
+            self._db.close()
+            os.close(self._lock)
+            self._lock = None
+            raise StoreError(f"{self.folder}: another process writes this ledger; stop it first")
+
+
+def _connect(path: Path, mode: str) -> sqlite3.Connection:
+    """Open a connection that commits when told to; `mode` is SQLite's ro, rw or rwc.
+
+    On a read-only medium a database without a log cannot change, and SQLite must be told so.
+    """
+    uri = f"{path.resolve().as_uri()}?mode={mode}"
+    has_log = path.with_name(path.name + "-wal").exists()
+    if mode == "ro" and not has_log and not os.access(path.parent, os.W_OK):
+        uri += "&immutable=1"
+    connection = sqlite3.connect(uri, uri=True, isolation_level=None, timeout=10)
+    if mode != "ro":
+        connection.execute("PRAGMA journal_mode = WAL")
+        connection.execute("PRAGMA synchronous = FULL")
+        connection.execute(f"PRAGMA cache_size = -{CACHE_KIB}")
+        connection.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
+    return connection

@@ -1,0 +1,335 @@
+"""Reading the ledger's tables. Who writes them, and how, is `store`."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import sqlite3
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from gridpact.core.codec import CodecError, decode
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.model import LineKind
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Document, Entry
+from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_hash
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.storage.schema import damage_of
+from gridpact.node.storage.writer_versions import Writer, last_writer, writers
+
+_TRANSACTIONS = (
+    "SELECT t.seq, t.height, t.id, t.envelope, p.sealed, t.verdict, t.postings_hash "
+    "FROM transactions t LEFT JOIN private_payloads p USING (seq)"
+)
+TOTALS = (
+    LineKind.PURCHASE,
+    LineKind.SALE,
+    LineKind.NETWORK_FEE,
+    LineKind.GRID_IMPORT,
+    LineKind.GRID_EXPORT,
+    LineKind.LOST_DEPOSIT,
+)
+"""Order of the columns of `annual_totals`."""
+
+
+_OF_CLOSED = (
+    "FROM private_documents WHERE owner IN "
+    "(SELECT substr(key, 9) FROM base_state WHERE key LIKE 'closure/%')"
+)
+"""Personal records of participants whose accounts were closed before the base."""
+
+
+class StoredTransaction(msgspec.Struct, frozen=True):
+    """A row of the chain with its payload and receipt."""
+
+    seq: int
+    height: int
+    id: bytes
+    envelope: bytes
+    sealed: bytes | None
+    """None when the payload is not there."""
+    verdict: int
+    postings_hash: bytes
+
+
+class Base(msgspec.Struct, frozen=True):
+    """Where execution starts when an earlier part of the chain cannot be executed any more."""
+
+    height: int
+    """Of the block whose state is in the base tables."""
+    first: int
+    """Height of the first block whose transactions are here."""
+    record: bytes
+    """Hash of the record at `height`."""
+    kept: bytes
+    """SHA-256 over what is kept and no root covers: old events, annual totals, what public checks
+    start from, lines of closed accounts."""
+
+
+class LedgerTables:
+    """What is in one ledger's database."""
+
+    def __init__(self, folder: Path, genesis: Genesis, connection: sqlite3.Connection) -> None:
+        self.folder = folder
+        self.genesis = genesis
+        self._db = connection
+
+    def _rows(self, query: str, *values: object) -> list[Any]:
+        with translated(self.folder):
+            return self._db.execute(query, values).fetchall()
+
+    def _value(self, query: str, *values: object) -> Any:
+        """Return the first column of the first row; None where there is no row."""
+        rows = self._rows(query, *values)
+        return rows[0][0] if rows else None
+
+    @property
+    def is_initialised(self) -> bool:
+        """Whether the state at height 0 is stored."""
+        return bool(self._rows("SELECT 1 FROM meta WHERE key = 'store_version'"))
+
+    @property
+    def last_writer(self) -> str:
+        """Version of gridpact that wrote last; empty when it is not known."""
+        return last_writer(self._db)
+
+    def writers(self) -> list[Writer]:
+        """Return the versions of gridpact that opened the ledger to write, as far as known."""
+        with translated(self.folder):
+            return writers(self._db)
+
+    def entries(self) -> Iterator[tuple[str, Entry]]:
+        """Read all state rows, public and private.
+
+        Raises:
+            StoreError: a row is not what its key says.
+        """
+        with translated(self.folder):
+            rows = self._db.execute(
+                "SELECT key, x'', value FROM state UNION ALL "
+                "SELECT key, salt, value FROM private_state"
+            )
+            for key, salt, value in rows:
+                namespace = LEAVES.get(str(key).partition("/")[0])
+                try:
+                    if namespace is None or not isinstance(value, bytes):
+                        raise CodecError("unknown namespace or type")
+                    yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
+                except CodecError as error:
+                    raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
+
+    def state_rows(self, state: str = "state") -> dict[str, tuple[str, bytes, bytes]]:
+        """Return state rows by key as (table, salt, value), for an auditor who trusts bytes only.
+
+        Args:
+            state: `state` as it is, or `base_state` as it was at the base.
+        """
+        private = f"private_{state}"
+        rows: dict[str, tuple[str, bytes, bytes]] = {
+            key: (state, b"", value)
+            for key, value in self._rows(f"SELECT key, value FROM {state}")  # noqa: S608
+        }
+        for key, salt, value in self._rows(f"SELECT key, salt, value FROM {private}"):  # noqa: S608
+            if key in rows:
+                raise StoreError(f"{self.folder}: state row {key!r} is there twice")
+            rows[key] = (private, salt, value)
+        return rows
+
+    def first_rows(self) -> dict[str, bytes]:
+        """Return by key what public checks start from when the first block here is not block 1.
+
+        Parties, meters, endorsements, and claims without their payloads, as they were before it.
+        """
+        return dict(self._rows("SELECT key, value FROM first_state"))
+
+    def base(self) -> Base | None:
+        """Return where execution starts; None when it starts at genesis.
+
+        Raises:
+            StoreError: there is more than one base.
+        """
+        rows = self._rows("SELECT height, first, record, kept FROM base")
+        if len(rows) > 1:
+            raise StoreError(f"{self.folder}: {len(rows)} rows say where execution starts")
+        return Base(*rows[0]) if rows else None
+
+    def height(self) -> int:
+        """Return the height of the last block; 0 before the first."""
+        return self._value("SELECT max(height) FROM blocks") or 0
+
+    def record_bytes(self, height: int) -> bytes | None:
+        """Return the canonical bytes of a block's record."""
+        found: bytes | None = self._value("SELECT record FROM blocks WHERE height = ?", height)
+        return found
+
+    def record(self, height: int) -> Record:
+        """Return a block's record.
+
+        Raises:
+            InputError: no such height.
+            StoreError: its row is damaged.
+        """
+        data = self.record_bytes(height)
+        if data is None:
+            held = [Problem("height", f"{height} is no block of the {self.height()} here")]
+            raise InputError(held)
+        try:
+            return read_record(data, self.last_writer)
+        except CodecError as error:
+            raise StoreError(f"{self.folder}: block {height}: {error}") from error
+
+    def tip(self) -> tuple[int, bytes] | None:
+        """Return height and record hash of the last block."""
+        height = self.height()
+        return (height, record_hash(self.record(height))) if height else None
+
+    def last_filled(self) -> tuple[int, bytes] | None:
+        """Return height and record hash of the last block that has transactions.
+
+        Those after it change nothing and prove that it was decided.
+        """
+        height = self._value("SELECT max(height) FROM transactions")
+        return (height, record_hash(self.record(height))) if height else self.tip()
+
+    def transactions(self, height: int) -> list[StoredTransaction]:
+        """Return the transactions of a block in order."""
+        query = f"{_TRANSACTIONS} WHERE t.height = ? ORDER BY t.seq"
+        return [StoredTransaction(*row) for row in self._rows(query, height)]
+
+    def all_transactions(self) -> Iterator[StoredTransaction]:
+        """Read the transactions of all blocks in order."""
+        with translated(self.folder):
+            for row in self._db.execute(f"{_TRANSACTIONS} ORDER BY t.seq"):
+                yield StoredTransaction(*row)
+
+    def find_transaction(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
+        """Return height and receipt of a transaction that is in a block."""
+        query = (
+            "SELECT height, id, verdict, postings_hash FROM transactions "
+            "WHERE id = ? ORDER BY seq LIMIT 1"
+        )
+        for height, *receipt in self._rows(query, transaction_id):
+            return height, Receipt(*receipt)
+        return None
+
+    def events(self, height: int) -> list[tuple[str, int]]:
+        """Return (subject, verdict) of the claims that the barriers of a block decided."""
+        query = "SELECT subject, verdict FROM events WHERE height = ? ORDER BY seq"
+        return self._rows(query, height)
+
+    def documents(self, series: str) -> list[Document]:
+        """Return the personal records of one series in order, as the lines of a bill."""
+        query = (
+            "SELECT owner, series, idx, salt, data FROM private_documents "
+            "WHERE series = ? ORDER BY idx"
+        )
+        return [Document(*row) for row in self._rows(query, series)]
+
+    def series_of(self, participant: str) -> list[str]:
+        """Return the series in which a participant has personal records."""
+        query = "SELECT DISTINCT series FROM private_documents WHERE owner = ? ORDER BY series"
+        return [series for (series,) in self._rows(query, participant)]
+
+    def event_verdict(self, subject: str) -> int | None:
+        """Return the verdict on a claim; None while it waits, or when it was decided elsewhere."""
+        found: int | None = self._value("SELECT verdict FROM events WHERE subject = ?", subject)
+        return found
+
+    def annual_totals(self, participant: str) -> dict[str, dict[LineKind, int]]:
+        """Return sums by year and kind of line, in nano-currency, of a forgotten participant."""
+        query = "SELECT * FROM annual_totals WHERE participant = ? ORDER BY year"
+        return {
+            year: dict(zip(TOTALS, amounts, strict=True))
+            for _, year, *amounts in self._rows(query, participant)
+        }
+
+    def events_until(self, height: int) -> int:
+        """Count the events of blocks up to this height."""
+        return int(self._value("SELECT count(*) FROM events WHERE height <= ?", height))
+
+    def closed_documents(self) -> int:
+        """Count personal records of accounts that were closed before the base."""
+        return int(self._value(f"SELECT count(*) {_OF_CLOSED}"))
+
+    def kept_hash(self, height: int) -> bytes:
+        """Return `Base.kept` as the rows give it: it shows accidents where nothing else would.
+
+        Args:
+            height: of the base; its rows are in `base_state`.
+        """
+        digest = hashlib.sha256()
+        for query in (
+            f"SELECT * FROM events WHERE height <= {height:d} ORDER BY seq",  # noqa: S608
+            "SELECT * FROM annual_totals ORDER BY participant, year",
+            "SELECT * FROM first_state ORDER BY key",
+            f"SELECT * {_OF_CLOSED} ORDER BY series, idx",
+        ):
+            with translated(self.folder):
+                for row in self._db.execute(query):
+                    digest.update(msgspec.msgpack.encode(row))
+        return digest.digest()
+
+    def count(self, table: str) -> int:
+        """Return how many rows a table has."""
+        return int(self._value(f"SELECT count(*) FROM {table}"))  # noqa: S608
+
+    def damage(self) -> list[str]:
+        """Say what is wrong with the database as such; see `damage_of`."""
+        with translated(self.folder):
+            return damage_of(self._db)
+
+    def sizes(self) -> dict[str, int]:
+        """Return the bytes of envelopes, of payloads, and of the folder."""
+        with translated(self.folder):
+            files = [path for path in self.folder.iterdir() if path.is_file()]
+            store = sum(path.stat().st_size for path in files)
+        return {
+            "envelopes": self._value("SELECT sum(length(envelope)) FROM transactions") or 0,
+            "payloads": self._value("SELECT sum(length(sealed)) FROM private_payloads") or 0,
+            "store": store,
+        }
+
+    @contextlib.contextmanager
+    def one_moment(self) -> Iterator[None]:
+        """Let all reads inside see the ledger as it is now, whatever a writer does meanwhile."""
+        with translated(self.folder):
+            self._db.execute("BEGIN")
+        try:
+            yield
+        finally:
+            with contextlib.suppress(sqlite3.Error):
+                self._db.execute("ROLLBACK")
+
+
+def _readable(folder: Path) -> bool:
+    return all(os.access(path, os.R_OK) for path in (folder, *folder.iterdir()))
+
+
+@contextlib.contextmanager
+def translated(folder: Path) -> Iterator[None]:
+    """Explain errors of the disk and of SQLite, with what to do."""
+    try:
+        yield
+    except sqlite3.OperationalError as error:
+        text = str(error)
+        remedy = "the disk failed or is gone; check it, then start again and run `gridpact audit`"
+        if "full" in text:
+            remedy = "free some space and start again"
+        elif "readonly" in text or "read-only" in text:
+            remedy = "make the folder writable; nothing was changed"
+        elif "no such" in text:
+            remedy = "the database is damaged; restore a copy"
+        elif "unable to open" in text and not _readable(folder):
+            remedy = "it belongs to another user: run this as its owner, or give it read permission"
+        elif "locked" in text:
+            remedy = "another program holds the database; close it"
+        raise StoreError(f"{folder}: {text}; {remedy}") from error
+    except sqlite3.DatabaseError as error:
+        raise StoreError(f"{folder}: the database is damaged ({error}); restore a copy") from error
+    except OSError as error:
+        raise StoreError(f"{folder}: {error.strerror or error}; nothing was changed") from error

@@ -1,0 +1,1 @@
+"""Audits by replay, and proofs of state entries, transactions, commits and anchors."""

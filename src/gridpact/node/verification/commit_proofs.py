@@ -1,0 +1,112 @@
+"""Proofs of decisions: kept beside the blocks, written to a file, checked without the ledger.
+
+Validators sign a block's header, which names the record of the block before it. So the decision of
+a block proves the record of its parent: whoever knows the validators' keys learns a record hash
+that all other proofs can be held against.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+import msgspec
+
+from gridpact.consensus.configuration import Configuration
+from gridpact.consensus.engines import ENGINES, protocol_of
+from gridpact.consensus.state_machine import Finality, Verifier
+from gridpact.core.codec import CodecError, decode, encode
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.kernel.blocks import (
+    Header,
+    Record,
+    header_hash,
+    header_of,
+    read_record,
+    record_hash,
+)
+from gridpact.ledger.kernel.proofs import ProofError
+from gridpact.node.storage.store import LedgerStore
+
+
+class DecisionFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What `prove --decision` writes; JSON with bytes in base64."""
+
+    format: Literal["gridpact-decision"]
+    version: Literal[1]
+    record: bytes
+    """That is proved."""
+    header: bytes
+    """Of the next block, which was decided."""
+    proof: bytes
+    """Of the protocol."""
+
+
+@dataclass(frozen=True, slots=True)
+class Trusted:
+    """What a reader has to know from a source that it trusts."""
+
+    chain: bytes
+    """Genesis hash."""
+    engine: str
+    members: Configuration
+    keys: Verifier
+
+
+def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
+    """Prove the record of a block by the decision of the next one.
+
+    Raises:
+        InputError: there is no such block, none after it, or its engine proves no decisions.
+    """
+    tip = store.height()
+    if not 0 < height < tip:
+        text = f"{height} is not in 1..{tip - 1}: the decision of the next block proves a record"
+        raise InputError([Problem("--decision", text)])
+    record, following = store.record(height), store.record(height + 1)
+    proof = store.decision_proof(height + 1)
+    if proof:
+        proof = protocol_of(following.engine).completed(height + 1, store.next_proof)
+    if not proof:
+        text = f"{_why_unproved(following.engine)}, so there is no proof of block {height}"
+        raise InputError([Problem("--decision", text)])
+    return DecisionFile("gridpact-decision", 1, encode(record), encode(header_of(following)), proof)
+
+
+def _why_unproved(engine: str) -> str:
+    """Say why a ledger has no proof of a decision."""
+    if not ENGINES[engine].protocol:
+        return f"{engine} leaves no proofs in the ledger"
+    if protocol_of(engine).finality is Finality.CRASH:
+        return f"the members of {engine} take each other's word"
+    return "this validator got blocks from another one's ledger, not from the protocol"
+
+
+def decision_bytes(file: DecisionFile) -> bytes:
+    """Return the file's bytes."""
+    return msgspec.json.format(msgspec.json.encode(file), indent=1) + b"\n"
+
+
+def check_decision(data: bytes, trusted: Trusted) -> Record:
+    """Return the record that a file from anybody proves.
+
+    Raises:
+        ProofError: it proves nothing, and why.
+    """
+    try:
+        file = msgspec.json.decode(data, type=DecisionFile)
+        record, header = read_record(file.record), decode(Header, file.header)
+    except (msgspec.MsgspecError, CodecError, UnicodeDecodeError, RecursionError) as error:
+        raise ProofError(f"not a proof of a decision: {error}") from error
+    if record.genesis != trusted.chain:
+        raise ProofError(f"the record is of the chain {record.genesis.hex()}, not of this one")
+    if (header.height, header.parent) != (record.height + 1, record_hash(record)):
+        raise ProofError("the decided block does not name the record as its parent")
+    if not ENGINES[trusted.engine].protocol:
+        raise ProofError(f"decisions of {trusted.engine} are proved by its own light clients")
+    protocol = protocol_of(trusted.engine)
+    subject = header_hash(header)
+    if not protocol.proves(file.proof, subject, trusted.chain, trusted.members, trusted.keys):
+        text = f"the signatures are not those of a deciding share of {trusted.engine}"
+        raise ProofError(f"{text}, as far as the given `node.json` knows the validators")
+    return record

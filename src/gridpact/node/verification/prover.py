@@ -1,0 +1,118 @@
+"""Writing proofs from a ledger folder."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from gridpact.core.codec import encode
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.ledger.kernel.proofs import (
+    ProofFile,
+    ProvedDocument,
+    StateClaim,
+    TransactionClaim,
+    state_proof,
+    transaction_proof,
+)
+from gridpact.ledger.kernel.statemap import StateMap
+from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash
+from gridpact.node.storage.store import LedgerStore
+
+
+def prove_state(store: LedgerStore, key: str) -> ProofFile:
+    """Prove the value of a key, or its absence; as `prove_states`."""
+    return prove_states(store, [key])[0]
+
+
+def prove_states(store: LedgerStore, keys: Sequence[str]) -> list[ProofFile]:
+    """Prove values of keys, or their absence, under the last record with transactions.
+
+    Blocks without any change no value, and what proves their own records may be still to come.
+
+    Raises:
+        InputError: the ledger has no block yet.
+        StoreError: the stored state does not have the record's root.
+    """
+    last = store.last_filled()
+    if last is None:
+        raise InputError([Problem(str(store.folder), "has no block yet; nothing can be proved")])
+    record = store.record(last[0])
+    entries = dict(store.entries())
+    state_map = StateMap.empty().updated(
+        {name.encode(): entry.content() for name, entry in entries.items()}
+    )
+    if state_map.root != record.market_root:
+        raise StoreError(f"{store.folder}: the stored state is damaged; run `gridpact audit`")
+    return [
+        state_proof(
+            record,
+            StateClaim(
+                key=key,
+                salt=b"" if entry is None else entry.salt,
+                value=None if entry is None else entry.encoded,
+                path=encode(state_map.prove(key.encode())),
+                documents=[ProvedDocument(d.salt, d.data) for d in store.documents(key)],
+            ),
+        )
+        for key in keys
+        for entry in (entries.get(key),)
+    ]
+
+
+def prove_bill(store: LedgerStore, participant: str, day: str) -> ProofFile:
+    """Prove a participant's bill of one day with all its lines.
+
+    Args:
+        day: YYYY-MM-DD; empty for the last bill there is.
+    Raises:
+        InputError: no such bill; names the days and participants there are.
+    """
+    return _prove_paper(store, "bill", "bill", participant, day)
+
+
+def prove_carbon(store: LedgerStore, participant: str, day: str) -> ProofFile:
+    """Prove a participant's carbon statement of one day with all its lines; as `prove_bill`."""
+    return _prove_paper(store, "carbon", "carbon statement", participant, day)
+
+
+def prove_use(store: LedgerStore, participant: str, day: str) -> ProofFile:
+    """Prove what a participant used on a day, with the certificates for it; as `prove_bill`."""
+    return _prove_paper(store, "use", "statement of use", participant, day)
+
+
+def _prove_paper(store: LedgerStore, what: str, name: str, participant: str, day: str) -> ProofFile:
+    papers = [key.split("/") for key, _ in store.entries() if key.startswith(f"{what}/")]
+    days = sorted(found for _, owner, found in papers if owner == participant)
+    if not days:
+        owners = sorted({owner for _, owner, _ in papers})
+        shown = ", ".join(owners[:8]) + (", ..." if len(owners) > 8 else "")
+        message = f"{participant!r} has no {name}; participants: {shown or 'none'}"
+        raise InputError([Problem(f"--{what}", message)])
+    if day and day not in days:
+        message = f"{participant} has no {name} of {day!r}; choose of {', '.join(days)}"
+        raise InputError([Problem("--day", message)])
+    return prove_state(store, f"{what}/{participant}/{day or days[-1]}")
+
+
+def prove_transaction(store: LedgerStore, transaction_id: bytes) -> ProofFile:
+    """Prove that a transaction is in a block, with its receipt.
+
+    Raises:
+        InputError: it is in no block.
+    """
+    found = store.find_transaction(transaction_id)
+    if found is None:
+        raise InputError([Problem("--tx", f"{transaction_id.hex()} is in no block")])
+    height, _ = found
+    rows = store.transactions(height)
+    index = next(i for i, row in enumerate(rows) if row.id == transaction_id)
+    receipts = [encode(Receipt(row.id, row.verdict, row.postings_hash)) for row in rows]
+    claim = TransactionClaim(
+        envelope=rows[index].envelope,
+        receipt=receipts[index],
+        index=index,
+        envelope_path=inclusion_proof([leaf_hash(row.envelope) for row in rows], index),
+        receipt_path=inclusion_proof([leaf_hash(receipt) for receipt in receipts], index),
+    )
+    return transaction_proof(store.record(height), claim)

@@ -1,0 +1,1 @@
+"""Simulated markets: scenarios, household agents, the runner and its reports."""

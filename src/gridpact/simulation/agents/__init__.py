@@ -1,0 +1,23 @@
+"""What a simulated participant decides: how much it expects, what its home does, what it quotes."""
+
+from gridpact.simulation.agents.forecast import forecast_errors, seasonal_path
+from gridpact.simulation.agents.gradient_boosting import LearnedForecast
+from gridpact.simulation.agents.lp_planner import LinearSolver
+from gridpact.simulation.agents.planner import HomePlanner
+from gridpact.simulation.agents.prices import expected_prices
+from gridpact.simulation.agents.quoting import first_shade, next_shade, quotes
+from gridpact.simulation.agents.solar import pv_energy_wh, pv_simple
+
+__all__ = [
+    "HomePlanner",
+    "LearnedForecast",
+    "LinearSolver",
+    "expected_prices",
+    "first_shade",
+    "forecast_errors",
+    "next_shade",
+    "pv_energy_wh",
+    "pv_simple",
+    "quotes",
+    "seasonal_path",
+]

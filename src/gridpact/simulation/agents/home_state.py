@@ -1,0 +1,124 @@
+"""Where a home stands between two slots: what its batteries hold, what its loads still need."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.core.model.assets import SECONDS_PER_HOUR
+from gridpact.simulation.agents.storage import storage_of, storage_of_vehicle
+
+if TYPE_CHECKING:
+    from gridpact.core.model import Slot, SlotRow
+    from gridpact.core.model.assets import DeferrableLoad, ElectricVehicle, Home, Stay, Window
+    from gridpact.simulation.agents.horizon import Key
+    from gridpact.simulation.agents.storage import Storage
+
+
+@dataclass(slots=True)
+class Run:
+    """A deferrable load in one of its windows."""
+
+    key: Key
+    load: DeferrableLoad
+    window: Window
+    remaining_wh: int
+
+    @property
+    def started(self) -> bool:
+        """Whether it has used some of its energy."""
+        return self.remaining_wh < self.load.energy_wh
+
+
+@dataclass(slots=True)
+class Parked:
+    """A vehicle in one of its stays, past or to come."""
+
+    key: Key
+    vehicle: ElectricVehicle
+    stay: Stay
+    storage: Storage
+    stored_uwh: int
+    """Drawable energy now; what it will arrive with while it is away."""
+
+    @property
+    def needed_uwh(self) -> int:
+        """Drawable energy that it leaves with."""
+        return self.storage.level_uwh(self.stay.needed_wh)
+
+
+@dataclass(slots=True)
+class HomeState:
+    """A home between two slots."""
+
+    home: Home
+    row: SlotRow
+    """The slots of the run."""
+    next_s: int
+    """Start of the first slot that has not been delivered."""
+    storage: Storage | None
+    """The battery's limits in slots of the usual length."""
+    stored_uwh: int
+    """Drawable energy in the battery; 0 without one."""
+    runs: list[Run]
+    """Windows that were within a horizon, have not ended and have energy left to use."""
+    parked: list[Parked]
+    """Stays that were within a horizon and have not ended."""
+    later_runs: list[Run]
+    """Windows that were not, the last first: a year of them must not slow every slot down."""
+    later_parked: list[Parked]
+    """Stays that were not, the last first."""
+
+    def storage_in(self, slot: Slot) -> Storage | None:
+        """Return the battery's limits in a slot."""
+        if self.home.battery is None or slot.length_s == self.row.length_s:
+            return self.storage
+        return storage_of(self.home.battery, slot.length_s)
+
+    def export_max_wh(self, slot: Slot) -> int | None:
+        """Most that the home may give in a slot."""
+        most_w = self.home.export_max_w
+        return None if most_w is None else most_w * slot.length_s // SECONDS_PER_HOUR
+
+    def look_ahead(self, until_s: int) -> None:
+        """Take up the windows and stays that begin before `until_s`."""
+        while self.later_runs and self.later_runs[-1].window.start_s < until_s:
+            self.runs.append(self.later_runs.pop())
+        while self.later_parked and self.later_parked[-1].stay.arrival_s < until_s:
+            self.parked.append(self.later_parked.pop())
+
+
+def home_state(home: Home, row: SlotRow) -> HomeState:
+    """Return a home before its first slot, without windows and stays that have ended."""
+    storage, stored_uwh = None, 0
+    if home.battery is not None:
+        storage = storage_of(home.battery, row.length_s)
+        stored_uwh = storage.level_uwh(home.battery.stored_initial_wh)
+    parked = []
+    for vehicle in home.vehicles:
+        # What fits into a slot follows from the stay, also where the slot is a shorter one.
+        held = storage_of_vehicle(vehicle, row.longest_s)
+        parked += [
+            Parked(
+                (vehicle.name, stay.arrival_s), vehicle, stay, held, held.level_uwh(stay.arrival_wh)
+            )
+            for stay in vehicle.stays
+            if stay.departure_s > row.start_s
+        ]
+    runs = [
+        Run((load.name, window.start_s), load, window, load.energy_wh)
+        for load in home.deferrable
+        for window in load.windows
+        if window.end_s > row.start_s
+    ]
+    return HomeState(
+        home=home,
+        row=row,
+        next_s=row.start_s,
+        storage=storage,
+        stored_uwh=stored_uwh,
+        runs=[],
+        parked=[],
+        later_runs=sorted(runs, key=lambda run: run.window.start_s, reverse=True),
+        later_parked=sorted(parked, key=lambda one: one.stay.arrival_s, reverse=True),
+    )

@@ -1,0 +1,164 @@
+"""From where a home stands and what it expects to the horizon that plans are made on.
+
+Loads that bend and loads that cannot be interrupted are settled here by price; what remains open
+is the battery's, the vehicles' and the other loads'.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from operator import attrgetter
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.core.model.assets import SECONDS_PER_HOUR, Window, room_wh, whole_slots
+from gridpact.simulation.agents.horizon import HomeBattery, Horizon, ParkedVehicle, WaitingLoad
+from gridpact.simulation.agents.loads import SlotMarket, bent_wh, best_run, slot_limits_wh
+from gridpact.simulation.agents.storage import floors_uwh
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Slot
+    from gridpact.core.model.assets import PlanPrices
+    from gridpact.simulation.agents.home_state import HomeState, Parked
+    from gridpact.simulation.agents.horizon import Key
+
+
+class Foresight(NamedTuple):
+    """A horizon, and what is settled before anything is planned on it."""
+
+    horizon: Horizon
+    flexible_wh: list[int]
+    """All flexible loads together, per slot."""
+    runs_wh: dict[Key, list[int]]
+    """Loads that cannot be interrupted, per slot."""
+
+
+def foresee(
+    state: HomeState,
+    slots: Sequence[Slot],
+    net_wh: Sequence[int],
+    prices: PlanPrices,
+    day_ends: Sequence[int],
+) -> Foresight:
+    """Build the horizon of T slots; arguments as in `HomePlanner.plan`, already checked."""
+    markets = [
+        SlotMarket(buy, sell, state.export_max_wh(slot))
+        for buy, sell, slot in zip(
+            prices.buy_micro_per_kwh, prices.sell_micro_per_kwh, slots, strict=True
+        )
+    ]
+    base = list(net_wh)
+    end_s = slots[-1].end_s
+    state.look_ahead(end_s)
+    flexible, disutility_pico = _bend(state, slots, base, markets)
+    runs = _place_runs(state, slots, base, markets, prices.leftover_micro_per_kwh)
+    horizon = Horizon(
+        base_wh=base,
+        markets=markets,
+        leftover_micro_per_kwh=prices.leftover_micro_per_kwh,
+        battery=_battery(state, slots, day_ends),
+        loads=_waiting(state, slots),
+        vehicles=[_parked(state, one, slots) for one in state.parked if one.stay.arrival_s < end_s],
+        fixed_pico=disutility_pico,
+    )
+    return Foresight(horizon, flexible, runs)
+
+
+def _bend(
+    state: HomeState, slots: Sequence[Slot], base: list[int], markets: list[SlotMarket]
+) -> tuple[list[int], int]:
+    """Energy of all flexible loads per slot, and their disutility; `base` loses the energy."""
+    used = [0] * len(base)
+    pico = 0
+    for load in state.home.flexible:
+        for number, (slot, market) in enumerate(zip(slots, markets, strict=True)):
+            energy, off = bent_wh(load, slot.length_s, base[number], market)
+            used[number] += energy
+            base[number] -= energy
+            pico += off
+    return used, pico
+
+
+def _place_runs(
+    state: HomeState,
+    slots: Sequence[Slot],
+    base: list[int],
+    markets: list[SlotMarket],
+    leftover: int,
+) -> dict[Key, list[int]]:
+    """Place loads that cannot be interrupted, by due time, and take them off `base`."""
+    end_s = slots[-1].end_s
+    placed = {}
+    for run in sorted(state.runs, key=lambda one: (one.window.end_s, one.key)):
+        if run.load.interruptible or run.window.start_s >= end_s:
+            continue
+        power_w = run.load.power_w
+        after = whole_slots(Window(max(end_s, run.window.start_s), run.window.end_s), state.row)
+        fits_later = room_wh(after, power_w, state.row) >= run.remaining_wh
+        used = best_run(
+            base,
+            markets,
+            slot_limits_wh(run.window, power_w, slots),
+            energy_wh=run.remaining_wh,
+            full_wh=[power_w * slot.length_s // SECONDS_PER_HOUR for slot in slots],
+            started=run.started,
+            later_nano=leftover * run.remaining_wh if fits_later else None,
+        )
+        if used is not None:
+            base[:] = [left - energy for left, energy in zip(base, used, strict=True)]
+            placed[run.key] = used
+    return placed
+
+
+def _waiting(state: HomeState, slots: Sequence[Slot]) -> list[WaitingLoad]:
+    """Return the loads that can be interrupted."""
+    end_s = slots[-1].end_s
+    found = []
+    for run in state.runs:
+        if not run.load.interruptible or run.window.start_s >= end_s:
+            continue
+        after = Window(max(end_s, run.window.start_s), run.window.end_s)
+        later_wh = room_wh(after, run.load.power_w, state.row)
+        limits = slot_limits_wh(run.window, run.load.power_w, slots)
+        due_wh = max(0, run.remaining_wh - later_wh)
+        found.append(WaitingLoad(run.key, limits, due_wh, run.remaining_wh))
+    return found
+
+
+def _parked(state: HomeState, parked: Parked, slots: Sequence[Slot]) -> ParkedVehicle:
+    """Return a vehicle, whose floor looks beyond the horizon to its departure."""
+    stay, vehicle = parked.stay, parked.vehicle
+    ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]
+    charge = slot_limits_wh(stay.window, vehicle.charge_w, ahead)
+    due_uwh = [0] * len(ahead)
+    due_uwh[bisect_left(ahead, stay.departure_s, key=attrgetter("end_s"))] = parked.needed_uwh
+    return ParkedVehicle(
+        key=parked.key,
+        storage=parked.storage,
+        stored_uwh=parked.stored_uwh,
+        charge_limit_wh=charge[: len(slots)],
+        discharge_limit_wh=slot_limits_wh(stay.window, vehicle.discharge_w, slots),
+        floor_uwh=floors_uwh([parked.storage] * len(ahead), charge, due_uwh)[: len(slots)],
+        needed_uwh=parked.needed_uwh,
+        stays_on=stay.departure_s > slots[-1].end_s,
+    )
+
+
+def _battery(
+    state: HomeState, slots: Sequence[Slot], day_ends: Sequence[int]
+) -> HomeBattery | None:
+    battery = state.home.battery
+    storages = [storage for slot in slots if (storage := state.storage_in(slot)) is not None]
+    if battery is None:
+        return None
+    due_uwh = [0] * len(slots)
+    for end in day_ends:
+        due_uwh[end - 1] = storages[0].level_uwh(battery.stored_final_wh)
+    return HomeBattery(
+        storages,
+        state.stored_uwh,
+        due_uwh,
+        battery.wear_micro_per_kwh,
+        battery.allow_grid_charging,
+    )

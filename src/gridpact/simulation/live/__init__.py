@@ -1,0 +1,34 @@
+"""A market that trades while the day runs: what pages and programs need of it, without HTTP."""
+
+from gridpact.simulation.live.clock import LiveClock, RunningClock
+from gridpact.simulation.live.demo import demo_scenario
+from gridpact.simulation.live.market import LiveMarket
+from gridpact.simulation.live.meter_registers import MeterRegisters
+from gridpact.simulation.live.results import (
+    DeviceKey,
+    MarketNow,
+    MemberDay,
+    MemberMoney,
+    MemberOrder,
+    MemberSlot,
+    SlotNow,
+)
+from gridpact.simulation.live.run import put_aside
+from gridpact.simulation.runner.standing_limits import StandingLimits
+
+__all__ = [
+    "DeviceKey",
+    "LiveClock",
+    "LiveMarket",
+    "MarketNow",
+    "MemberDay",
+    "MemberMoney",
+    "MemberOrder",
+    "MemberSlot",
+    "MeterRegisters",
+    "RunningClock",
+    "SlotNow",
+    "StandingLimits",
+    "demo_scenario",
+    "put_aside",
+]

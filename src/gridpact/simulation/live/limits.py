@@ -1,0 +1,46 @@
+"""Limits that members of a live market set themselves, and which ones it allows."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.simulation.runner.standing_limits import StandingLimits
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.core.model import FeePayer, SlotPrices
+
+MICRO = 10**6
+
+
+def price_range(prices: Iterable[SlotPrices], payer: FeePayer) -> tuple[int, int]:
+    """Return the lowest and the highest price of any trade, micro-currency per kWh."""
+    bands = [price_limits(payer, each) for each in set(prices)]
+    return max(0, min(lowest for lowest, _ in bands)), max(highest for _, highest in bands)
+
+
+def check_limits(limits: StandingLimits, allowed: tuple[int, int], currency: str) -> None:
+    """Refuse limits at which a member could never trade, or that no trade could reach.
+
+    Raises:
+        InputError: with the allowed range.
+    """
+    lowest, highest = allowed
+    named = {
+        "sell_above": limits.sell_above_micro_per_kwh,
+        "buy_below": limits.buy_below_micro_per_kwh,
+    }
+    problems = [
+        Problem(
+            name,
+            f"{price / MICRO:g} {currency}/kWh is not allowed; allowed: "
+            f"{lowest / MICRO:g} to {highest / MICRO:g} {currency}/kWh",
+        )
+        for name, price in named.items()
+        if price is not None and not lowest <= price <= highest
+    ]
+    if problems:
+        raise InputError(problems)

@@ -1,0 +1,186 @@
+"""One ledger of a live market, from the first day of a scenario to its last.
+
+The folder holds `ledger`, beside it `journal.jsonl` with what people and devices decided, and in
+`before` the ledger of the run before this one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from dataclasses import replace
+from datetime import date, timedelta
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import make_folder
+from gridpact.core.model import Clock, Profiles, Scenario
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.keys import CLOCK
+from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys, Wallet
+from gridpact.simulation.live.day_view import DayBook
+from gridpact.simulation.live.devices import LiveDevices
+from gridpact.simulation.live.journal import Began, Changes, Journal, Limited, Metered, Note, Silent
+from gridpact.simulation.live.limits import price_range
+from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
+from gridpact.simulation.live.recovery import ResumedEngine
+from gridpact.simulation.runner import DayTrader, genesis_of
+from gridpact.simulation.runner.standing_limits import StandingLimits, TakesLimits
+from gridpact.simulation.scenario import load_profiles, prices_of
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.simulation.runner.clock import MarketClock
+
+LEDGER, BEFORE, JOURNAL = "ledger", "before", "journal.jsonl"
+
+
+class LiveRun:
+    """A ledger with its engine, its trader, and what pages show of it."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        profiles: Profiles,
+        engine: EmbeddedEngine,
+        journal: Journal,
+        clock: MarketClock,
+        patience_s: int,
+    ) -> None:
+        self.scenario, self.profiles, self.engine = scenario, profiles, engine
+        self.journal = journal
+        self.port = ResumedEngine(engine)
+        self.keys = SimulatedKeys(scenario.seed)
+        wallet = Wallet(self.keys, engine.genesis_hash)
+        self.trader = DayTrader(self.port, scenario, profiles, wallet, clock)
+        self.names = [member.participant_id for member in scenario.members]
+        self.book = DayBook(scenario.market_id, self.names, profiles.slots)
+        self.limits: Changes[StandingLimits] = Changes()
+        players = self.trader.players
+        self.takes_limits = isinstance(players, TakesLimits)
+        if isinstance(players, TakesLimits):
+            players.standing = self.limits
+        self.devices = LiveDevices(scenario.market_id, self.port, journal, patience_s)
+        self.trader.metering.devices = self.devices
+        self.prices = price_range(prices_of(scenario, profiles), scenario.fee_payer)
+        self.begin_wh: dict[str, tuple[int, int]] = {}
+        """What meters showed before the run: import, export."""
+        self.closed_s = 0
+        """Gates up to here are closed: what people change counts for later slots."""
+
+    def remember(self, note: Note) -> None:
+        """Take a note of the journal in."""
+        match note:
+            case Began():
+                self.begin_wh = note.registers_wh
+            case Limited():
+                limits = StandingLimits(*note.limits) if note.limits is not None else None
+                self.limits.add(note.participant, note.from_s, limits)
+            case Metered():
+                self.devices.changes.add(note.participant, note.from_s, note.outside)
+            case Silent():
+                self.devices.silent[note.start_s] = note.participants
+
+    def decide(self, note: Note) -> None:
+        """Take in what somebody decided now, once it is on the disk."""
+        self.journal.write(note)
+        self.remember(note)
+
+    def register(self, row: int, time_s: int) -> MeterRegisters:
+        """Return what a simulated home's meter shows at a time."""
+        before_wh = self.begin_wh.get(self.names[row], (0, 0))
+        return register_at(self.trader, row, time_s, before_wh)
+
+    def last_notes(self) -> list[Note]:
+        """Return what the next run begins with."""
+        end_s = self.profiles.slots[-1].end_s
+        first_day = self.scenario.first_day + timedelta(days=self.scenario.days)
+        shown = [self.register(row, end_s) for row in range(len(self.names))]
+        registers_wh = {
+            name: (one.import_wh, one.export_wh)
+            for name, one in zip(self.names, shown, strict=True)
+        }
+        limits = self.limits.at(end_s)
+        devices = self.devices.changes.at(end_s)
+        return [
+            Began(first_day.isoformat(), registers_wh),
+            *(Limited(0, name, _pair(one)) for name, one in limits.items()),
+            *(Metered(0, name, outside=True) for name, outside in devices.items() if outside),
+        ]
+
+
+def _pair(limits: StandingLimits) -> tuple[int | None, int | None]:
+    return limits.sell_above_micro_per_kwh, limits.buy_below_micro_per_kwh
+
+
+async def open_run(
+    folder: Path, scenario: Scenario, clock: MarketClock, patience_s: int
+) -> LiveRun:
+    """Go on with the ledger in a folder, or begin one.
+
+    Raises:
+        InputError: the scenario's data are wrong, or the ledger is another market's.
+        StoreError: the disk refused, or another process writes the ledger.
+    """
+    journal = Journal(folder / JOURNAL)
+    notes = list(journal.read())
+    if notes and isinstance(notes[0], Began):
+        first_day = date.fromisoformat(notes[0].first_day)
+        scenario, profiles = await asyncio.to_thread(_from_day, scenario, first_day)
+    else:
+        profiles = await asyncio.to_thread(load_profiles, scenario)
+    genesis = genesis_of(scenario, SimulatedKeys(scenario.seed))
+    if (folder / LEDGER).exists():
+        store = LedgerStore.open(folder / LEDGER)
+        if genesis_hash(store.genesis) != genesis_hash(genesis):
+            store.close()
+            text = "holds the ledger of another market; choose another folder, or begin anew"
+            raise InputError([Problem(str(folder), text)])
+    else:
+        make_folder(folder)
+        store = LedgerStore.create(folder / LEDGER, genesis)
+    engine = await EmbeddedEngine.start(store)
+    run = LiveRun(scenario, profiles, engine, journal, clock, patience_s)
+    for note in notes:
+        run.remember(note)
+    (market_time,) = await engine.values([CLOCK])
+    if isinstance(market_time, Clock):
+        run.closed_s = max(market_time.closed_s)
+    return run
+
+
+def _from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:
+    """Move a scenario to a day; to its own first one where the data end before."""
+    moved = replace(scenario, first_day=first_day)
+    try:
+        return moved, load_profiles(moved)
+    except InputError:
+        return scenario, load_profiles(scenario)
+
+
+def put_aside(folder: Path) -> None:
+    """Make the next `LiveMarket.start` begin anew; the ledger is kept in `before` until then.
+
+    Raises:
+        StoreError: the disk refused.
+    """
+    put_ledger_aside(folder)
+    try:
+        (folder / JOURNAL).unlink(missing_ok=True)
+    except OSError as error:
+        raise StoreError(f"{folder}: cannot be changed: {error.strerror}") from error
+
+
+def put_ledger_aside(folder: Path) -> None:
+    """Move the ledger to `before`, and leave the journal: it has people's limits and devices.
+
+    Raises:
+        StoreError: the disk refused.
+    """
+    try:
+        if (folder / LEDGER).exists():
+            shutil.rmtree(folder / BEFORE, ignore_errors=True)
+            (folder / LEDGER).rename(folder / BEFORE)
+    except OSError as error:
+        raise StoreError(f"{folder}: cannot be changed: {error.strerror}") from error

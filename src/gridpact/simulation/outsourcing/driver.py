@@ -1,0 +1,122 @@
+"""Drive a chain whose parties are simulated: sign for them, and move its market time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import (
+    OPERATOR,
+    PRICE_AUTHORITY,
+    Clock,
+    Party,
+    Phase,
+    Role,
+    SlotTariff,
+)
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import CLOCK, party_key
+from gridpact.ledger.rules.transactions import Kind, SetTariff
+from gridpact.node import EnginePort, SimulatedKeys, Wallet
+from gridpact.simulation.runner.genesis import simulated_genesis
+from gridpact.simulation.runner.outbox import Outbox
+from gridpact.simulation.runner.registration import Joining, registration
+
+GRID_COMPANY = "grid-company"
+MARKET = "tracing"
+SLOT_S = 900
+START_S = 1_704_067_200
+"""Midnight of 2024-01-01, UTC: market time of a simulated job begins somewhere."""
+SLOTS = 4_000
+"""With a tariff, so that they can open; nobody trades in them."""
+TARIFF = SlotTariff(1, 0, 0, "none", "2024-01-01")
+
+
+def genesis_of_trace(keys: SimulatedKeys, chain: str = "tracing", validators: int = 1) -> Genesis:
+    """Return the genesis file of a chain for traces and anchors."""
+    market = book_market(MARKET, SLOT_S)
+    return simulated_genesis(chain, "EUR", market, keys, validators)
+
+
+class ChainDriver:
+    """Signs for all parties of a chain, and moves its market time from barrier to barrier."""
+
+    def __init__(self, outbox: Outbox, start_s: int = START_S, slot_s: int = SLOT_S) -> None:
+        """Take over a chain.
+
+        Args:
+            outbox: of the chain.
+            start_s: start of the next slot that opens.
+            slot_s: length of its market's slots.
+        """
+        self.wallet, self.market, self.now_s = outbox.wallet, outbox.market, start_s
+        self._outbox, self._slot_s, self._priced = outbox, slot_s, False
+
+    @classmethod
+    def on(cls, engine: EnginePort, keys: SimulatedKeys) -> ChainDriver:
+        """Take over a chain of `genesis_of_trace`; an old one has to be resumed."""
+        return cls(Outbox(engine, Wallet(keys, engine.genesis_hash), MARKET))
+
+    @property
+    def phase(self) -> int:
+        """Return the number of the last barrier."""
+        return self._outbox.moved
+
+    async def open(self, roles: Mapping[str, Role | None], deposit_nano: int = 0) -> None:
+        """Register parties by role; the grid company pays in what a job can cost it."""
+        sent = []
+        for name, role in roles.items():
+            paid_nano = deposit_nano if name == GRID_COMPANY else 0
+            joining = Joining(participant_id=name, role=role, deposit_nano=paid_nano)
+            sent.extend(registration(self.wallet, joining))
+        if not self._priced:
+            tariff = SetTariff(self.market, self.now_s, SLOTS, TARIFF, 0)
+            sent.append(self._outbox.by(PRICE_AUTHORITY, Kind.TARIFF, tariff))
+            self._priced = True
+        await self._outbox.send_sound(sent)
+        await self.barrier()
+
+    async def resume(self, parties: Sequence[str]) -> None:
+        """Take over the phase, and nonces of these parties and the operator, from the ledger."""
+        names = [OPERATOR, *parties]
+        clock, *found = await self.values([CLOCK, *map(party_key, names)])
+        for name, party in zip(names, found, strict=True):
+            self.wallet.resume(name, party.nonce if isinstance(party, Party) else 0)
+        self._outbox.moved = clock.phase if isinstance(clock, Clock) else 0
+        self._priced = self.phase > 0
+        # No phase opens more than one slot.
+        self.now_s = START_S + self.phase * SLOT_S
+
+    async def send(
+        self, transactions: Iterable[tuple[str, Kind, Wire] | tuple[str, Kind, Wire, Wire]]
+    ) -> None:
+        """Sign and send what must be accepted: (sender, kind, body, payload if any)."""
+        await self._outbox.send_sound([self._outbox.by(*one) for one in transactions])
+
+    async def values(self, keys: Sequence[str]) -> list[Wire | None]:
+        """Read state values."""
+        return await self._outbox.engine.values(keys)
+
+    async def barrier(self) -> None:
+        """Open a slot, by which all waiting claims are decided."""
+        await self._move(Phase.OPEN)
+        self.now_s += self._slot_s
+
+    async def finish(self) -> None:
+        """Bring the slot that has opened last to its end, so that barriers need no other one."""
+        self.now_s -= self._slot_s
+        for phase in Phase:
+            if phase > Phase.OPEN and phase != Phase.REVEALED:
+                await self._move(phase)
+        self.now_s += self._slot_s
+
+    async def pass_by(self, deadline_s: int) -> None:
+        """Move market time beyond a deadline."""
+        self.now_s = max(self.now_s, deadline_s + self._slot_s)
+        await self._move(Phase.OPEN)
+        await self._move(Phase.CLOSED)
+        self.now_s += self._slot_s
+
+    async def _move(self, phase: Phase) -> None:
+        await self._outbox.send_sound([self._outbox.phase(phase, self.now_s, 1)])

@@ -1,0 +1,214 @@
+"""Split what is known of a network among substations, encrypt the parts, put them together again.
+
+Source: [SUN23], 3.1: packages hold active and reactive power, topology, resistance and reactance.
+Ours: those of a flow that is solved already hold the active power at both ends of each branch.
+"""
+
+from __future__ import annotations
+
+from collections import ChainMap, deque
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+import numpy as np
+from nacl.bindings import (
+    crypto_box_seal,
+    crypto_box_seal_open,
+    crypto_sign_ed25519_pk_to_curve25519,
+    crypto_sign_ed25519_sk_to_curve25519,
+)
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model.carbon import FlowNetwork, SolvedFlow
+from gridpact.core.model.grid import Network
+from gridpact.energy.carbon.io.solved_flow_grid import solve_stated
+
+PLACES = {
+    "buses": "bus_id",
+    "lines": "from_bus",
+    "transformers": "from_bus",
+    "external_grids": "bus",
+    "switches": "bus",
+    "shunts": "bus",
+    "loads": "bus",
+}
+"""Elements of a network, and the field with the bus at which they are known."""
+
+
+class FlowPart(msgspec.Struct, frozen=True, tag=True):
+    """Buses of a solved flow, with active power in MW."""
+
+    buses: list[str]
+    sources: list[tuple[str, str, int, float, float]]
+    """(bus, id, `SourceKind`, MW, t/MWh)."""
+    loads: list[tuple[str, str, int, float]]
+    """(bus, id, `LoadKind`, MW)."""
+    lines: list[tuple[str, str, str, float, float]]
+    """(bus, id, bus at the other end, MW into the branch here, MW into it there)."""
+
+    @property
+    def branches(self) -> Iterator[tuple[str, str, str]]:
+        """Yield (id, bus, bus at the other end)."""
+        return ((name, bus, far) for bus, name, far, *_ in self.lines)
+
+    def at(self, buses: Collection[str]) -> FlowPart:
+        """Return what is known at some of the buses."""
+        return FlowPart(
+            [bus for bus in self.buses if bus in buses],
+            [row for row in self.sources if row[0] in buses],
+            [row for row in self.loads if row[0] in buses],
+            [row for row in self.lines if row[0] in buses],
+        )
+
+    def solve(self) -> tuple[SolvedFlow, list[float]]:
+        """Return the flow, and the intensity of each source, t/MWh."""
+        place = {bus: i for i, bus in enumerate(self.buses)}
+        network = FlowNetwork(
+            bus_ids=tuple(self.buses),
+            branch_ids=tuple(row[1] for row in self.lines),
+            from_bus=np.array([place[row[0]] for row in self.lines], dtype=np.int64),
+            to_bus=np.array([place[row[2]] for row in self.lines], dtype=np.int64),
+            source_ids=tuple(row[1] for row in self.sources),
+            source_bus=np.array([place[row[0]] for row in self.sources], dtype=np.int64),
+            source_kind=np.array([row[2] for row in self.sources], dtype=np.int64),
+            load_ids=tuple(row[1] for row in self.loads),
+            load_bus=np.array([place[row[0]] for row in self.loads], dtype=np.int64),
+            load_kind=np.array([row[2] for row in self.loads], dtype=np.int64),
+        )
+        powers = (
+            np.array([[row[at] for row in rows]], dtype=np.float64)
+            for rows, at in ((self.sources, 3), (self.loads, 3), (self.lines, 3), (self.lines, 4))
+        )
+        return SolvedFlow(network, *powers), [row[4] for row in self.sources]
+
+
+class GridPart(msgspec.Struct, frozen=True, tag=True):
+    """Buses with their loads, plants, lines and transformers: what a power flow needs."""
+
+    network: Network
+    t_per_mwh: dict[str, float]
+    """Of the sources at these buses, by the ids that `flow_to_trace` gives them."""
+
+    @property
+    def buses(self) -> list[str]:
+        """Return the ids of all buses."""
+        return [bus.bus_id for bus in self.network.buses]
+
+    @property
+    def branches(self) -> Iterator[tuple[str, str, str]]:
+        """Yield (id, bus, bus at the other end)."""
+        for line in self.network.lines:
+            yield line.line_id, line.from_bus, line.to_bus
+        for unit in self.network.transformers:
+            yield unit.transformer_id, unit.from_bus, unit.to_bus
+
+    def at(self, buses: Collection[str]) -> GridPart:
+        """Return what is known at some of the buses."""
+        kept: dict[str, Any] = {
+            name: tuple(one for one in getattr(self.network, name) if getattr(one, place) in buses)
+            for name, place in PLACES.items()
+        }
+        network = replace(self.network, **kept)
+        sources = {f"generation:{bus}" for bus in buses}
+        sources.update(grid.external_grid_id for grid in network.external_grids)
+        rates = {name: rate for name, rate in self.t_per_mwh.items() if name in sources}
+        return GridPart(network, rates)
+
+    def solve(self) -> tuple[SolvedFlow, list[float]]:
+        """Solve the power flow; returns it with the intensity of each source, t/MWh."""
+        flow = solve_stated(self.network)
+        return flow, [self.t_per_mwh[name] for name in flow.network.source_ids]
+
+
+Part = FlowPart | GridPart
+
+
+def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
+    """Return all of a flow's first snapshot.
+
+    Args:
+        flow: solved.
+        t_per_mwh: by source; any number for what is off.
+    """
+    network, names = flow.network, np.array(flow.network.bus_ids)
+    sources = names[network.source_bus].tolist(), network.source_ids, network.source_kind.tolist()
+    loads = names[network.load_bus].tolist(), network.load_ids, network.load_kind.tolist()
+    lines = names[network.from_bus].tolist(), network.branch_ids, names[network.to_bus].tolist()
+    ends = flow.p_from_mw[0].tolist(), flow.p_to_mw[0].tolist()
+    return FlowPart(
+        list(network.bus_ids),
+        list(zip(*sources, flow.p_source_mw[0].tolist(), t_per_mwh, strict=True)),
+        list(zip(*loads, flow.p_load_mw[0].tolist(), strict=True)),
+        list(zip(*lines, *ends, strict=True)),
+    )
+
+
+def split(whole: Part, count: int) -> list[Part]:
+    """Split a network into parts of about the same size.
+
+    Parts grow breadth first from the first bus that is left, so each is connected as long as what
+    is left is.
+
+    Raises:
+        InputError: fewer buses than parts.
+    """
+    buses = whole.buses
+    if not 1 <= count <= len(buses):
+        message = f"{count} is not allowed for {len(buses)} buses; allowed: 1 to {len(buses)}"
+        raise InputError([Problem("--substations", message)])
+    neighbours: dict[str, list[str]] = {bus: [] for bus in buses}
+    for _, one, other in whole.branches:
+        neighbours[one].append(other)
+        neighbours[other].append(one)
+    left = dict.fromkeys(buses)
+    parts: list[Part] = []
+    for number in range(count):
+        size = -(-len(left) // (count - number))
+        part: set[str] = set()
+        queue: deque[str] = deque()
+        while len(part) < size:
+            if not queue:
+                queue.append(next(iter(left)))
+            bus = queue.popleft()
+            if bus not in left:
+                continue
+            del left[bus]
+            part.add(bus)
+            queue.extend(other for other in neighbours[bus] if other in left)
+        parts.append(whole.at(part))
+    return parts
+
+
+def joined(parts: Sequence[Part]) -> Part:
+    """Put parts of one kind together."""
+
+    def fields(names: Iterable[str], holders: Sequence[object]) -> dict[str, Any]:
+        return {name: [one for each in holders for one in getattr(each, name)] for name in names}
+
+    grids = [part for part in parts if isinstance(part, GridPart)]
+    if not grids:
+        return FlowPart(**fields(FlowPart.__struct_fields__, parts))
+    elements = fields(PLACES, [part.network for part in grids])
+    whole: dict[str, Any] = {name: tuple(each) for name, each in elements.items()}
+    network = replace(grids[0].network, **whole)
+    return GridPart(network, dict(ChainMap(*(part.t_per_mwh for part in grids))))
+
+
+def encrypted(part: Part, public_key: bytes) -> bytes:
+    """Return a package that only the owner of an Ed25519 key can open."""
+    return sealed_to(public_key, msgspec.msgpack.encode(part))
+
+
+def decrypted(box: bytes, public_key: bytes, signing_key: bytes) -> Part:
+    """Open a package with the keys of its owner."""
+    public = crypto_sign_ed25519_pk_to_curve25519(public_key)
+    private = crypto_sign_ed25519_sk_to_curve25519(signing_key)
+    part: Part = msgspec.msgpack.decode(crypto_box_seal_open(box, public, private), type=Part)
+    return part
+
+
+def sealed_to(public_key: bytes, data: bytes) -> bytes:
+    """Encrypt data so that only the owner of an Ed25519 key can read it."""
+    return crypto_box_seal(data, crypto_sign_ed25519_pk_to_curve25519(public_key))

@@ -1,0 +1,6 @@
+"""Cloud providers as processes, and the grid company that asks them: `docs/outsourcing.md`."""
+
+from gridpact.simulation.outsourcing.providers.client import Outcome, Terms, outsource
+from gridpact.simulation.outsourcing.providers.provider import HONEST, Provider
+
+__all__ = ["HONEST", "Outcome", "Provider", "Terms", "outsource"]

@@ -1,0 +1,79 @@
+"""A provider: reads tasks, solves them, writes results, until its input ends.
+
+It knows nothing of what is behind the masks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, BinaryIO
+
+import msgspec
+
+from gridpact.core.errors import GridpactError
+from gridpact.energy.carbon.masking import price_masked, solve_masked
+from gridpact.node.runtime.frames import FrameError, FrameReader
+from gridpact.simulation.outsourcing.providers.protocol import (
+    FRAME_BYTES_MAX,
+    REASON_CHARACTERS_MAX,
+    VERSION,
+    ProtocolError,
+    Refused,
+    Result,
+    framed,
+    read_task,
+    result_of,
+)
+
+if TYPE_CHECKING:
+    from gridpact.core.model.carbon import FloatArray
+    from gridpact.energy.carbon.masking.masks import MaskedProblem
+
+
+def serve(
+    read: Callable[[int], bytes],
+    sink: BinaryIO,
+    solve: Callable[[MaskedProblem], FloatArray] = solve_masked,
+) -> None:
+    """Answer tasks until the input ends, or until one is too long.
+
+    Args:
+        read: see `FrameReader.wait`.
+    """
+    tasks = FrameReader(FRAME_BYTES_MAX)
+    while True:
+        try:
+            told = answer(tasks.wait(read), solve)
+        except ConnectionResetError:
+            return
+        except FrameError as error:
+            sink.write(framed(_refusal(0, error)))
+            sink.flush()
+            return
+        sink.write(framed(told))
+        sink.flush()
+
+
+def answer(data: bytes, solve: Callable[[MaskedProblem], FloatArray]) -> Result | Refused:
+    """Solve one task, or refuse it."""
+    try:
+        task, problem, curves = read_task(data)
+    except ProtocolError as error:
+        return _refusal(_number(data), error)
+    try:
+        return result_of(task.number, solve(problem), *price_masked(curves))
+    except GridpactError as error:
+        return _refusal(task.number, error)
+
+
+def _refusal(number: int, error: GridpactError) -> Refused:
+    return Refused(VERSION, number, str(error)[:REASON_CHARACTERS_MAX])
+
+
+def _number(data: bytes) -> int:
+    """Return the number of a task that cannot be read otherwise, for its refusal; else 0."""
+    try:
+        fields = msgspec.msgpack.decode(data, type=list[msgspec.Raw])
+        return msgspec.msgpack.decode(fields[2], type=int)
+    except (msgspec.DecodeError, IndexError):
+        return 0

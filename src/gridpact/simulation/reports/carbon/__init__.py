@@ -1,0 +1,1 @@
+"""Reports of carbon tracing: page, figures, tables and summary."""

@@ -1,0 +1,245 @@
+"""Plots of carbon over time: the mix of sources, intensities, and what stores hold.
+
+Each takes plain arrays with a timeline for their rows and the names of their columns, so that any
+page can have them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+import polars as pl
+
+from gridpact.core.model.wall_clock import SECONDS_PER_DAY
+from gridpact.core.units import WH_PER_KWH
+from gridpact.simulation.reports.export.tables import csv_text
+from gridpact.simulation.reports.page.plots import Figure, Spec, axis, bars_of, one_panel, title
+from gridpact.simulation.reports.timeline import Timeline
+
+if TYPE_CHECKING:
+    from gridpact.core.model.carbon import FloatArray
+
+COLOURS = ("grid", "pv", "trade", "bid", "offer", "load")
+REST_COLOUR = "grid-light"
+HOUR_S = 3600
+DRAWN_MAX = len(COLOURS)
+"""Names that have a colour of their own; a plot's CSV has all."""
+SCALE = [[0.0, "@trade"], [0.5, "@pv"], [1.0, "@offer"]]
+"""Clean to dirty: green, yellow, red."""
+COLOUR_BAR = {
+    "title": {"text": "g/kWh", "font": {"color": "@muted"}},
+    "tickfont": {"color": "@muted"},
+    "thickness": 12,
+    "outlinewidth": 0,
+}
+
+
+def timeline_at(times: Sequence[str], axis_title: str = "Time (UTC)") -> Timeline:
+    """Return steps of one length that start at these times, as the axis takes them.
+
+    >>> timeline_at(["2016-06-09 13:00:00", "2016-06-09 13:15:00"]).bounds[1]
+    '2016-06-09 13:30:00'
+    """
+    length_s = HOUR_S
+    if len(times) > 1:
+        first, second = map(datetime.fromisoformat, times[:2])
+        length_s = round((second - first).total_seconds())
+    steps = pl.DataFrame({"at": times, "length_s": length_s})
+    return Timeline(steps, length_s == SECONDS_PER_DAY, axis_title)
+
+
+def mix_figure(
+    timeline: Timeline,
+    names: Sequence[str],
+    mw_or_wh: FloatArray,
+    *,
+    unit: Literal["MW", "Wh"] = "MW",
+) -> Figure:
+    """Draw the power of each source over time, one on top of the other.
+
+    Args:
+        timeline: of T steps.
+        names: of the G sources; those that give the least are drawn as one when they are many.
+        mw_or_wh: shape (T, G), >= 0.
+        unit: of the values; Wh are drawn as kWh.
+    """
+    scale, shown_unit = (1.0, "MW") if unit == "MW" else (1 / WH_PER_KWH, "kWh")
+    data = []
+    columns, rest = _drawn(names, mw_or_wh)
+    colours = [*COLOURS[: len(columns) - 1], REST_COLOUR] if rest else COLOURS
+    for colour, (name, values) in zip(colours, columns, strict=False):
+        drawn = bars_of(timeline, name, (scale * values).tolist(), colour)
+        data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:.4~g}} {shown_unit}"})
+    layout = one_panel(timeline)
+    layout["barmode"] = "stack"
+    layout["showlegend"] = True
+    layout["legend"]["traceorder"] = "normal"
+    layout["yaxis"] |= {"title": title(shown_unit), "rangemode": "tozero"}
+    column = "p_mw" if unit == "MW" else "energy_wh"
+    return Figure(
+        name="carbon-mix",
+        label="Power of each source over time, stacked",
+        data=data,
+        layout=layout,
+        csv=_csv(timeline.starts, "source", names, {column: mw_or_wh}),
+    )
+
+
+def _drawn(names: Sequence[str], values: FloatArray) -> tuple[list[tuple[str, FloatArray]], bool]:
+    """Return names with their columns, and whether the last is the sum of small ones."""
+    total = np.nan_to_num(values).sum(axis=0)
+    given = [i for i in range(len(names)) if total[i] > 0.0]
+    if len(given) <= DRAWN_MAX:
+        return [(names[i], values[:, i]) for i in given], False
+    largest = sorted(sorted(given, key=lambda i: (-total[i], i))[: DRAWN_MAX - 1])
+    rest = [i for i in given if i not in largest]
+    others = (f"{len(rest)} others", values[:, rest].sum(axis=1))
+    return [*((names[i], values[:, i]) for i in largest), others], True
+
+
+def intensity_figure(
+    timeline: Timeline,
+    names: Sequence[str],
+    g_per_kwh: FloatArray,
+    *,
+    colours: Sequence[str] = COLOURS,
+) -> Figure:
+    """Draw carbon intensity over time: lines of a few, rows of colour of many.
+
+    Args:
+        timeline: of T steps.
+        names: of what has an intensity: buses, loads.
+        g_per_kwh: shape (T, names), NaN where nothing flows, which leaves a gap.
+        colours: of lines, names of the palette.
+    """
+    layout = one_panel(timeline)
+    if len(names) <= DRAWN_MAX:
+        data = [
+            _held(timeline, name, g_per_kwh[:, place], colours[place], "%{y:.1f} g/kWh")
+            for place, name in enumerate(names)
+        ]
+        layout["showlegend"] = True
+        layout["legend"]["traceorder"] = "normal"
+        layout["yaxis"] |= {"title": title("g/kWh"), "rangemode": "tozero"}
+    else:
+        data = [_intensity_rows(timeline, names, g_per_kwh)]
+        layout["hovermode"] = "closest"
+        layout["yaxis"] |= {
+            "type": "category",
+            "autorange": "reversed",
+            "showgrid": False,
+            "tickfont": {"color": "@muted", "size": 11},
+        }
+    return Figure(
+        name="carbon-intensity",
+        label="Carbon intensity over time",
+        data=data,
+        layout=layout,
+        csv=_csv(timeline.starts, "name", names, {"g_per_kwh": g_per_kwh}),
+    )
+
+
+def _intensity_rows(timeline: Timeline, names: Sequence[str], values: FloatArray) -> Spec:
+    known = values[~np.isnan(values)]
+    return {
+        "type": "heatmap",
+        "x": [*timeline.starts, timeline.bounds[1]],
+        "y": list(names),
+        "z": [_known(values[:, place]) for place in range(len(names))],
+        "colorscale": SCALE,
+        "zmin": 0.0,
+        "zmax": max(float(known.max(initial=0.0)), 1e-3),
+        "hoverongaps": False,
+        "colorbar": COLOUR_BAR,
+        "hovertemplate": "%{y}, %{x}: %{z:.1f} g/kWh<extra></extra>",
+    }
+
+
+def store_figure(
+    timeline: Timeline,
+    names: Sequence[str],
+    g_per_kwh: FloatArray,
+    held_wh: FloatArray,
+) -> Figure:
+    """Draw at which intensity stores give what they hold, and how much they hold.
+
+    Args:
+        timeline: of T steps.
+        names: of S stores; those that hold the most are drawn when they are many.
+        g_per_kwh: shape (T, S), NaN when a store is empty.
+        held_wh: shape (T, S).
+    """
+    most = np.nan_to_num(held_wh).max(axis=0, initial=0.0)
+    chosen = sorted(sorted(range(len(names)), key=lambda i: (-most[i], i))[:DRAWN_MAX])
+    data = []
+    scale, unit = (1e-6, "MWh") if most.max(initial=0.0) >= 1e6 else (1 / WH_PER_KWH, "kWh")
+    for place, number in enumerate(chosen):
+        colour = COLOURS[(place + 3) % DRAWN_MAX]
+        given = _held(timeline, names[number], g_per_kwh[:, number], colour, "%{y:.1f} g/kWh")
+        held = scale * held_wh[:, number]
+        below = _held(timeline, names[number], held, colour, f"%{{y:.4~g}} {unit}")
+        data += [given, below | {"yaxis": "y2", "showlegend": False}]
+    layout = one_panel(timeline)
+    layout["hoversubplots"] = "axis"
+    layout["showlegend"] = True
+    layout["xaxis"]["anchor"] = "y2"
+    layout["yaxis"] |= {"title": title("g/kWh"), "rangemode": "tozero", "domain": [0.5, 1]}
+    layout["yaxis2"] = axis() | {
+        "fixedrange": True,
+        "domain": [0, 0.38],
+        "title": title(f"{unit} held"),
+        "rangemode": "tozero",
+    }
+    return Figure(
+        name="carbon-stores",
+        label="Carbon intensity and content of each store over time",
+        data=data,
+        layout=layout,
+        csv=_csv(timeline.starts, "store", names, {"g_per_kwh": g_per_kwh, "held_wh": held_wh}),
+    )
+
+
+def _held(timeline: Timeline, name: str, values: FloatArray, colour: str, hover: str) -> Spec:
+    """Draw values that hold for their slot, and end with it where the next has none."""
+    starts = timeline.starts
+    ends = [*starts[1:], timeline.bounds[1]]
+    known = _known(values)
+    x: list[str] = []
+    y: list[float | None] = []
+    for place, value in enumerate(known):
+        x.append(starts[place])
+        y.append(value)
+        last = place + 1 == len(known)
+        if value is not None and (last or known[place + 1] is None):
+            x.append(ends[place])
+            y.append(value)
+    return {
+        "type": "scatter",
+        "name": name,
+        "x": x,
+        "y": y,
+        "mode": "lines",
+        "connectgaps": False,
+        "line": {"shape": "hv", "color": f"@{colour}", "width": 2},
+        "hovertemplate": hover,
+    }
+
+
+def _known(values: FloatArray) -> list[float | None]:
+    """Replace NaN by None, which is a gap."""
+    return [None if value != value else value for value in values.tolist()]  # noqa: PLR0124
+
+
+def _csv(
+    times: Sequence[str], what: str, names: Sequence[str], columns: dict[str, FloatArray]
+) -> str:
+    tables = [table.tolist() for table in columns.values()]
+    rows: list[list[int | float | str]] = [
+        [time, name, *("" if table[t][n] != table[t][n] else table[t][n] for table in tables)]
+        for t, time in enumerate(times)
+        for n, name in enumerate(names)
+    ]
+    return csv_text(["start", what, *columns], rows)

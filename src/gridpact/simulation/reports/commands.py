@@ -1,0 +1,97 @@
+"""What a reader can type to check a run: the same commands on the page and on the terminal."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass
+
+from gridpact.core.model import RunResult
+from gridpact.ledger.rules.keys import credit_key
+
+PROGRAM = "gridpact"
+NO_LEDGER = (
+    "The engine memory keeps no ledger, so nothing of this run can be audited or proved. Run it "
+    "with another engine for that, such as embedded."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Command:
+    """One line for a shell."""
+
+    purpose: str
+    """What it does, as a heading."""
+    words: tuple[str, ...]
+    """Program, options and values; an option stands in one word with its value."""
+
+    @property
+    def line(self) -> str:
+        """The whole command on one line."""
+        return " ".join(self.words)
+
+    def broken(self, width: int) -> str:
+        """Break the command between words, into as many lines as the width needs."""
+        lines = [self.words[0]]
+        for word in self.words[1:]:
+            if len(lines[-1]) + len(word) + len("  \\") > width:
+                lines[-1] += " \\"
+                lines.append(f"  {word}")
+            else:
+                lines[-1] += f" {word}"
+        return "\n".join(lines)
+
+
+def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command]:
+    """Return commands that audit everything, prove one bill, and verify the proof.
+
+    Like all commands here, none for a run without a ledger.
+    """
+    if result.ledger.path is None:
+        return []
+    ledger, root = shlex.quote(str(result.ledger.path)), result.ledger.record_hash
+    commands = [Command("Audit the whole ledger", (program, "audit", ledger, f"--root {root}"))]
+    if result.bills:
+        participant = result.bills[0].participant_id
+        day = max(bill.day for bill in result.bills if bill.participant_id == participant)
+        claim = f"--bill {participant}"
+        if any((each.participant_id, each.day) == (participant, day) for each in result.credits):
+            # The bill as issued is not what is due any more.
+            claim = f"--state {shlex.quote(credit_key(participant, day))}"
+        purposes = "Prove one member's bill", "Verify the proof, without the ledger"
+        commands += _proof_commands(result, claim, f"{participant}.proof", program, purposes)
+    return commands
+
+
+def bill_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
+    """Prove the bill of a day, then verify the proof without the ledger."""
+    claim = f"--bill {shlex.quote(participant)} --day {day}"
+    return _proof_commands(result, claim, f"{participant}-{day}.proof")
+
+
+def credit_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
+    """Prove what corrections made of a day's bill; otherwise as `bill_commands`."""
+    claim = f"--state {shlex.quote(credit_key(participant, day))}"
+    return _proof_commands(result, claim, f"{participant}-{day}-corrected.proof")
+
+
+def use_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
+    """Prove what a member used on a day and which certificates cover it; as `bill_commands`."""
+    claim = f"--use {shlex.quote(participant)} --day {day}"
+    return _proof_commands(result, claim, f"{participant}-{day}-use.proof")
+
+
+def _proof_commands(
+    result: RunResult,
+    claim: str,
+    file: str,
+    program: str = PROGRAM,
+    purposes: tuple[str, str] = ("Make the proof", "Check it"),
+) -> tuple[Command, ...]:
+    if result.ledger.path is None:
+        return ()
+    ledger, root = shlex.quote(str(result.ledger.path)), result.ledger.record_hash
+    proof = shlex.quote(file)
+    return (
+        Command(purposes[0], (program, "prove", ledger, claim, f"-o {proof}")),
+        Command(purposes[1], (program, "verify", proof, f"--root {root}")),
+    )

@@ -1,0 +1,120 @@
+"""The comparison as one page that needs no network, on a phone as well."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.comparison.metrics import Comparison
+from gridpact.simulation.reports.comparison.plots import gains_figure, import_figure, traded_figure
+from gridpact.simulation.reports.comparison.rows import column_name, measures_of
+from gridpact.simulation.reports.comparison.sentences import (
+    heading_of,
+    headline,
+    lead_of,
+    remarks_of,
+    rules_of,
+)
+from gridpact.simulation.reports.comparison.summary import comparison_json
+from gridpact.simulation.reports.page.document import document
+from gridpact.simulation.reports.page.elements import Section, pairs, plotted
+
+PAGE, NUMBERS = "index.html", "comparison.json"
+
+
+def write_comparison(comparison: Comparison, folder: Path) -> Path:
+    """Write the page, and its numbers as `--json` has them, and return the page's path.
+
+    Raises:
+        StoreError: the disk refused.
+    """
+    make_folder(folder)
+    numbers = json.dumps(comparison_json(comparison), indent=2)
+    write_atomically(folder / NUMBERS, f"{numbers}\n".encode())
+    write_atomically(folder / PAGE, comparison_page(comparison).encode(errors="replace"))
+    return folder / PAGE
+
+
+def comparison_page(comparison: Comparison) -> str:
+    """Return the page as text."""
+    parts = _parts(comparison)
+    links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
+    body = joined(
+        tag(
+            "header",
+            tag(
+                "div",
+                tag("strong", "gridpact"),
+                tag("span", heading_of(comparison)),
+                class_="masthead",
+            ),
+            tag("h1", headline(comparison)),
+            tag("p", lead_of(comparison), class_="lead"),
+            tag("nav", *links, aria_label="Parts of this page"),
+        ),
+        tag("main", *(part.html for part in parts)),
+    )
+    figures = [figure for part in parts for figure in part.figures]
+    name = f"{comparison.scenario}, {comparison.day}: markets compared"
+    return document(name, body, figures, "comparison.css")
+
+
+def _parts(comparison: Comparison) -> list[Section]:
+    stem = comparison.scenario
+    figures = Section("figures", "All figures", _table(comparison))
+    parts = [figures]
+    if comparison.markets:
+        parts = [
+            plotted(
+                "gains-by-member",
+                "Who gained",
+                "Each dot is a member: how much better off it was than with feed-in and retail "
+                "tariffs only. Left of zero it lost. Point at a dot for its name; the CSV has all.",
+                gains_figure(comparison),
+                stem,
+            ),
+            figures,
+            plotted(
+                "traded-over-time",
+                "Traded over the day",
+                "What members got from members. Markets that traded the same share a line.",
+                traded_figure(comparison),
+                stem,
+            ),
+            plotted(
+                "import-over-time",
+                "Drawn from outside over the day",
+                "All members together; below zero they fed energy out. Markets in which meters saw "
+                "the same share a line.",
+                import_figure(comparison),
+                stem,
+            ),
+        ]
+    remarks = list(remarks_of(comparison))
+    if remarks:
+        listed = (tag("li", tag("b", name), f": {words}") for name, words in remarks)
+        parts.append(Section("remarks", "What to know", tag("ul", *listed, class_="remarks")))
+    return [*parts, Section("rules", "Rules", pairs(dict(rules_of(comparison))))]
+
+
+def _table(comparison: Comparison) -> Html:
+    """Write a list of markets for each figure; as many lists beside each other as fit."""
+    lists = (
+        tag(
+            "table",
+            tag("caption", measure.heading, tag("small", measure.meaning)),
+            tag(
+                "tbody",
+                *(
+                    tag(
+                        "tr", tag("th", column_name(day), scope="row"), tag("td", measure.text(day))
+                    )
+                    for day in comparison.days
+                ),
+            ),
+        )
+        for measure in measures_of(comparison)
+    )
+    return tag("div", *lists, class_="compared")

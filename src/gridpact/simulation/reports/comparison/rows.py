@@ -1,0 +1,199 @@
+"""The lines of the comparison: each says in place what it means and how it is written."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    NOT_AVAILABLE,
+    count_text,
+    fixed,
+    kwh_text,
+    money_text,
+    real_text,
+)
+from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
+
+SHADING_PERCENT = 10
+"""How far the quotes of one member are moved on average, in percent of the room for prices."""
+UG_PER_KG, W_PER_KW, BYTES_PER_KB = 10**9, 1000, 1000
+NAMES = {TARIFFS: "no market"}
+"""What columns are called whose name is no market's."""
+
+
+@dataclass(frozen=True, slots=True)
+class Measure:
+    """One line of the table."""
+
+    title: str
+    unit: str
+    """Empty for shares and counts."""
+    meaning: str
+    """For a reader who has nothing else."""
+    text: Callable[[MarketDay], str]
+
+    @property
+    def heading(self) -> str:
+        """Title with unit."""
+        return f"{self.title}, {self.unit}" if self.unit else self.title
+
+
+def column_name(day: MarketDay) -> str:
+    """Name a column."""
+    return NAMES.get(day.market, day.market)
+
+
+def measures_of(comparison: Comparison) -> list[Measure]:
+    """Return the lines that say something about this day."""
+    currency, days = comparison.currency, comparison.days
+    found = [*_money(currency)]
+    if comparison.shading:
+        found.append(_shading(comparison.shading, currency))
+    if import_peak_of(comparison) is None:
+        found += _IMPORT
+    if any(day.losses_wh is not None for day in days):
+        found.append(_LOSSES)
+    if any(day.carbon is not None for day in days):
+        found.append(_CARBON)
+    return [*found, *_LEDGER]
+
+
+def import_peak_of(comparison: Comparison) -> str | None:
+    """Say how much members drew at most, and when; None where markets differ in it."""
+    peaks = {(day.import_peak_w, day.import_peak_at) for day in comparison.days}
+    if len(peaks) > 1:
+        return None
+    ((watts, at),) = peaks
+    return f"{fixed(watts, W_PER_KW, 1)}{NO_BREAK}kW at {at}"
+
+
+def _money(currency: str) -> tuple[Measure, ...]:
+    """Return who gained and paid how much, and the energy behind it."""
+    return (
+        Measure(
+            "All members gained",
+            currency,
+            "what they paid less, or got more, than with feed-in and retail tariffs only",
+            lambda day: money_text(day.gain_nano, signed=True),
+        ),
+        Measure(
+            "Those with a plant gained",
+            currency,
+            "part of it that went to members who generate",
+            lambda day: money_text(day.plant_gain_nano, signed=True),
+        ),
+        Measure(
+            "Those without gained",
+            currency,
+            "part of it that went to members who only consume",
+            lambda day: money_text(day.gain_nano - day.plant_gain_nano, signed=True),
+        ),
+        Measure(
+            "Members paid",
+            currency,
+            "for all energy they took, from members and from the grid, with fees",
+            lambda day: money_text(day.paid_nano),
+        ),
+        Measure(
+            "Members got",
+            currency,
+            "for all energy they fed in",
+            lambda day: money_text(day.received_nano),
+        ),
+        Measure(
+            "Traded",
+            "kWh",
+            "what members got from members",
+            lambda day: kwh_text(day.traded_wh),
+        ),
+        Measure(
+            "Of it shared later",
+            "kWh",
+            "what no order had agreed, and meters shared afterwards; the rest is the market's rule",
+            lambda day: kwh_text(day.shared_later_wh),
+        ),
+        Measure(
+            "Self-sufficiency",
+            "%",
+            "part of consumption that was not bought from the grid",
+            lambda day: _permille(day.self_sufficiency_permille, 10, 1),
+        ),
+        Measure(
+            "Gini of gains",
+            "",
+            "how unevenly members gained: 0 all the same, near 1 one member everything",
+            lambda day: _permille(day.gini_permille, 1000, 2),
+        ),
+        Measure(
+            "Worst-off member gained",
+            currency,
+            "the least that any member gained; below zero it lost",
+            lambda day: money_text(day.worst_off[1], signed=True),
+        ),
+    )
+
+
+def _shading(member: str, currency: str) -> Measure:
+    """Return whether it pays not to quote one's true limit."""
+
+    def text(day: MarketDay) -> str:
+        if day.shading_gain_nano is None:
+            return NOT_AVAILABLE
+        return money_text(day.shading_gain_nano, signed=True)
+
+    meaning = (
+        f"what {member} gains by asking for more, and bidding less, than its true limit: "
+        f"{SHADING_PERCENT}{NO_BREAK}% of the room between the tariffs on average; below zero "
+        f"honesty pays; {NOT_AVAILABLE}: members choose no prices of their own"
+    )
+    return Measure("Gain by shading quotes", currency, meaning, text)
+
+
+_IMPORT = (
+    Measure(
+        "Highest import",
+        "kW",
+        "the most that all members together drew from outside in a slot",
+        lambda day: fixed(day.import_peak_w, W_PER_KW, 1),
+    ),
+    Measure("Highest import at", "", "local time", lambda day: day.import_peak_at),
+)
+_LOSSES = Measure(
+    "Lost in lines",
+    "kWh",
+    "by power flow",
+    lambda day: NOT_AVAILABLE if day.losses_wh is None else kwh_text(round(day.losses_wh)),
+)
+_CARBON = Measure(
+    "Carbon",
+    "kg CO2",
+    "emitted for what members used, by power flow",
+    lambda day: NOT_AVAILABLE if day.carbon is None else fixed(day.carbon.load_ug, UG_PER_KG, 1),
+)
+_LEDGER = (
+    Measure(
+        "Transactions",
+        "",
+        "messages that a ledger keeps: orders, readings, prices",
+        lambda day: count_text(day.transactions),
+    ),
+    Measure(
+        "Size of transactions",
+        "kB",
+        "all together, with signatures",
+        lambda day: fixed(day.transaction_bytes, BYTES_PER_KB, 0),
+    ),
+    Measure(
+        "Computing time",
+        "s",
+        "of the whole day without a ledger, measured while other markets ran beside it",
+        lambda day: real_text(day.elapsed_s, 1),
+    ),
+)
+
+
+def _permille(permille: int | None, whole: int, digits: int) -> str:
+    """Write a share as a part of `whole` permille; there may be none."""
+    return NOT_AVAILABLE if permille is None else fixed(permille, whole, digits)

@@ -1,0 +1,85 @@
+"""Sentences that the page and the terminal share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from gridpact.core.text.amounts import counted, money_with_code, rounded_nano
+from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, differences
+from gridpact.simulation.reports.comparison.rows import NAMES, import_peak_of
+from gridpact.simulation.reports.facts import DOT
+from gridpact.simulation.reports.winners import change_of, sides_of
+
+SAME = (
+    "Members, their consumption and generation, tariffs, grid and seed are the same in all "
+    "markets. Only their rules differ, and what follows from them."
+)
+
+
+def heading_of(comparison: Comparison) -> str:
+    """Name scenario, day, members, slots."""
+    members, slots = counted(comparison.members, "member"), counted(comparison.slots, "slot")
+    return f" {DOT} ".join((comparison.scenario, comparison.day, members, slots))
+
+
+def lead_of(comparison: Comparison) -> str:
+    """Say who loses, what all markets have in common, and which gains are not due to rules."""
+    words = f"{losses_of(comparison)}{SAME}"
+    if not any(day.shared_later_wh for day in comparison.days):
+        return words
+    return (
+        f"{words} In some markets meters share afterwards what orders left over. That adds to "
+        'gains without being due to the rule: see "Of it shared later". To compare order books '
+        'without it, write settlement = "firm" under [market].'
+    )
+
+
+def losses_of(comparison: Comparison) -> str:
+    """List the markets in which members lose, with the amounts; empty if there are none."""
+    said = []
+    for day in comparison.markets:
+        lost = sides_of(day.gains_nano.values()).lost
+        if lost:
+            verb = "loses" if len(lost) == 1 else "lose up to"
+            amount = money_with_code(-min(lost), comparison.currency)
+            said.append(f"with {day.market} {counted(len(lost), 'member')} {verb} {amount}")
+    words = ", ".join(said)
+    return f"{words[0].upper()}{words[1:]}. " if said else ""
+
+
+def headline(comparison: Comparison) -> str:
+    """Say where members gained most together, and that it is a single day."""
+    markets = comparison.markets
+    if not markets:
+        return "No market fits this day."
+    best = max(markets, key=lambda day: day.gain_nano)
+    if change_of(best.gain_nano) <= 0:
+        return f"Members gained by no market on the one day compared, {comparison.day}."
+    amount = money_with_code(best.gain_nano, comparison.currency)
+    shown_nano = rounded_nano(best.gain_nano, 2)
+    alike = [day.market for day in markets if rounded_nano(day.gain_nano, 2) == shown_nano]
+    where = " and ".join(filter(None, (", ".join(alike[:-1]), alike[-1])))
+    return f"Members gained most with {where}: {amount} together, of one day, {comparison.day}."
+
+
+def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """Yield the name and the rules of each market."""
+    for day in comparison.days:
+        if day.market == TARIFFS:
+            words = "all energy is sold at the feed-in tariff and bought at the retail tariff"
+            yield NAMES[TARIFFS], words
+        else:
+            yield day.market, day.rules
+
+
+def remarks_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """Yield what else differs between markets or is the same, and why markets are missing."""
+    yield from differences(comparison)
+    peak = import_peak_of(comparison)
+    if peak is not None:
+        yield "all", f"together members drew at most {peak} from outside, whatever the market."
+    alike: dict[tuple[str, ...], list[str]] = {}
+    for name, reasons in comparison.refused.items():
+        alike.setdefault(reasons, []).append(NAMES.get(name, name))
+    for reasons, names in alike.items():
+        yield "left out", f"{', '.join(names)}: {'; '.join(reasons)}"

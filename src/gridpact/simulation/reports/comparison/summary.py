@@ -1,0 +1,45 @@
+"""The comparison as one JSON object, for other tools."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+
+from gridpact.core.version import __version__
+from gridpact.simulation.reports.comparison.metrics import Comparison, MarketDay, differences
+from gridpact.simulation.reports.comparison.rows import SHADING_PERCENT
+
+FIGURES = (
+    *("rules", "gain_nano", "plant_gain_nano", "paid_nano", "received_nano"),
+    *("load_wh", "traded_wh", "shared_later_wh", "grid_import_wh", "self_sufficiency_permille"),
+    *("gini_permille", "shading_gain_nano", "import_peak_w", "import_peak_at", "losses_wh"),
+    *("transactions", "transaction_bytes", "elapsed_s"),
+)
+"""Of a market's day, by their names there."""
+
+
+def comparison_json(comparison: Comparison) -> dict[str, object]:
+    """Return the object of `compare markets --json`; what there is none of is None."""
+    shading = {"member": comparison.shading, "percent": SHADING_PERCENT}
+    return {
+        "version": __version__,
+        "scenario": comparison.scenario,
+        "day": comparison.day,
+        "seed": comparison.seed,
+        "currency": comparison.currency,
+        "participants": comparison.members,
+        "slots": comparison.slots,
+        "markets": {day.market: _market(day) for day in comparison.days},
+        "refused": {name: list(reasons) for name, reasons in comparison.refused.items()},
+        "shading": shading if comparison.shading else None,
+        "remarks": [f"{market}: {words}" for market, words in differences(comparison)],
+    }
+
+
+def _market(day: MarketDay) -> dict[str, object]:
+    worst_off, worst_nano = day.worst_off
+    return {
+        **{name: getattr(day, name) for name in FIGURES},
+        "worst_off": {"participant": worst_off, "gain_nano": worst_nano},
+        "carbon": None if day.carbon is None else asdict(day.carbon),
+        "gains_nano": day.gains_nano,
+    }

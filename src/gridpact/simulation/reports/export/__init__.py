@@ -1,0 +1,1 @@
+"""A run's tables as data frames, CSV, Parquet and XLSX."""

@@ -1,0 +1,188 @@
+"""The tables of carbon, of certificates, of allowances, and of where purchases came from."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from gridpact.core.model import (
+    AllowanceStatementResult,
+    CarbonLine,
+    CarbonStatementResult,
+    Origin,
+    RunResult,
+    SlotCarbon,
+    UseResult,
+)
+from gridpact.ledger.certificates.hourly_matching import HOUR_S, Matched, matched_by
+from gridpact.simulation.reports.export.tables import (
+    Column,
+    Kind,
+    Table,
+    fields,
+    real,
+    text,
+    time,
+    whole,
+)
+
+CONTRACTUAL = "bought_wh bought_ug supplied_wh supplied_ug"
+PHYSICAL = "load_wh generated_wh charged_wh discharged_wh load_ug charged_ug discharged_ug"
+OF_DAY: tuple[Column[Any], ...] = (
+    text("billing_day", lambda each: each.day),
+    text("participant", lambda each: each.participant_id),
+)
+
+
+class TracedSlot(NamedTuple):
+    """A slot with its carbon."""
+
+    start_s: int
+    carbon: SlotCarbon
+
+
+def _traced_slots(result: RunResult) -> Iterator[TracedSlot]:
+    if result.carbon is not None:
+        for slot, carbon in zip(result.slots, result.carbon.slots, strict=True):
+            if carbon is not None:
+                yield TracedSlot(slot.slot.start_s, carbon)
+
+
+CARBON_SLOTS: Table[TracedSlot] = Table(
+    "carbon_slots",
+    _traced_slots,
+    (
+        time("start_utc", lambda each: each.start_s),
+        *fields("import_mg_per_kwh imported_wh generated_wh discharged_wh", of="carbon"),
+        *fields("load_wh charged_wh lost_wh exported_wh", of="carbon"),
+        *fields("imported_ug generated_ug discharged_ug", of="carbon"),
+        *fields("load_ug charged_ug lost_ug exported_ug", of="carbon"),
+    ),
+)
+
+CARBON_STATEMENTS: Table[CarbonStatementResult] = Table(
+    "carbon_statements",
+    lambda result: result.carbon.statements if result.carbon is not None else (),
+    (*OF_DAY, *fields(f"{PHYSICAL} {CONTRACTUAL} lines", of="statement")),
+)
+
+
+class StatedLine(NamedTuple):
+    """A line with the statement that it stands on."""
+
+    day: str
+    participant_id: str
+    line: CarbonLine
+
+
+def _stated_lines(result: RunResult) -> Iterator[StatedLine]:
+    for each in result.carbon.statements if result.carbon is not None else ():
+        for line in each.lines:
+            yield StatedLine(each.day, each.participant_id, line)
+
+
+CARBON_LINES: Table[StatedLine] = Table(
+    "carbon_lines",
+    _stated_lines,
+    (
+        *OF_DAY,
+        time("start_utc", lambda each: each.line.slot_start_s),
+        *fields(PHYSICAL, of="line.physical"),
+        *fields(CONTRACTUAL, of="line"),
+    ),
+)
+
+
+class MemberMix(NamedTuple):
+    """Where what a member used in a slot was from."""
+
+    start_s: int
+    participant_id: str
+    import_share: float
+    storage_share: float
+
+
+def _mixes(result: RunResult) -> Iterator[MemberMix]:
+    if result.carbon is None:
+        return
+    mix, members = result.carbon.mix, result.scenario.members
+    for place, slot in enumerate(result.slots):
+        imported, stored = mix.import_share[:, place].tolist(), mix.storage_share[:, place].tolist()
+        for member, share, kept in zip(members, imported, stored, strict=True):
+            yield MemberMix(slot.slot.start_s, member.participant_id, share, kept)
+
+
+CARBON_MIX: Table[MemberMix] = Table(
+    "carbon_mix",
+    _mixes,
+    (
+        time("start_utc", lambda each: each.start_s),
+        text("participant", lambda each: each.participant_id),
+        *fields("import_share storage_share", kind=Kind.REAL),
+        real("generation_share", lambda each: 1.0 - each.import_share - each.storage_share),
+    ),
+)
+
+USES: Table[UseResult] = Table(
+    "uses",
+    lambda result: result.certificates.uses if result.certificates is not None else (),
+    (
+        *OF_DAY,
+        whole("used_wh", lambda each: sum(each.use.used_wh)),
+        whole("retired_wh", lambda each: sum(each.use.retired_wh)),
+        *fields("matched_permille"),
+        *fields("carbon_ug", of="use"),
+        whole("paid_nano", lambda each: -each.paid_nano),
+    ),
+)
+
+
+class UsedHour(NamedTuple):
+    """An hour of a participant."""
+
+    start_s: int
+    participant_id: str
+    sums: Matched
+
+
+def _hours(result: RunResult) -> Iterator[UsedHour]:
+    """Yield what each participant used in each hour, in the order of `USES`."""
+    for each in result.certificates.uses if result.certificates is not None else ():
+        found = matched_by([each.use], lambda start_s: start_s - start_s % HOUR_S)
+        for start_s, sums in sorted(found.items()):
+            yield UsedHour(start_s, each.participant_id, sums)
+
+
+USES_BY_HOUR: Table[UsedHour] = Table(
+    "uses_by_hour",
+    _hours,
+    (
+        time("start_utc", lambda each: each.start_s),
+        text("participant", lambda each: each.participant_id),
+        *fields("used_wh retired_wh", of="sums"),
+        whole("matched_permille", lambda each: each.sums.permille),
+    ),
+)
+
+ALLOWANCE_STATEMENTS: Table[AllowanceStatementResult] = Table(
+    "allowance_statements",
+    lambda result: result.allowance_statements,
+    (
+        *fields("cycle"),
+        text("participant", lambda each: each.participant_id),
+        *fields("allocated carried received sent surrendered cancelled lapsed banked"),
+        *fields("emitted_ug due missing"),
+        whole("paid_nano", lambda each: -each.paid_nano),
+        whole("fine_nano", lambda each: -each.fine_nano),
+        *fields("share_nano score_micro"),
+    ),
+)
+
+ORIGINS: Table[Origin] = Table(
+    "origins",
+    lambda result: result.origins,
+    (
+        text("participant", lambda each: each.participant_id),
+        *fields("bought_wh near_wh green_wh"),
+    ),
+)

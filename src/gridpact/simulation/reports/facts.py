@@ -1,0 +1,165 @@
+"""The few lines that say what a run came to: the same at the terminal and in `report.md`."""
+
+from __future__ import annotations
+
+from gridpact.core.model import CertificateResult, RunResult
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    count_text,
+    counted,
+    energy_text,
+    kwh_text,
+    money_with_code,
+    percent_text,
+    real_text,
+    seconds_text,
+)
+from gridpact.core.text.times import days_text
+from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.page.allowance_section import allowances_sentence
+from gridpact.simulation.reports.physics import (
+    carbon_sentence,
+    carbon_totals,
+    credits_sentence,
+    grid_totals,
+    shortfalls_text,
+)
+from gridpact.simulation.reports.totals import elapsed_s, refusals_text, totals_of
+
+DOT = "\N{MIDDLE DOT}"
+
+
+def heading_of(result: RunResult) -> str:
+    """Name scenario, days, members, slots, engine."""
+    scenario = result.scenario
+    return f" {DOT} ".join(
+        (
+            scenario.name,
+            days_text(result),
+            counted(len(scenario.members), "member"),
+            counted(len(result.slots), "slot"),
+            f"{result.engine} engine",
+        )
+    )
+
+
+def facts_of(result: RunResult) -> dict[str, str]:
+    """Return volumes, price, grid, homes, corrections, ledger, residuals, time, if any."""
+    totals = totals_of(result)
+    market = market_report(result)
+    used = {
+        market.consumption.capitalize(): f"{kwh_text(totals.load_wh)} kWh; "
+        f"{market.generation} {kwh_text(totals.pv_wh)} kWh; "
+        f"from grid {kwh_text(totals.grid_import_wh)} kWh, "
+        f"to grid {kwh_text(totals.grid_export_wh)} kWh",
+    }
+    whole = {"Rules": market.rules} | market.facts() | used
+    return whole | _physical_facts(result) | _recorded_facts(result)
+
+
+def _physical_facts(result: RunResult) -> dict[str, str]:
+    facts = {}
+    grid = grid_totals(result)
+    if grid is not None:
+        solved = (
+            ""
+            if grid.converged_slots == grid.slots
+            else f"; solved in {counted(grid.converged_slots, 'slot')}"
+        )
+        facts["Grid"] = (
+            f"{real_text(grid.vm_min_pu, 3)} to {real_text(grid.vm_max_pu, 3)} pu, "
+            f"loading up to {real_text(grid.loading_max_percent, 1)}{NO_BREAK}%, "
+            f"losses {energy_text(grid.losses_wh)}{solved}"
+        )
+        cut = "nothing"
+        if grid.cuts or grid.curtailed_wh:
+            at = f", most at {grid.most_cut_at}" if grid.most_cut_at else ""
+            cut = f"{energy_text(grid.curtailed_wh)} of {counted(grid.cuts, 'trade')}{at}"
+        broken = counted(grid.violations, "limit") + " broken all the same"
+        facts["Curtailed"] = f"{cut}; {broken}" if grid.violations else cut
+    if result.homes:
+        into_wh = sum(home.charged_wh for home in result.homes)
+        out_wh = sum(home.discharged_wh for home in result.homes)
+        facts["Homes"] = (
+            f"{counted(len(result.homes), 'member')} with batteries, loads or vehicles; batteries "
+            f"took {energy_text(into_wh)}, gave {energy_text(out_wh)}; {shortfalls_text(result)}"
+        )
+    carbon = carbon_totals(result)
+    if carbon is not None:
+        facts["Carbon"] = carbon_sentence(carbon)
+    if result.origins:
+        facts["Partners"] = origins_sentence(result)
+    if result.certificates is not None:
+        facts["Certificates"] = certificates_sentence(result.certificates)
+        premiums_nano = result.certificates.premiums_nano
+        if premiums_nano:
+            paid = money_with_code(premiums_nano, result.scenario.currency)
+            facts["Premiums"] = f"{paid} paid by members for certificates of others"
+    if result.allowances:
+        facts["Allowances"] = allowances_sentence(result)
+    errors = result.forecast
+    if errors.values:
+        skill = real_text(100 * errors.skill, 1, signed=True)
+        facts["Forecast"] = (
+            f"{real_text(errors.mae_wh, 1)} Wh off in a mean slot, "
+            f"{real_text(errors.naive_mae_wh, 1)} Wh naive; skill {skill}{NO_BREAK}%"
+        )
+    if result.credits:
+        change = sum(each.note.change.total_nano for each in result.credits)
+        facts["Corrections"] = (
+            f"{credits_sentence(result)}, by "
+            f"{money_with_code(change, result.scenario.currency, signed=True)} together"
+        )
+    return facts
+
+
+def origins_sentence(result: RunResult) -> str:
+    """Say how much of what members bought from each other was near, and how much green."""
+    bought_wh = sum(one.bought_wh for one in result.origins)
+    near = percent_text(sum(one.near_wh for one in result.origins), bought_wh)
+    words = f"{near} of what members bought came from their own area"
+    if result.certificates is None:
+        return words
+    green = percent_text(sum(one.green_wh for one in result.origins), bought_wh)
+    return f"{words}, {green} from certified plants"
+
+
+def certificates_sentence(found: CertificateResult) -> str:
+    """Say what was issued and retired, and how much of the use that matches."""
+    unit = (
+        "Wh"
+        if found.certificate_wh == 1
+        else f"certificates of {kwh_text(found.certificate_wh)} kWh"
+    )
+    issued, retired = found.total("issued"), found.total("retired")
+    words = f"{count_text(issued)} {unit} issued, {count_text(retired)} retired"
+    if found.matched_permille is None:
+        return words
+    share = real_text(found.matched_permille / 10, 1)
+    return f"{words}; {share}{NO_BREAK}% of consumption matched in the same slot"
+
+
+def _carbon_residual(result: RunResult) -> str:
+    if result.carbon is None:
+        return ""
+    return f", carbon {count_text(result.carbon.residual_ug)} \N{MICRO SIGN}g"
+
+
+def _recorded_facts(result: RunResult) -> dict[str, str]:
+    timings = result.timings_s
+    currency = result.scenario.currency
+    compilation_s = timings.get("compilation", 0.0)
+    grid = f", power flow {seconds_text(timings['grid'])}" if timings.get("grid") else ""
+    ledger = result.ledger
+    blocks = "none" if ledger.path is None else counted(ledger.height, "block")
+    return {
+        "Ledger": f"{blocks}, {counted(ledger.transactions, 'transaction')}; "
+        f"{refusals_text(result)}",
+        **({"Market root": ledger.market_state_root} if ledger.path is not None else {}),
+        "Residuals": f"energy {count_text(result.energy_residual_wh)} Wh, "
+        f"money {count_text(result.money_residual_nano)} nano-{currency}"
+        f"{_carbon_residual(result)}",
+        "Time": f"{seconds_text(elapsed_s(result) - compilation_s)}, of which clearing "
+        f"{seconds_text(timings.get('clearing', 0.0))}{grid}; "
+        f"and {seconds_text(compilation_s)} for code compiled once after installation",
+    }

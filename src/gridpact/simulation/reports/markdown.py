@@ -1,0 +1,154 @@
+"""`report.md`: what the terminal says and the top of the tables, readable on a forge."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from gridpact.core.files import write_atomically
+from gridpact.core.model import RunResult
+from gridpact.core.text.amounts import NO_BREAK, money_fixed, real_text
+from gridpact.core.text.markup import text_of
+from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
+from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, marked
+from gridpact.simulation.reports.facts import facts_of, heading_of
+from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.page.corrections_section import corrected_bills
+from gridpact.simulation.reports.page.elements import Heading
+from gridpact.simulation.reports.page.grid_section import CUT_HEADINGS, largest_cuts
+from gridpact.simulation.reports.physics import (
+    farthest_buses,
+    forecast_sentence,
+    fullest_branches,
+    grid_sentence,
+)
+from gridpact.simulation.reports.totals import accounts_of, as_shown, bill_digits
+
+ROWS_SHOWN = 10
+"""Of each table; the whole ones are in files of their own."""
+_ELSEWHERE = (
+    "Plots and everything else are in `report.html`, all rows in `tables/*.parquet`, "
+    "`bills.csv` and `slots.csv`."
+)
+_SPECIAL = re.compile(r"([\\`*_{}\[\]<>|~$&])")
+
+
+def write_markdown(result: RunResult, path: Path) -> None:
+    """Write `report.md` of a run.
+
+    Raises:
+        StoreError: the disk refused; what was at `path` before is still there.
+    """
+    write_atomically(path, report_markdown(result).encode(errors="replace"))
+
+
+def report_markdown(result: RunResult) -> str:
+    """Return the report as markdown; text from the scenario is escaped."""
+    market = market_report(result)
+    heading, *rows = market.table()
+    facts = ((name, fact) for name, fact in facts_of(result).items())
+    sentences = (
+        text_of(market.winners()),
+        text_of(market.headline()),
+        grid_sentence(result),
+        forecast_sentence(result),
+    )
+    parts = [
+        f"# {escaped(heading_of(result))}",
+        *(escaped(sentence) for sentence in sentences if sentence),
+        _table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
+        _table([Heading("What", holds="words"), Heading("How much", holds="words")], facts),
+        *_grid(result),
+        *_bills(result),
+        *_top("Corrections", *corrected_bills(result, {})),
+        *_remarks(result),
+        "## Check it",
+        *(
+            [f"{each.purpose}:\n\n    {each.line}" for each in checking_commands(result)]
+            or [NO_LEDGER]
+        ),
+        _ELSEWHERE,
+    ]
+    return "\n\n".join(parts).replace(NO_BREAK, " ") + "\n"
+
+
+def escaped(text: str) -> str:
+    r"""Escape text for markdown, on one line.
+
+    >>> print(escaped("a|b <i>"), escaped("line-7"))
+    a\|b \<i\> line-7
+    """
+    return _SPECIAL.sub(r"\\\1", " ".join(text.split()))
+
+
+def _table(headings: Sequence[Heading], rows: Iterable[Sequence[str]]) -> str:
+    titles = (f"{each.title}, {each.unit}" if each.unit else each.title for each in headings)
+    lines = [titles, *rows]
+    shown = ["| " + " | ".join(escaped(cell) for cell in line) + " |" for line in lines]
+    shown.insert(1, "|" + "|".join("---" if each.holds else "---:" for each in headings) + "|")
+    return "\n".join(shown)
+
+
+def _top(title: str, headings: Sequence[Heading], rows: Sequence[Sequence[str]]) -> list[str]:
+    """Write a titled table with its first rows and their number; nothing without rows."""
+    if not rows:
+        return []
+    named = title if len(rows) <= ROWS_SHOWN else f"{title}: {ROWS_SHOWN} of {len(rows):,}"
+    return [f"## {named}", _table(headings, rows[:ROWS_SHOWN])]
+
+
+def _grid(result: RunResult) -> list[str]:
+    branches: list[Sequence[str]] = [
+        (branch, real_text(loading, 1)) for branch, loading in fullest_branches(result, ROWS_SHOWN)
+    ]
+    buses: list[Sequence[str]] = [
+        (bus, real_text(lowest, 4), real_text(highest, 4))
+        for bus, lowest, highest in farthest_buses(result, ROWS_SHOWN)
+    ]
+    return [
+        *_top(
+            "Branches loaded most",
+            [Heading("Branch", holds="words"), Heading("Highest loading", "%")],
+            branches,
+        ),
+        *_top(
+            "Buses furthest from 1 pu",
+            [Heading("Bus", holds="words"), Heading("Lowest", "pu"), Heading("Highest", "pu")],
+            buses,
+        ),
+        *_top("Curtailed trades", CUT_HEADINGS, largest_cuts(result)),
+    ]
+
+
+def _bills(result: RunResult) -> list[str]:
+    """List the members with the best and the worst difference."""
+    accounts = sorted(accounts_of(result), key=lambda each: -each.difference_nano)
+    digits = bill_digits(result)
+    title = "Bills, best difference first"
+    if len(accounts) > ROWS_SHOWN:
+        half = ROWS_SHOWN // 2
+        title += f": the first and the last {half} of {len(accounts):,}"
+        accounts = [*accounts[:half], *accounts[-half:]]
+    currency, estimated = result.scenario.currency, estimates_by_member(result)
+    rows: list[Sequence[str]] = [
+        (
+            each.participant_id,
+            marked(
+                money_fixed(each.total_nano, digits), estimated=each.participant_id in estimated
+            ),
+            money_fixed(each.baseline_nano, digits),
+            money_fixed(each.difference_nano, digits, signed=True),
+        )
+        for each in (as_shown(account, digits) for account in accounts)
+    ]
+    headings = [Heading("Member", holds="words"), Heading("Bill", currency)]
+    headings += [Heading("Without market", currency), Heading("Difference", currency)]
+    return [*_top(title, headings, rows), *([MARK_EXPLAINED] if estimated else [])]
+
+
+def _remarks(result: RunResult) -> list[str]:
+    if not result.remarks:
+        return []
+    listed = "\n".join(f"- {escaped(remark)}" for remark in result.remarks)
+    return ["## Mended in the data, left out of the day", listed]

@@ -1,0 +1,319 @@
+"""What a report says of the market itself. Each mechanism extends it in its own folder.
+
+As it stands it fits every market in which some sell and some buy energy slot by slot.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import FeePayer, LineKind, RunResult, Settlement
+from gridpact.core.registry import MARKETS, load
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    count_text,
+    counted,
+    kwh_text,
+    mean_price_text,
+    money_digits,
+    money_fixed,
+    money_text,
+    money_with_code,
+    percent_text,
+)
+from gridpact.core.text.markup import Html
+from gridpact.core.text.times import duration_text, lengths_text
+from gridpact.simulation.reports.page.elements import Section, plotted
+from gridpact.simulation.reports.page.market_figures import price_figure
+from gridpact.simulation.reports.totals import (
+    Account,
+    accounts_of,
+    all_accounts,
+    as_shown,
+    only_connections,
+    range_text,
+    tariffs_text,
+    totals_of,
+)
+from gridpact.simulation.reports.winners import change_of, headline, sides_of, winners_headline
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.simulation.reports.timeline import Timeline
+
+
+QUARTER_S = 900
+"""In a quarter of an hour few homes both feed in and take much."""
+
+_FEE_PAYERS = {
+    FeePayer.BUYER: "the buyer pays it",
+    FeePayer.SELLER: "the seller pays it",
+    FeePayer.SHARED: "buyer and seller pay half each",
+}
+_CHARGED = {
+    FeePayer.BUYER: frozenset({LineKind.PURCHASE}),
+    FeePayer.SELLER: frozenset({LineKind.SALE}),
+    FeePayer.SHARED: frozenset({LineKind.PURCHASE, LineKind.SALE}),
+}
+
+
+def market_report(result: RunResult) -> MarketReport:
+    """Return the part of a run's report that its market writes."""
+    report: MarketReport = load(MARKETS[result.scenario.mechanism].report)(result)
+    return report
+
+
+class MarketReport:
+    """Sellers, buyers, prices."""
+
+    placed = "order"
+    """What members sign to take part."""
+    consumption, generation = "consumption", "PV"
+    """What members use, and what they generate with."""
+    member = "member"
+    """What one who takes part is called."""
+    bought, sold = "From members", "To members"
+    """What bills say of energy that members trade."""
+    lost = "Lost deposits"
+    """What bills say of the sum `lost_deposits_nano`."""
+    corrected = "later readings took the place of those that were used"
+    """Why there are credit notes."""
+
+    def __init__(self, result: RunResult) -> None:
+        self.result, self.totals = result, totals_of(result)
+        self.currency = result.scenario.currency
+        if only_connections(result.scenario.members):
+            self.consumption, self.generation = "energy taken", "energy fed in"
+
+    @property
+    def why_worse(self) -> str:
+        """How a bill can be worse than without the market."""
+        if self.result.scenario.settlement is Settlement.METERED:
+            return "readings came later than the day was settled, or a deposit was lost"
+        return (
+            "they traded on forecasts that their meters did not confirm and settled the rest with "
+            "the grid"
+        )
+
+    @property
+    def fee_payer(self) -> str:
+        """Say who pays the network fee of energy that members trade."""
+        return _FEE_PAYERS[self.result.scenario.fee_payer]
+
+    @property
+    def charged(self) -> frozenset[LineKind]:
+        """Name the bill lines whose energy a member pays network fees for."""
+        return _CHARGED[self.result.scenario.fee_payer]
+
+    @property
+    def rules(self) -> str:
+        """Say by what rule it clears."""
+        return MARKETS[self.result.scenario.mechanism].summary
+
+    def gains_nano(self) -> dict[str, int]:
+        """Give what the market brought each member, by name; below zero who lost."""
+        return {each.participant_id: each.difference_nano for each in accounts_of(self.result)}
+
+    def winners(self) -> Html:
+        """Say who gained and who lost, and why nobody did; nothing where there are no bills."""
+        gains_nano = self.gains_nano()
+        if not gains_nano:
+            return Html()
+        fed_in_wh = self.totals.traded_wh + self.totals.grid_export_wh
+        why = "" if fed_in_wh else "nobody fed energy in"
+        return winners_headline(gains_nano, self.member, self.currency, why)
+
+    def bills_text(self) -> str:
+        """Say how many bills are better and worse than without the market, and why."""
+        gains_nano = self.gains_nano().values()
+        gained, lost, _ = sides_of(gains_nano)
+        words = (
+            f"{count_text(len(gained))} of {counted(len(gains_nano), self.member)} pay less, or "
+            "get more, than without the market"
+        )
+        if gained:
+            words += f", up to {money_with_code(max(gained), self.currency)}"
+        if not lost:
+            return f"{words}."
+        return (
+            f"{words}; {count_text(len(lost))} lost, up to "
+            f"{money_with_code(-min(lost), self.currency)}, because {self.why_worse}."
+        )
+
+    def comparison(self, account: Account, digits: int) -> str:
+        """Tell one member what the same readings would have come to without the market."""
+        shown = as_shown(account, digits)
+        verb = "cost" if shown.baseline_nano < 0 else "brought"
+
+        def money(nano: int) -> str:
+            return f"{money_fixed(abs(nano), digits)}{NO_BREAK}{self.currency}"
+
+        without = money(shown.baseline_nano)
+        words = f"Without the market the same meter readings would have {verb} you {without}. "
+        change, amount = change_of(account.difference_nano), money(shown.difference_nano)
+        if not change:
+            less = (
+                f"less than 0.01{NO_BREAK}{self.currency}" if shown.difference_nano else "nothing"
+            )
+            return f"{words}The market changed {less} for you."
+        if change > 0:
+            return f"{words}The market left you {amount} better off."
+        return (
+            f"{words}The market left you {amount} worse off. That happens to members because "
+            f"{self.why_worse}."
+        )
+
+    def own_energy(self, account: Account) -> str:
+        """Tell a member that both fed in and took why energy from members may be its own."""
+        metered = self.result.scenario.settlement is Settlement.METERED
+        if not (metered and account.bought_wh and account.sold_wh):
+            return ""
+        length_s = self.result.scenario.slot_length_s
+        part = "a small part" if length_s <= QUARTER_S else "a part"
+        return (
+            f"What you took and what you fed in within the same {duration_text(length_s)} both "
+            f"count, so {part} of what you got from members can be your own energy."
+        )
+
+    def own_contracts(self, participant: str, digits: int) -> Html:
+        """Show a member what it agreed with others; nothing where the market makes the trades."""
+        return Html()
+
+    def headline(self) -> Html:
+        """Say in one sentence what the market brought."""
+        return headline(self.result, self.totals, self.consumption)
+
+    def lead(self) -> str:
+        """Say what the headline compares, and how large the run was."""
+        result, totals = self.result, self.totals
+        return (
+            "Compared with the feed-in and retail tariffs alone, for the same meter readings. "
+            f"{counted(len(result.scenario.members), 'member')}, "
+            f"{counted(len(result.slots), 'slot')} {lengths_text(result)}, "
+            f"{counted(totals.orders, 'order')}, {counted(totals.trades, 'trade')}."
+        )
+
+    def amounts(self) -> Sequence[tuple[str, str, str]]:
+        """Give four amounts: name, value, what it is to be compared with."""
+        gains, totals, currency = self.result.gains, self.totals, self.currency
+        everybody = all_accounts(self.result)
+        fees = money_with_code(-everybody.fees_nano, currency)
+        better = "better off, after" if everybody.difference_nano > 0 else "worse off, with"
+        together = (
+            f"{better} {fees} of network fees" if everybody.difference_nano else "no difference"
+        )
+        return (
+            (
+                "Sellers received",
+                money_with_code(gains.seller_income_nano, currency),
+                f"{money_with_code(gains.seller_baseline_nano, currency)} without the market",
+            ),
+            (
+                "Buyers paid",
+                money_with_code(gains.buyer_cost_nano, currency),
+                f"{money_with_code(gains.buyer_baseline_nano, currency)} without the market",
+            ),
+            (
+                "All members together",
+                money_with_code(everybody.difference_nano, currency, signed=True),
+                together,
+            ),
+            (
+                "Mean trade price",
+                mean_price_text(totals.turnover_nano, totals.traded_wh, currency),
+                tariffs_text(totals),
+            ),
+        )
+
+    def table(self) -> list[tuple[str, ...]]:
+        """Give the short table of terminal and `report.md`: headings, then rows."""
+        gains = self.result.gains
+        rows = (
+            ("Sellers received", gains.seller_income_nano, gains.seller_baseline_nano),
+            ("Buyers paid", gains.buyer_cost_nano, gains.buyer_baseline_nano),
+        )
+        digits = money_digits(nano for _, *amounts in rows for nano in amounts)
+        return [
+            (self.currency, "with the market", "feed-in, retail only", "difference", "share"),
+            *(
+                (
+                    name,
+                    money_text(with_market, digits),
+                    money_text(without, digits),
+                    money_text(with_market - without, digits, signed=True),
+                    percent_text(with_market - without, without, signed=True),
+                )
+                for name, with_market, without in rows
+            ),
+        ]
+
+    def facts(self) -> dict[str, str]:
+        """Give lines for terminal and `report.md`, by their label: how much, and at what price."""
+        totals = self.totals
+        price = mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency)
+        trades = counted(totals.trades, "trade")
+        share = f"{percent_text(totals.traded_wh, totals.load_wh)} of {self.consumption}"
+        traded = f"{kwh_text(totals.traded_wh)} kWh in {trades}, {share}"
+        shared = [slot.shared for slot in self.result.slots if slot.shared is not None]
+        agreed_wh = sum(each.contracted_wh for each in shared)
+        if shared and agreed_wh < totals.traded_wh:
+            parts = f"{kwh_text(agreed_wh)} kWh in {trades}, the rest shared by meters"
+            traded = f"{kwh_text(totals.traded_wh)} kWh, {share}: {parts}"
+        facts = {"Traded": traded, "Mean price": f"{price}; {tariffs_text(totals)}"}
+        _, highest = fees = totals.network_fee_micro_per_kwh
+        if highest:
+            facts["Network fee"] = f"{range_text(fees)} {self.currency}/kWh; {self.fee_payer}"
+        return facts
+
+    def sections(self, timeline: Timeline) -> list[Section]:
+        """Write what the page says of the market after the bills, prices first."""
+        return [self.prices(timeline)]
+
+    def details(self, timeline: Timeline) -> list[Section]:
+        """Write what is folded away until somebody asks for it."""
+        return []
+
+    def prices(self, timeline: Timeline) -> Section:
+        """Draw prices between the tariffs, and volumes, over time."""
+        totals = self.totals
+        words = "Nothing was traded, so there is no trade price."
+        if totals.trades:
+            words = (
+                f"Members traded in {count_text(totals.trading_slots)} of "
+                f"{counted(len(self.result.slots), 'slot')}. A trade is better for both sides than "
+                f"the grid as long as its price lies above the feed-in tariff{self._room()}."
+            )
+        if timeline.note:
+            words += f" {timeline.note}"
+        figure = price_figure(self.result, timeline)
+        return plotted("prices", "Prices and volumes", words, figure, self.result.scenario.name)
+
+    def _room(self) -> str:
+        """Say up to where, and who pays the network fee."""
+        _, highest = self.totals.network_fee_micro_per_kwh
+        if not highest:
+            return " and below the retail tariff"
+        fee = f"the network fee of {range_text(self.totals.network_fee_micro_per_kwh)}"
+        fee = f"{fee} {self.currency}/kWh"
+        match self.result.scenario.fee_payer:
+            case FeePayer.SELLER:
+                return f" plus {fee}, which the seller pays, and below the retail tariff"
+            case FeePayer.SHARED:
+                return f" and below the retail tariff, by half {fee} each"
+            case _:
+                return f" and, with {fee} that the buyer adds, below the retail tariff"
+
+    def words(self) -> dict[str, str]:
+        """Explain the words that its parts use."""
+        return {
+            "Seller, buyer": "A member is a seller in the slots in which its meter fed energy in, "
+            "a buyer in all others.",
+            "Without the market": "The same readings, all energy sold at the feed-in tariff and "
+            "bought at the retail tariff.",
+            "Traded": "What members got from members. The rest is settled with the grid.",
+        }
+
+    def summary(self) -> dict[str, object]:
+        """Give keys of its own for `run.json`."""
+        return {}

@@ -1,0 +1,91 @@
+"""How a member checks its bills: which command proves what, day by day."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from gridpact.core.model import RunResult
+from gridpact.core.text.amounts import NO_BREAK, counted, money_fixed
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import period_text
+from gridpact.simulation.reports.commands import bill_commands, credit_commands
+from gridpact.simulation.reports.page.elements import command_list
+
+PAPERS_SHOWN_MAX = 100
+"""With the commands of a whole year every page would be a book."""
+
+
+AFTER, BEFORE = " after corrections", " before corrections"
+
+
+class Paper(NamedTuple):
+    """What one proof proves: a day's bill, or what corrections made of it."""
+
+    participant_id: str
+    day: str
+    state: str
+    """Empty, or `AFTER` or `BEFORE` where the day's bill was corrected."""
+    total_nano: int
+    """+ when the member gets it."""
+
+
+def papers_by_member(result: RunResult) -> dict[str, list[Paper]]:
+    """List what can be proved, by member and day; what is due comes before what it was at first."""
+    corrected = {(each.participant_id, each.day) for each in result.credits}
+    papers = []
+    for bill in result.bills:
+        state = BEFORE if (bill.participant_id, bill.day) in corrected else ""
+        papers.append(Paper(bill.participant_id, bill.day, state, bill.bill.total_nano))
+    for credit in result.credits:
+        total_nano = credit.note.billed_nano + credit.note.change.total_nano
+        papers.append(Paper(credit.participant_id, credit.day, AFTER, total_nano))
+    members: dict[str, list[Paper]] = {}
+    for paper in sorted(papers):  # "after" sorts before "before"
+        members.setdefault(paper.participant_id, []).append(paper)
+    return members
+
+
+def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> Html:
+    """Write the commands for each paper of a member; those after the first unfold."""
+    if result.ledger.path is None:
+        return Html()
+    first, *others = (_proof(result, paper, digits) for paper in papers[:PAPERS_SHOWN_MAX])
+    rest = Html()
+    if others:
+        cut = "" if len(papers) <= PAPERS_SHOWN_MAX else "For later days put their date in."
+        rest = tag(
+            "details",
+            tag("summary", counted(len(others), "more proof")),
+            *others,
+            tag("p", cut) if cut else Html(),
+        )
+    return tag(
+        "section",
+        tag("h2", "Check it yourself"),
+        tag(
+            "p",
+            "Who keeps the ledger makes the proof. You check it on your own computer with the "
+            "program gridpact, without the ledger and without trusting anybody.",
+        ),
+        first,
+        rest,
+    )
+
+
+def _proof(result: RunResult, paper: Paper, digits: int) -> Html:
+    """Say what a proof proves, in the words of the page, and how to make and check it."""
+    commands = credit_commands if paper.state == AFTER else bill_commands
+    amount = money_fixed(abs(paper.total_nano), digits)
+    due = "you get" if paper.total_nano > 0 else "to pay"
+    return joined(
+        tag(
+            "p",
+            f"This proves {period_text(paper.day)}{paper.state}: {due} ",
+            tag("b", amount, NO_BREAK, result.scenario.currency),
+            class_="proves",
+        ),
+        command_list(
+            (each.purpose, each.line) for each in commands(result, paper.participant_id, paper.day)
+        ),
+    )

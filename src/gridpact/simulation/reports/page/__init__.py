@@ -1,0 +1,1 @@
+"""The HTML report of a run: document frame, sections and plots."""

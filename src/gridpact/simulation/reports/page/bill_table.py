@@ -1,0 +1,179 @@
+"""The table of bills: one row per member, what the market made of it, and the sum of all."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from gridpact.core.model import RunResult
+from gridpact.core.text.amounts import (
+    counted,
+    energy_text,
+    kwh_text,
+    money_exact,
+    money_fixed,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, marked
+from gridpact.simulation.reports.export.bill_columns import BILLS
+from gridpact.simulation.reports.names import labels_of
+from gridpact.simulation.reports.page.elements import member_link, saved_table
+from gridpact.simulation.reports.totals import (
+    Account,
+    accounts_of,
+    all_accounts,
+    as_shown,
+    bill_digits,
+    totals_of,
+)
+from gridpact.simulation.reports.winners import change_class
+
+MEMBER = "Member"
+ENERGIES = ("Bought", "Sold", "From grid", "To grid")
+"""In kWh."""
+SUMS, FEES = ("Difference", "Bill", "Without market"), "Network fees"
+"""In the scenario's currency; a market's own sum comes after them, where it is not zero."""
+
+
+def bills_table(result: RunResult, words: str, pages: Mapping[str, str], own: str) -> Html:
+    """Write the table with the words before it, and its CSV.
+
+    The column of what the market alone charges, such as lost deposits, is headed `own`.
+    """
+    currency = result.scenario.currency
+    accounts, everybody = accounts_of(result), all_accounts(result)
+    lost = everybody.lost_deposits_nano != 0
+    digits, estimated = bill_digits(result), estimates_by_member(result)
+    labels = labels_of(result)
+    rows = (
+        _row(
+            _name(each.participant_id, pages, labels),
+            each,
+            digits,
+            lost=lost,
+            estimated=each.participant_id in estimated,
+        )
+        for each in accounts
+    )
+    if not accounts:
+        return tag("p", "There are no bills.")
+    return joined(
+        tag("p", words),
+        tag("p", _notes(result), class_="note"),
+        _search(len(accounts)),
+        tag(
+            "div",
+            tag(
+                "table",
+                tag("thead", tag("tr", *_headings(currency, own if lost else ""))),
+                tag("tbody", *rows),
+                tag(
+                    "tfoot",
+                    _row(
+                        tag("td", "All members", data_value=""),
+                        everybody,
+                        digits,
+                        lost=lost,
+                        estimated=bool(estimated),
+                    ),
+                ),
+                class_="bills",
+                id="bills-by-member",
+            ),
+            class_="scroll",
+            tabindex="0",
+            role="region",
+            aria_label="Bills by member",
+        ),
+        saved_table(result, BILLS),
+        tag("p", "In German or French Excel open bills.xlsx, not the CSV.", class_="note"),
+    )
+
+
+def _search(count: int) -> Html:
+    """Make a field that the page's script shows: without it nothing would happen."""
+    field = Html(
+        '<input type="search" autocomplete="off" spellcheck="false" '
+        'aria-controls="bills-by-member">'
+    )
+    found = tag("output", "", data_all=counted(count, "member"))
+    return tag("p", tag("label", "Find a member ", field), found, class_="search", hidden=True)
+
+
+def _notes(result: RunResult) -> str:
+    """Explain signs, marks and rounding of the amounts."""
+    notes = "Minus: the member pays. Plus: the member is paid."
+    curtailed_wh = totals_of(result).curtailed_wh
+    if curtailed_wh:
+        notes += (
+            f" The {energy_text(curtailed_wh)} that the grid could not carry stand on the "
+            "bills of seller and buyer as not delivered, without an amount."
+        )
+    if result.estimated:
+        notes += f" {MARK_EXPLAINED}"
+    if result.credits:
+        notes += " Corrections are included; the bills as issued are under Corrections."
+    return f"{notes} Amounts are rounded one by one, so a column may differ from its sum."
+
+
+def _headings(currency: str, own: str) -> list[Html]:
+    amounts = (*SUMS, FEES, *([own] if own else []))
+    return [
+        _heading(MEMBER, ""),
+        *(_heading(name, currency) for name in amounts),
+        *(_heading(name, "kWh") for name in ENERGIES),
+    ]
+
+
+def _heading(title: str, unit: str) -> Html:
+    return tag(
+        "th",
+        tag("button", title, type="button"),
+        tag("small", unit),
+        scope="col",
+        data_order="number" if unit else "text",
+    )
+
+
+def _name(participant: str, pages: Mapping[str, str], labels: Mapping[str, str]) -> Html:
+    """Name a member, with its id below a label; the page's search looks for both."""
+    link = member_link(participant, pages, labels)
+    if participant not in labels:
+        return tag("td", link, data_value=participant)
+    found = f"{labels[participant]} {participant}"
+    return tag("td", link, tag("small", participant), data_value=found)
+
+
+def _row(
+    name: Html,
+    account: Account,
+    digits: int,
+    *,
+    lost: bool,
+    estimated: bool,
+) -> Html:
+    energies = (
+        account.bought_wh,
+        account.sold_wh,
+        account.grid_import_wh,
+        account.grid_export_wh,
+    )
+    shown = as_shown(account, digits)
+    difference = money_fixed(shown.difference_nano, digits, signed=True)
+    total = money_fixed(shown.total_nano, digits)
+    others = ("baseline_nano", "fees_nano", *(["lost_deposits_nano"] if lost else []))
+    return tag(
+        "tr",
+        name,
+        _amount(account.difference_nano, difference, change_class(account.difference_nano)),
+        _amount(account.total_nano, marked(total, estimated=estimated)),
+        *(
+            _amount(getattr(account, name), money_fixed(getattr(shown, name), digits))
+            for name in others
+        ),
+        *(tag("td", kwh_text(energy, 2), data_value=str(energy)) for energy in energies),
+    )
+
+
+def _amount(nano: int, shown: str, colour: str | bool = False) -> Html:
+    """Write an amount rounded, with its last digit as a tooltip."""
+    return tag("td", shown, data_value=str(nano), title=money_exact(nano), class_=colour)

@@ -1,0 +1,64 @@
+"""The part of the page about certificates: when generation and use meet, by hour of the day."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from gridpact.core.text.amounts import kwh_text, money_with_code, real_text
+from gridpact.core.text.markup import joined, tag
+from gridpact.core.text.times import zone_of
+from gridpact.ledger.certificates.hourly_matching import matched_by
+from gridpact.simulation.reports.export.carbon_columns import USES
+from gridpact.simulation.reports.facts import certificates_sentence
+from gridpact.simulation.reports.page.elements import Heading, Section, saved_table, wide_table
+
+if TYPE_CHECKING:
+    from gridpact.core.model import RunResult
+
+# Four columns fit a phone.
+HEADINGS = (
+    Heading("Hour", holds="time"),
+    Heading("Generated", "kWh"),
+    Heading("Retired", "kWh"),
+    Heading("Matched", "%"),
+)
+
+
+def certificates_section(result: RunResult) -> Section | None:
+    """Show what was generated, retired and matched in each hour; None without certificates."""
+    found = result.certificates
+    if found is None:
+        return None
+    zone = zone_of(result.scenario.time_zone)
+
+    def hour_of(start_s: int) -> int:
+        return datetime.fromtimestamp(start_s, zone).hour
+
+    generated_wh: Counter[int] = Counter()
+    for slot in result.slots:
+        generated_wh[hour_of(slot.slot.start_s)] += slot.pv_wh
+    rows = (
+        (
+            f"{hour:02d}:00",
+            kwh_text(generated_wh[hour], 1),
+            kwh_text(one.retired_wh, 1),
+            "" if one.permille is None else real_text(one.permille / 10, 1),
+        )
+        for hour, one in sorted(matched_by((each.use for each in found.uses), hour_of).items())
+    )
+    sold = money_with_code(found.turnover_nano, result.scenario.currency)
+    body = joined(
+        tag("p", f"{certificates_sentence(found)}. By hour of the day, over all days:"),
+        wide_table("Certificates by hour of the day", HEADINGS, rows),
+        tag(
+            "p",
+            f"On the order book members paid each other {sold} for certificates, which is on no "
+            "bill: it was booked on their accounts.",
+        )
+        if found.turnover_nano
+        else "",
+        saved_table(result, USES),
+    )
+    return Section("certificates", "Certificates", body)

@@ -1,0 +1,129 @@
+"""The part of the page about bills that were corrected after they had been issued."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from gridpact.core.model import BillLine, CreditResult, LineKind, RunResult
+from gridpact.core.text.amounts import (
+    kwh_text,
+    money_digits,
+    money_text,
+    price_text,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import start_text, zone_of
+from gridpact.simulation.reports.export.bill_columns import CREDIT_NOTES
+from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.names import labels_of, member_name
+from gridpact.simulation.reports.page.elements import (
+    Heading,
+    Section,
+    rest_note,
+    saved_table,
+    wide_table,
+)
+from gridpact.simulation.reports.physics import credits_sentence
+
+NOTES_SHOWN = 100
+OPENED_MAX = 5
+"""Credit notes whose lines can be unfolded on the page."""
+LINES_SHOWN = 40
+
+KIND_TEXTS = {
+    LineKind.GRID_IMPORT: "from the grid",
+    LineKind.GRID_EXPORT: "to the grid",
+    LineKind.UNDELIVERABLE: "not delivered",
+}
+"""Of those that say more in other words than their names do."""
+
+
+def corrections_section(result: RunResult) -> Section | None:
+    """Show old total, change and new total of each corrected bill; None without any."""
+    if not result.credits:
+        return None
+    headings, rows = corrected_bills(result, labels_of(result))
+    has_premiums = result.certificates is not None and result.certificates.premiums_nano
+    premiums = ", or premiums for certificates were paid" if has_premiums else ""
+    body = joined(
+        tag(
+            "p",
+            f"{credits_sentence(result)}: {market_report(result).corrected}{premiums}. "
+            "The bill itself stays as it was; a credit note says what changes.",
+        ),
+        wide_table("Credit notes", headings, rows[:NOTES_SHOWN]),
+        rest_note(NOTES_SHOWN, len(result.credits)),
+        saved_table(result, CREDIT_NOTES),
+        *(_lines(each, result) for each in result.credits[:OPENED_MAX] if each.lines),
+        rest_note(OPENED_MAX, len(result.credits), "tables/bill_lines.parquet has all lines"),
+    )
+    return Section("corrections", "Corrections", body)
+
+
+def corrected_bills(
+    result: RunResult, labels: Mapping[str, str]
+) -> tuple[list[Heading], list[tuple[str, ...]]]:
+    """Return a row for each credit note: the bill as issued, what changed, and the new total."""
+    totals = [(each.note.billed_nano, each.note.change.total_nano) for each in result.credits]
+    digits = money_digits(nano for pair in totals for nano in pair)
+    rows: list[tuple[str, ...]] = [
+        (
+            member_name(each.participant_id, labels),
+            each.day,
+            money_text(billed_nano, digits),
+            money_text(change_nano, digits, signed=True),
+            money_text(billed_nano + change_nano, digits),
+        )
+        for each, (billed_nano, change_nano) in zip(result.credits, totals, strict=True)
+    ]
+    amounts = ("Bill as issued", "Change", "New total")
+    headings = [Heading("Member", holds="words"), Heading("Day", holds="time")]
+    return headings + [Heading(name, result.scenario.currency) for name in amounts], rows
+
+
+def _lines(credit: CreditResult, result: RunResult) -> Html:
+    """List the lines of a credit note, folded."""
+    currency = result.scenario.currency
+    headings = (
+        Heading("Slot", holds="time"),
+        Heading("Line", holds="words"),
+        Heading("From", holds="words"),
+        Heading("Energy", "kWh"),
+        Heading("Price", f"{currency}/kWh"),
+        Heading("Amount", currency),
+    )
+    zone = zone_of(result.scenario.time_zone)
+    rows = (
+        (
+            start_text(line.slot_start_s, zone),
+            line_text(line),
+            line.reference,
+            kwh_text(line.energy_wh, 3),
+            _price(line),
+            money_text(line.amount_nano, 4, signed=True),
+        )
+        for line in credit.lines[:LINES_SHOWN]
+    )
+    label = f"Lines of {credit.participant_id}, {credit.day}"
+    return tag(
+        "details",
+        tag("summary", label),
+        wide_table(label, headings, rows),
+        rest_note(LINES_SHOWN, len(credit.lines), "tables/bill_lines.parquet has all"),
+    )
+
+
+def line_text(line: BillLine) -> str:
+    """Say what a line charges or credits, and whether it takes one back or replaces it."""
+    name = KIND_TEXTS.get(line.kind, line.kind.name.lower().replace("_", " "))
+    if line.correction == 0:
+        return name
+    return f"{name}, taken back" if line.correction < 0 else f"{name}, corrected"
+
+
+def _price(line: BillLine) -> str:
+    """Return half the sum of the two quotes; energy that was not delivered has no price."""
+    if line.kind in (LineKind.UNDELIVERABLE, LineKind.LOST_DEPOSIT, LineKind.TRANSFER):
+        return ""
+    doubled = line.price_sum_micro_per_kwh
+    return price_text(doubled // 2) + ("5" if doubled % 2 else "")

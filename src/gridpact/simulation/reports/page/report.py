@@ -1,0 +1,93 @@
+"""The report: one page that needs no network, for a reader who has never seen the program."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from types import MappingProxyType
+
+from gridpact.core.files import write_atomically
+from gridpact.core.model import RunResult
+from gridpact.core.text.markup import joined, tag
+from gridpact.core.text.times import days_text
+from gridpact.simulation.reports.market import MarketReport, market_report
+from gridpact.simulation.reports.page.allowance_section import allowances_section
+from gridpact.simulation.reports.page.carbon_section import carbon_section
+from gridpact.simulation.reports.page.certificate_section import certificates_section
+from gridpact.simulation.reports.page.corrections_section import corrections_section
+from gridpact.simulation.reports.page.document import document
+from gridpact.simulation.reports.page.elements import Section, fact_list
+from gridpact.simulation.reports.page.forecast_section import forecasts_section
+from gridpact.simulation.reports.page.grid_section import grid_section
+from gridpact.simulation.reports.page.household_section import homes_section
+from gridpact.simulation.reports.page.market_figures import energy_figure
+from gridpact.simulation.reports.page.score_section import score_sections
+from gridpact.simulation.reports.page.sections import (
+    bills_section,
+    energy_section,
+    ledger_section,
+    method_section,
+    opening,
+)
+from gridpact.simulation.reports.timeline import Timeline, timeline_of
+
+NO_PAGES: Mapping[str, str] = MappingProxyType({})
+
+
+def write_report(result: RunResult, path: Path, pages: Mapping[str, str] = NO_PAGES) -> None:
+    """Write the page of a run.
+
+    Members are links where `pages` has the address of theirs.
+
+    Raises:
+        StoreError: the disk refused; what was at `path` before is still there.
+    """
+    write_atomically(path, report_page(result, pages).encode(errors="replace"))
+
+
+def report_page(result: RunResult, pages: Mapping[str, str] = NO_PAGES) -> str:
+    """Return the page as text."""
+    market, timeline = market_report(result), timeline_of(result)
+    bills = bills_section(result, market, pages)
+    over_time = [
+        *market.sections(timeline),
+        energy_section(
+            result,
+            market,
+            energy_figure(result, timeline, market.consumption, market.generation),
+        ),
+    ]
+    folded = [
+        *market.details(timeline),
+        *score_sections(result),
+        *_background(result, market, timeline),
+    ]
+    parts = [bills, *over_time, *folded]
+    body = joined(
+        opening(result, market, pages, parts),
+        tag(
+            "main",
+            bills.html,
+            fact_list(market.amounts()),
+            *(each.html for each in over_time),
+            *(each.folded for each in folded),
+        ),
+    )
+    figures = [figure for each in parts for figure in each.figures]
+    return document(f"{result.scenario.name}, {days_text(result)}", body, figures)
+
+
+def _background(result: RunResult, market: MarketReport, timeline: Timeline) -> list[Section]:
+    """Write what stands behind the bills, as far as there is something to say about it."""
+    found = (
+        grid_section(result, timeline),
+        homes_section(result, timeline),
+        carbon_section(result, timeline),
+        certificates_section(result),
+        allowances_section(result),
+        forecasts_section(result),
+        corrections_section(result),
+        ledger_section(result, market),
+        method_section(result, market),
+    )
+    return [section for section in found if section is not None]

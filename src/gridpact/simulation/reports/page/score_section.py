@@ -1,0 +1,83 @@
+"""The parts of the page about members' credit and what votes follow from it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.text.markup import joined, tag
+from gridpact.ledger.settlement.score_parts import POINT_MICRO
+from gridpact.simulation.reports.export.tables import csv_text
+from gridpact.simulation.reports.names import labels_of, member_name
+from gridpact.simulation.reports.page.elements import Heading, Section, plotted, wide_table
+from gridpact.simulation.reports.page.plots import Figure, frame, title
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.core.model import RoundScores, RunResult
+
+DRAWN_MAX = 6
+"""Members with most and with least credit at the end; the CSV has all."""
+
+
+def score_sections(result: RunResult) -> list[Section]:
+    """Write credit over time, and voting weights where they follow it; nothing without scores."""
+    if not result.scores or not result.scores[-1].credit_micro:
+        return []
+    words = (
+        "Credit rises with contracts that are kept and falls with others, at the end of each "
+        "billing day."
+    )
+    figure = credit_figure(result.scores, labels_of(result))
+    sections = [plotted("credit", "Credit", words, figure, result.scenario.name)]
+    return [*sections, _weights(result)] if result.scores[-1].weights else sections
+
+
+def _weights(result: RunResult) -> Section:
+    """Write who decides with which weight after each billing day."""
+    names, labels = sorted(result.scores[-1].weights), labels_of(result)
+    headings = [Heading("After", holds="time")]
+    headings += [Heading(member_name(name, labels)) for name in names]
+    rows = [
+        (each.day, *(str(each.weights.get(name, 1)) for name in names)) for each in result.scores
+    ]
+    words = (
+        "Members decide what is on the ledger. Who has a higher score gets more weight: credit, "
+        "energy delivered and the other parts of the score together."
+    )
+    table = wide_table("Voting weights", headings, rows)
+    return Section("weights", "Voting weights", joined(tag("p", words), table))
+
+
+def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> Figure:
+    """Draw the credit of a few members after each round."""
+    last = scores[-1].credit_micro
+    order = sorted(last, key=lambda name: (-last[name], name))
+    shown = order if len(order) <= DRAWN_MAX else order[: DRAWN_MAX // 2] + order[-DRAWN_MAX // 2 :]
+    days = [each.day for each in scores]
+    layout = frame()
+    layout["xaxis"] |= {"type": "category", "title": title("billing day")}
+    layout["yaxis"] |= {"title": title("points"), "range": [0, 100]}
+    data = [
+        {
+            "type": "scatter",
+            "mode": "lines+markers",
+            "name": labels.get(name, name),
+            "x": days,
+            "y": [each.credit_micro.get(name, 0) / POINT_MICRO for each in scores],
+            "hovertemplate": "%{y:.1f} points",
+        }
+        for name in shown
+    ]
+    rows: list[list[int | float | str]] = [
+        [each.day, name, each.credit_micro[name], each.score_micro[name]]
+        for each in scores
+        for name in sorted(each.credit_micro)
+    ]
+    return Figure(
+        name="credit",
+        label="Credit of members after each billing day",
+        data=data,
+        layout=layout,
+        csv=csv_text(["day", "participant", "credit_micro", "score_micro"], rows),
+    )

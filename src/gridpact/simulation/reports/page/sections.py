@@ -1,0 +1,192 @@
+"""The parts of the page, top to bottom: each begins with what it shows, in a sentence."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from gridpact.core.model import AccountMode, RunResult
+from gridpact.core.text.amounts import (
+    count_text,
+    energy_text,
+    fixed,
+    kwh_text,
+    money_exact,
+    seconds_text,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.times import days_text, lengths_text
+from gridpact.core.version import __version__
+from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
+from gridpact.simulation.reports.market import MarketReport
+from gridpact.simulation.reports.names import labels_of
+from gridpact.simulation.reports.page.bill_table import bills_table
+from gridpact.simulation.reports.page.elements import (
+    Section,
+    command_list,
+    pairs,
+    plotted,
+    small_table,
+)
+from gridpact.simulation.reports.page.plots import Figure
+from gridpact.simulation.reports.totals import Totals, bill_digits, only_connections, verdict_text
+from gridpact.simulation.reports.winners import winners_lists
+
+SHOWN_S = 0.0005
+"""What took less would read as 0 ms."""
+
+
+def opening(
+    result: RunResult, market: MarketReport, pages: Mapping[str, str], parts: Sequence[Section]
+) -> Html:
+    """Write what a reader sees first: who gained and who lost, and the amounts behind it."""
+    scenario = result.scenario
+    links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
+    gains_nano = market.gains_nano()
+    brought = tag("p", market.headline(), class_="lead brought") if gains_nano else Html()
+    return tag(
+        "header",
+        tag(
+            "div",
+            tag("strong", "gridpact"),
+            tag("span", f"{scenario.name} \N{MIDDLE DOT} {days_text(result)}"),
+            class_="masthead",
+        ),
+        tag("h1", market.winners() or market.headline()),
+        brought,
+        tag("p", market.lead(), class_="lead"),
+        winners_lists(gains_nano, pages, labels_of(result), bill_digits(result))
+        if gains_nano
+        else Html(),
+        tag("nav", *links, aria_label="Parts of this page"),
+    )
+
+
+def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> Section:
+    """Show consumption, generation and exchange with the grid over time."""
+    totals = market.totals
+    words = f"Members consumed {kwh_text(totals.load_wh)} kWh"
+    if only_connections(result.scenario.members):
+        words = (
+            f"Members took {kwh_text(totals.load_wh)} kWh from the line and fed in "
+            f"{kwh_text(totals.pv_wh)} kWh"
+        )
+    elif totals.pv_wh:
+        words += f"; their {market.generation} gave {kwh_text(totals.pv_wh)} kWh"
+    words += ". "
+    words += _exchange(totals)
+    if totals.stored_wh:
+        more = "took in" if totals.stored_wh > 0 else "gave back"
+        words += f" Batteries {more} {energy_text(abs(totals.stored_wh))} more than they "
+        words += "gave back." if totals.stored_wh > 0 else "took in."
+    if totals.spilled_wh:
+        words += (
+            f" {energy_text(totals.spilled_wh)} of sun were not fed in: the lines could not carry "
+            "them, or export was limited."
+        )
+    return plotted("energy", "Energy", words, figure, result.scenario.name)
+
+
+def _exchange(totals: Totals) -> str:
+    """Say what came from the grid and went to it."""
+    taken = f"took {kwh_text(totals.grid_import_wh)} kWh from the grid"
+    fed = f"fed {kwh_text(totals.grid_export_wh)} kWh into it"
+    who = "Beyond their trades they" if totals.traded_wh else "They"
+    return f"{who} {taken} and {fed}." if totals.grid_export_wh else f"{who} {taken}."
+
+
+def bills_section(result: RunResult, market: MarketReport, pages: Mapping[str, str]) -> Section:
+    """Write who paid and got what."""
+    return Section("bills", "Bills", bills_table(result, market.bills_text(), pages, market.lost))
+
+
+def ledger_section(result: RunResult, market: MarketReport) -> Section:
+    """Show what the ledger holds, and how to check it."""
+    ledger, currency = result.ledger, result.scenario.currency
+    kept = {
+        "Blocks": count_text(ledger.height),
+        "Record hash": tag("code", ledger.record_hash),
+        "State root": tag("code", ledger.state_root),
+        "Market state root": tag("code", ledger.market_state_root),
+    }
+    facts = {
+        "Transactions": count_text(ledger.transactions),
+        **(kept if ledger.path is not None else {}),
+        "Energy residual": f"{count_text(result.energy_residual_wh)} Wh",
+        "Money residual": f"{count_text(result.money_residual_nano)} nano-{currency}",
+    }
+    receipts = sorted(result.receipts.items())
+    sizes = sorted(result.sizes.items())
+    checks = command_list((each.purpose, each.line) for each in checking_commands(result))
+    signed = (
+        f"Every {market.placed}, reading and payment is a signed transaction in a chain of blocks. "
+        "Whoever has the record hash can check all of it and need not trust the operator."
+    )
+    body = joined(
+        tag("p", NO_LEDGER if ledger.path is None else signed),
+        pairs(facts),
+        Html() if ledger.path is None else joined(tag("h3", "Check it"), checks),
+        tag(
+            "div",
+            small_table(
+                "Transactions by verdict",
+                ((verdict_text(name), count_text(count)) for name, count in receipts),
+            ),
+            small_table(
+                f"System accounts, {currency}",
+                ((name, money_exact(nano)) for name, nano in sorted(result.system_nano.items())),
+            ),
+            small_table("Size, MB", ((name, fixed(size, 1_000_000, 2)) for name, size in sizes)),
+            class_="columns",
+        ),
+        _deposits(result),
+    )
+    return Section("ledger", "Ledger", body)
+
+
+def _deposits(result: RunResult) -> Html:
+    """Explain the balance of the bank, which looks like money that somebody paid."""
+    accounts = [member.account for member in result.scenario.members]
+    if not any(account.deposit_micro for account in accounts):
+        return Html()
+    words = "bank: the deposits that members' accounts begin with, as a minus. They are on no bill."
+    if all(account.mode is AccountMode.POSTPAID for account in accounts):
+        words += " These members pay afterwards, so nobody paid or owes them."
+    return tag("p", words, class_="note")
+
+
+def method_section(result: RunResult, market: MarketReport) -> Section:
+    """Name scenario, software and sources, and explain words."""
+    scenario = result.scenario
+    facts = {
+        "Scenario": f"{scenario.name}, seed {scenario.seed}",
+        "Days": f"{days_text(result)}, {scenario.time_zone}",
+        "Slots": f"{count_text(len(result.slots))} {lengths_text(result)}",
+        "Market": scenario.market_id,
+        "Rules": market.rules,
+        "Currency": scenario.currency,
+        "Network": scenario.network.reference if scenario.network else "none",
+        "Engine": result.engine,
+        "Sources": joined(*(tag("div", tag("code", source)) for source in result.sources))
+        or "none",
+        "Software": f"gridpact {__version__}",
+        "Time": ", ".join(
+            f"{name} {seconds_text(seconds)}"
+            for name, seconds in result.timings_s.items()
+            if seconds >= SHOWN_S
+        ),
+    }
+    words = market.words() | {
+        "Residual": "What is left when everything that must cancel out is added up: metered "
+        "energy against bills, and all accounts against each other.",
+        "Amounts": "Whole nano-currency on the ledger, rounded on this page only; the CSV files "
+        "are exact.",
+    }
+    remarks = [tag("li", remark) for remark in result.remarks]
+    body = joined(
+        pairs(facts),
+        tag("h3", "Mended in the data, left out of the day") if remarks else Html(),
+        tag("ul", *remarks, class_="remarks") if remarks else Html(),
+        tag("h3", "What the words mean"),
+        pairs(words),
+    )
+    return Section("method", "How it was computed", body)

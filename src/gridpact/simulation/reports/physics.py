@@ -1,0 +1,276 @@
+"""What network, homes, forecasts and carbon came to over a run, in numbers and sentences."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import isnan
+
+import polars as pl
+
+from gridpact.core.model import Forecasting, RunResult
+from gridpact.core.model.grid import LimitKind, Violation
+from gridpact.core.text.amounts import NO_BREAK, counted, energy_text, fixed, real_text
+from gridpact.simulation.reports.export.carbon_columns import (
+    CARBON_SLOTS,
+    CARBON_STATEMENTS,
+    CONTRACTUAL,
+)
+from gridpact.simulation.reports.export.columns import BRANCHES, BUSES, CUTS, GRID_SLOTS, VIOLATIONS
+from gridpact.simulation.reports.export.tables import START, frame_of
+from gridpact.simulation.reports.timeline import LOADING
+
+NOMINAL_PU = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class GridTotals:
+    """The network over all slots; numbers are None when nothing is known about them."""
+
+    slots: int
+    converged_slots: int
+    vm_min_pu: float | None
+    vm_max_pu: float | None
+    loading_max_percent: float | None
+    loading_max_branch: str
+    losses_wh: float | None
+    from_outside_wh: float | None
+    """+ = into the network."""
+    curtailed_wh: int
+    cuts: int
+    most_cut_at: str
+    """Branch or bus that took most; empty without a cut."""
+    violations: int
+    violated_slots: int
+    """Slots with one of them, those without a solution left out."""
+
+
+def grid_totals(result: RunResult) -> GridTotals | None:
+    """Return sums and extremes over all slots; None without a network."""
+    if result.grid is None:
+        return None
+    slots, cuts = frame_of(result, GRID_SLOTS), frame_of(result, CUTS)
+    taken = cuts.group_by("bound_by").agg(pl.col("curtailed_wh").sum())
+    most_cut = taken.sort("curtailed_wh", "bound_by", descending=[True, False])["bound_by"]
+    fullest = slots.drop_nulls(LOADING).sort(LOADING, descending=True, maintain_order=True)
+    broken = frame_of(result, VIOLATIONS).filter(pl.col("kind") != "collapse")
+    known = slots.select(
+        pl.col("vm_min_pu").count().alias("converged_slots"),
+        pl.col("vm_min_pu").min(),
+        pl.col("vm_max_pu").max(),
+        pl.col("curtailed_wh", "violations").sum(),
+    )
+    return GridTotals(
+        **known.row(0, named=True),
+        slots=len(slots),
+        loading_max_percent=next(iter(fullest[LOADING]), None),
+        loading_max_branch=next(iter(fullest["loading_max_branch"]), ""),
+        losses_wh=_sum(slots["losses_wh"]),
+        from_outside_wh=_sum(slots["from_outside_wh"]),
+        cuts=len(cuts),
+        most_cut_at=next(iter(most_cut), ""),
+        violated_slots=broken[START].n_unique(),
+    )
+
+
+def _sum(values: pl.Series) -> float | None:
+    """Add up in the order of time, so that the last digit is the same on every machine."""
+    return sum(values.drop_nulls().to_list()) if values.count() else None
+
+
+def grid_sentence(result: RunResult) -> str:
+    """Say whether the network carried the trades; empty without a network."""
+    totals = grid_totals(result)
+    if totals is None:
+        return ""
+    if not totals.converged_slots:
+        return "The power flow found no solution in any slot, so nothing is known about the lines."
+    words = [_carried(result, totals), _unsolved(totals), _broken(totals)]
+    return " ".join(word for word in words if word)
+
+
+def _carried(result: RunResult, totals: GridTotals) -> str:
+    loading = (
+        f"the highest loading was {real_text(totals.loading_max_percent, 1)}{NO_BREAK}%, "
+        f"at {totals.loading_max_branch}"
+        if totals.loading_max_percent is not None
+        else "no rating of a line is known"
+    )
+    if totals.cuts or totals.curtailed_wh:
+        at = f", most at {totals.most_cut_at}" if totals.most_cut_at else ""
+        return (
+            f"The grid could not carry {counted(totals.cuts, 'trade')} in full: "
+            f"{energy_text(totals.curtailed_wh)} were curtailed{at}."
+        )
+    if any(slot.state.trades for slot in result.slots):
+        return f"The lines carried every trade; {loading}."
+    return f"{loading[0].upper()}{loading[1:]}."
+
+
+def _unsolved(totals: GridTotals) -> str:
+    missing = totals.slots - totals.converged_slots
+    if not missing:
+        return ""
+    return f"In {counted(missing, 'slot')} the power flow found no solution."
+
+
+def _broken(totals: GridTotals) -> str:
+    if not totals.violated_slots:
+        return ""
+    slots = counted(totals.violated_slots, "slot")
+    return f"In {slots} a limit was broken that curtailing trades could not mend."
+
+
+def violation_text(violation: Violation) -> str:
+    """Write a broken limit in words, without its slot."""
+    if violation.kind == LimitKind.COLLAPSE:
+        at = f" near {violation.element}" if violation.element else ""
+        return f"no solution: the grid cannot carry the load{at}"
+    if violation.kind == LimitKind.LOADING:
+        return (
+            f"{violation.element} carries {real_text(violation.value, 1)}{NO_BREAK}%, "
+            f"above {real_text(violation.limit, 1)}{NO_BREAK}%"
+        )
+    side = "below" if violation.kind == LimitKind.UNDERVOLTAGE else "above"
+    return (
+        f"{violation.element} has {real_text(violation.value, 4)}{NO_BREAK}pu, "
+        f"{side} {real_text(violation.limit, 4)}{NO_BREAK}pu"
+    )
+
+
+def fullest_branches(result: RunResult, count: int) -> list[tuple[str, float]]:
+    """Return those loaded most, of those whose rating is known, with their highest loading."""
+    rated = frame_of(result, BRANCHES).drop_nulls()
+    return rated.sort(LOADING, "branch", descending=[True, False]).head(count).rows()
+
+
+def farthest_buses(result: RunResult, count: int) -> list[tuple[str, float, float]]:
+    """Return those whose voltage went furthest from nominal, with its lowest and highest value."""
+    ends = (pl.col("vm_min_pu", "vm_max_pu") - NOMINAL_PU).abs()
+    live = frame_of(result, BUSES).drop_nulls()
+    return live.sort(-pl.max_horizontal(ends), "bus").head(count).rows()
+
+
+def forecast_sentence(result: RunResult) -> str:
+    """Say how good the forecasts were; empty when nothing was compared."""
+    errors = result.forecast
+    if not errors.values:
+        return ""
+    words = (
+        "On average a member's forecast missed the energy of a slot by "
+        f"{real_text(errors.mae_wh, 0)}{NO_BREAK}Wh"
+    )
+    yardstick = "by taking the same slot of an earlier day"
+    if isnan(errors.skill):
+        return f"{words}; {yardstick} there would have been no miss."
+    percent = f"{real_text(abs(100 * errors.skill), 1)}{NO_BREAK}%"
+    if percent == f"0.0{NO_BREAK}%":
+        same = (
+            ", which is how it was made"
+            if result.scenario.forecasting == Forecasting.SEASONAL_NAIVE
+            else ""
+        )
+        return f"{words}, as much as {yardstick}{same}."
+    return f"{words}, {percent} {'less' if errors.skill > 0 else 'more'} than {yardstick}."
+
+
+def credits_sentence(result: RunResult) -> str:
+    """Say how many bills were corrected after they were issued; empty when none was."""
+    if not result.credits:
+        return ""
+    members = {each.participant_id for each in result.credits}
+    return (
+        f"{counted(len(result.credits), 'bill')} of {counted(len(members), 'member')} "
+        f"{'was' if len(result.credits) == 1 else 'were'} corrected after "
+        f"{'it was' if len(result.credits) == 1 else 'they were'} issued"
+    )
+
+
+def shortfalls_text(result: RunResult) -> str:
+    """Say how often energy that was due in a home was missing."""
+    count = sum(len(home.shortfalls) for home in result.homes)
+    return counted(count, "shortfall") if count else "nothing was short"
+
+
+@dataclass(frozen=True, slots=True)
+class CarbonTotals:
+    """Sums over all slots with carbon, in whole Wh and micrograms."""
+
+    slots: int
+    """With carbon."""
+    imported_wh: int
+    generated_wh: int
+    load_wh: int
+    lost_wh: int
+    exported_wh: int
+    imported_ug: int
+    """Emitted beyond the external grids."""
+    generated_ug: int
+    """Emitted by members' plants."""
+    load_ug: int
+    """Physical: of what members used."""
+    lost_ug: int
+    stored_ug: int
+    """Charged less discharged."""
+    exported_ug: int
+    residual_ug: int
+    """Of slots, statements and storages: 0."""
+    contractual_bought_wh: int
+    contractual_bought_ug: int
+    """Of energy bought of members, by contract."""
+    contractual_supplied_wh: int
+    contractual_supplied_ug: int
+    """Of energy bought outside, as its supplier states it."""
+
+
+def carbon_sentence(totals: CarbonTotals) -> str:
+    """Say what members' use emitted, by power flow and by contract."""
+    gone = f"losses {mass_text(totals.lost_ug)}, exported {mass_text(totals.exported_ug)}"
+    if totals.stored_ug:
+        gone += f", stored {mass_text(totals.stored_ug)}"
+    contractual_ug = totals.contractual_bought_ug + totals.contractual_supplied_ug
+    stated = totals.contractual_bought_wh + totals.contractual_supplied_wh > 0
+    by_contract = f"; by contract {mass_text(contractual_ug)}" if stated else ""
+    return (
+        f"by power flow {mass_text(totals.load_ug)} in what members used "
+        f"({intensity_text(totals.load_ug, totals.load_wh)}), {gone}{by_contract}"
+    )
+
+
+def mass_text(carbon_ug: int) -> str:
+    """Write a mass of carbon.
+
+    >>> mass_text(170_234_576_449).split(), mass_text(5_400_000).split()
+    (['170.23', 'kg'], ['5.40', 'g'])
+    """
+    unit, name = (10**9, "kg") if abs(carbon_ug) >= 10**9 else (10**6, "g")
+    return f"{fixed(carbon_ug, unit, 2)}{NO_BREAK}{name}"
+
+
+def intensity_text(carbon_ug: int, energy_wh: int) -> str:
+    """Divide carbon by energy, in g/kWh; a dash without energy.
+
+    >>> intensity_text(527_000_000, 1_000)
+    '527 g/kWh'
+    """
+    if energy_wh == 0:
+        return "-"
+    return f"{fixed(carbon_ug, energy_wh * 1000, 0)} g/kWh"
+
+
+def carbon_totals(result: RunResult) -> CarbonTotals | None:
+    """Add up all slots; None when no carbon was asked for."""
+    if result.carbon is None:
+        return None
+    slots = frame_of(result, CARBON_SLOTS)
+    stated = frame_of(result, CARBON_STATEMENTS).select(CONTRACTUAL.split()).sum()
+    sums = slots.select(
+        pl.col("imported_wh", "generated_wh", "load_wh", "lost_wh", "exported_wh").sum(),
+        pl.col("imported_ug", "generated_ug", "load_ug", "lost_ug", "exported_ug").sum(),
+        stored_ug=pl.col("charged_ug").sum() - pl.col("discharged_ug").sum(),
+    )
+    return CarbonTotals(
+        slots=len(slots),
+        residual_ug=result.carbon.residual_ug,
+        **sums.row(0, named=True),
+        **stated.select(pl.all().name.prefix("contractual_")).row(0, named=True),
+    )

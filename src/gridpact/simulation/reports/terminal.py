@@ -1,0 +1,169 @@
+"""What `gridpact run` prints at its end: who gained, the facts, what to know, what to do next."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from rich.table import Table
+from rich.text import Text
+
+from gridpact.core.model import RunResult, SlotResult
+from gridpact.core.text.amounts import MINUS, NO_BREAK, count_text, kwh_text, mean_price_text
+from gridpact.core.text.markup import text_of
+from gridpact.core.text.times import start_text, zone_of
+from gridpact.simulation.reports.commands import PROGRAM, checking_commands
+from gridpact.simulation.reports.facts import DOT, facts_of, heading_of
+from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.names import labels_of
+from gridpact.simulation.reports.winners import ends_text, sides_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
+
+
+GAP = 2
+"""Between two columns."""
+NARROWEST = 10
+"""Columns that words beside a label have at least."""
+REMARKS_SHOWN = 5
+"""The page has all."""
+_ASCII = str.maketrans({MINUS: "-", NO_BREAK: " ", DOT: "-"})
+"""For terminals that know nothing else."""
+_UNICODE = str.maketrans({NO_BREAK: " "})
+
+
+@dataclass(frozen=True, slots=True)
+class RunTable:
+    """The summary of a run, which rich prints at any width.
+
+    Commands stay copyable: they break between words only, never inside a hash; where one is wider
+    than the terminal, print with `crop=False`.
+    """
+
+    result: RunResult
+    report_path: Path | None = None
+    program: str = PROGRAM
+
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
+        """Print everything."""
+        result, paper = self.result, Paper(console, options.max_width, options.encoding)
+        market = market_report(result)
+        gains_nano = market.gains_nano()
+        yield Text()
+        if gains_nano:
+            yield paper.text(text_of(market.winners()), "bold")
+            yield from map(paper.text, ends_text(gains_nano, labels_of(result), market.currency))
+        if sides_of(gains_nano.values()).lost:
+            yield paper.text(market.bills_text())
+        yield paper.text(heading_of(result), "dim")
+        yield Text()
+        yield from _market(result, paper)
+        yield Text()
+        facts = facts_of(result)
+        indent = max(map(len, facts)) + GAP
+        for label, fact in facts.items():
+            yield from paper.hanging(Text(label, "dim"), fact, indent)
+        yield Text()
+        if result.remarks:
+            yield from _remarks(result.remarks, self.report_path, paper)
+            yield Text()
+        for command in checking_commands(result, self.program):
+            yield Text(command.purpose, style="dim")
+            yield paper.copied(command.broken(options.max_width))
+        if self.report_path is not None:
+            yield Text("Open the report", style="dim")
+            yield paper.copied(str(self.report_path))
+
+
+@dataclass(frozen=True, slots=True)
+class Paper:
+    """What reports are printed on."""
+
+    console: Console
+    width: int
+    encoding: str
+    """Of the characters that it knows."""
+
+    def text(self, words: str, style: str = "") -> Text:
+        """Write words; characters that are not known become question marks."""
+        if self.encoding.startswith("utf"):
+            return Text(words.translate(_UNICODE), style=style)
+        known = words.translate(_ASCII).encode(self.encoding, "replace")
+        return Text(known.decode(self.encoding), style=style)
+
+    def copied(self, words: str) -> Text:
+        """Write what people copy; a line that is too long is the terminal's to wrap."""
+        text = self.text(words, "cyan")
+        text.no_wrap, text.overflow = True, "ignore"
+        return text
+
+    def hanging(self, label: Text, words: str, indent: int) -> Iterator[Text]:
+        """Write words beside a label, on as many lines as they need."""
+        room = max(self.width - indent, NARROWEST)
+        for line in self.text(words).wrap(self.console, room, overflow="fold"):
+            line.rstrip()
+            yield Text.assemble(label, " " * (indent - len(label)), line)
+            label = Text()
+
+
+def _market(result: RunResult, paper: Paper) -> Iterator[RenderableType]:
+    """Write the market's own table, such as sellers and buyers with it and without.
+
+    Where there is little room headings break; where there is less, each amount has its own line.
+    """
+    heading, *rows = market_report(result).table()
+    columns = list(zip(heading, *rows, strict=True))
+    whole = [max(map(len, column)) for column in columns]
+    broken = [max(map(len, [*title.split(), *cells])) for title, *cells in columns]
+    broken[0] = whole[0]
+    room = paper.width - GAP * (len(columns) - 1)
+    widths = next((each for each in (whole, broken) if sum(each) <= room), None)
+    if widths is None:
+        yield from _stacked(heading, rows, paper)
+        return
+    table = Table.grid(padding=(0, GAP), pad_edge=False)
+    table.add_column(no_wrap=True)
+    for room in widths[1:]:
+        table.add_column(justify="right", width=room)
+    table.add_row(*(Text(word, style="dim") for word in heading))
+    for row in rows:
+        shown = [paper.text(cell) for cell in row]
+        shown[-1].stylize("bold")
+        table.add_row(*shown)
+    yield table
+
+
+def _stacked(heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Paper) -> Iterator[Text]:
+    """Write each row as a list of its amounts."""
+    unit, *titles = heading
+    indent = max(map(len, titles)) + 2 * GAP
+    for name, *cells in rows:
+        yield paper.text(f"{name}, {unit}", "bold")
+        for title, cell in zip(titles, cells, strict=True):
+            yield from paper.hanging(Text(f"{'':{GAP}}{title}", "dim"), cell, indent)
+
+
+def _remarks(remarks: Sequence[str], report_path: Path | None, paper: Paper) -> Iterator[Text]:
+    """Write the first of what was mended or left out, and where the others are."""
+    for remark in remarks[:REMARKS_SHOWN]:
+        yield from paper.hanging(Text("!", "bold yellow"), remark, GAP)
+    more = len(remarks) - REMARKS_SHOWN
+    if more > 0:
+        where = "" if report_path is None else f" in {report_path.name}"
+        yield Text(f"{'':{GAP}}and {count_text(more)} more{where}")
+
+
+def slot_line(slot: SlotResult, time_zone: str, currency: str) -> str:
+    """Write time, mean trade price, traded and curtailed energy of a settled slot."""
+    state = slot.state
+    parts = [start_text(slot.slot.start_s, zone_of(time_zone))]
+    if slot.traded_wh:
+        parts.append(mean_price_text(slot.turnover_nano, slot.traded_wh, currency))
+    parts.append(f"{kwh_text(slot.traded_wh, 2)} kWh traded")
+    if state.curtailed_wh:
+        parts.append(f"{kwh_text(state.curtailed_wh, 2)} kWh curtailed")
+    return "  ".join(parts).replace(NO_BREAK, " ")

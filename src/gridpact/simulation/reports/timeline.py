@@ -1,0 +1,149 @@
+"""Slots on the local time axis; a long run is drawn day by day."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from math import gcd, isnan
+
+import polars as pl
+
+from gridpact.core.model import RunResult
+from gridpact.core.model.wall_clock import SECONDS_PER_DAY
+from gridpact.core.text.times import offset_of, zone_of
+from gridpact.core.units import WH_PER_KWH
+from gridpact.simulation.reports.export.columns import GRID_SLOTS, SLOTS
+from gridpact.simulation.reports.export.tables import START, frame_of
+
+SLOTS_DRAWN_MAX = 1344
+"""Two weeks of quarter hours; beyond it single slots are thinner than a line."""
+LOADING = "loading_max_percent"
+_BY_DAY = "Each step is a day, with tariffs as means; the CSV has every slot."
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Timeline:
+    """A run as steps on the time axis: slots, or whole days of a long run."""
+
+    steps: pl.DataFrame
+    """A row each: its start `at`, in local time as the axis takes it, `length_s` on the axis, where
+    every day has 24 hours, and what is drawn: sums, extremes, and prices as means over time."""
+    by_day: bool
+    """Whether a step is a day."""
+    axis_title: str
+    note: str = ""
+    """What a reader has to know about the axis; often nothing."""
+    slots: pl.DataFrame = field(default_factory=pl.DataFrame)
+    """`start_utc` of each slot, and `at` of its step."""
+
+    @property
+    def starts(self) -> list[str]:
+        """Start of each step, as the axis takes it."""
+        return self.steps["at"].to_list()
+
+    @property
+    def lengths_s(self) -> list[int]:
+        """Length of each step."""
+        return self.steps["length_s"].to_list()
+
+    @property
+    def bounds(self) -> tuple[str, str]:
+        """Start of the first step and end of the last, as the axis takes them."""
+        starts = self.starts
+        return starts[0], later(starts[-1], self.lengths_s[-1])
+
+    @property
+    def unit_s(self) -> int:
+        """The longest time that all steps are multiples of; mostly their one length."""
+        return gcd(*self.lengths_s)
+
+    @property
+    def even(self) -> bool:
+        """Whether all steps are of one length."""
+        return len(set(self.lengths_s)) == 1
+
+    def values(self, column: str, unit: int = 1) -> list[float | None]:
+        """Return what is drawn of each step, in units of so many of the column's."""
+        # polars multiplies by the reciprocal, which may change the last digit
+        return [None if value is None else value / unit for value in self.steps[column]]
+
+    def kwh(self, column: str) -> list[float]:
+        """Return a column of energies in kWh."""
+        return [energy_wh / WH_PER_KWH for energy_wh in self.steps[column]]
+
+    def sums(self, table: pl.DataFrame) -> pl.DataFrame:
+        """Add up the rows of a table with `start_utc` that fall into each step."""
+        rows = self.slots.join(table, on=START, how="left", maintain_order="left").drop(START)
+        return rows.group_by("at", maintain_order=True).sum()
+
+
+def axis_text(instant: datetime) -> str:
+    """Write an instant as the axis takes it."""
+    return f"{instant:%Y-%m-%d %H:%M:%S}"
+
+
+def later(at: str, seconds: int) -> str:
+    """Move a time on the axis.
+
+    >>> later("2016-06-09 23:45:00", 900)
+    '2016-06-10 00:00:00'
+    """
+    return axis_text(datetime.fromisoformat(at) + timedelta(seconds=seconds))
+
+
+def timeline_of(result: RunResult) -> Timeline:
+    """Return the steps of a run.
+
+    An axis has no clock changes. So slots lie at their time in the offset that holds when the run
+    starts, and a note says so when the offset changes on the way. Days are days.
+    """
+    scenario = result.scenario
+    slots, zone = frame_of(result, SLOTS), zone_of(scenario.time_zone)
+    daily = scenario.slot_length_s == SECONDS_PER_DAY
+    if daily or len(slots) > SLOTS_DRAWN_MAX:
+        slots = slots.with_columns(at=pl.col("billing_day") + " 00:00:00")
+        steps = _steps(result, slots).with_columns(length_s=SECONDS_PER_DAY)
+        return Timeline(steps, True, "Day", "" if daily else _BY_DAY, slots.select(START, "at"))
+    starts = [start.astimezone(zone) for start in slots[START]]
+    fixed_zone = offset_of(starts[0])
+    at = [axis_text(start.astimezone(fixed_zone)) for start in starts]
+    slots = slots.with_columns(at=pl.Series(at))
+    title, note = f"Local time ({scenario.time_zone})", ""
+    if any(offset_of(start) != fixed_zone for start in starts):
+        title = f"Time in {fixed_zone}"
+        note = f"Clocks in {scenario.time_zone} change on the way; the plots stay in {fixed_zone}."
+    return Timeline(_steps(result, slots), False, title, note, slots.select(START, "at"))
+
+
+def _steps(result: RunResult, slots: pl.DataFrame) -> pl.DataFrame:
+    """Add up slots by the start of their step; a longer slot counts more in means."""
+    grid = frame_of(result, GRID_SLOTS).select(START, "vm_min_pu", "vm_max_pu", LOADING)
+    length = pl.col("length_s")
+    retail, feed_in = (
+        (pl.col(f"{name}_micro_per_kwh") * length).sum() / length.sum()
+        for name in ("retail", "feed_in")
+    )
+    traded_wh = pl.col("traded_wh")
+    return (
+        slots.join(grid, on=START, how="left", maintain_order="left")
+        .group_by("at", maintain_order=True)
+        .agg(
+            pl.col("length_s", "turnover_nano", "^.*_wh$").sum(),
+            pl.col("vm_min_pu").min(),
+            pl.col("vm_max_pu", LOADING).max(),
+            retail_micro=retail,
+            feed_in_micro=feed_in,
+        )
+        # nano per Wh is micro per kWh
+        .with_columns(mean_micro=pl.when(traded_wh > 0).then(pl.col("turnover_nano") / traded_wh))
+    )
+
+
+def known(values: Iterable[float | None]) -> list[float]:
+    """Return the values that there are: neither None nor NaN.
+
+    >>> known([1.0, None, float("nan")])
+    [1.0]
+    """
+    return [value for value in values if value is not None and not isnan(value)]

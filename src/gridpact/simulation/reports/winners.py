@@ -1,0 +1,202 @@
+"""Who gained by the market and who lost: the first thing that a report says."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from gridpact.core.model import RunResult
+from gridpact.core.text.amounts import (
+    NO_BREAK,
+    count_text,
+    counted,
+    kwh_text,
+    money_fixed,
+    money_with_code,
+    percent_text,
+    rounded_nano,
+)
+from gridpact.core.text.markup import Html, joined, tag
+from gridpact.simulation.reports.page.elements import member_link
+from gridpact.simulation.reports.totals import Totals
+
+ENDS_SHOWN = 5
+"""Members named on each side."""
+COIN_DIGITS = 2
+"""Decimals of the smallest coin."""
+
+
+class Sides(NamedTuple):
+    """Gains and losses by what they are to members."""
+
+    gained: list[int]
+    lost: list[int]
+    """Below zero."""
+    as_before: int
+    """How many neither gained nor lost."""
+
+
+def change_of(gain_nano: int) -> int:
+    """Decide whether a member gained (1), lost (-1) or is as before (0).
+
+    Only what shows in the smallest coin counts, as nobody notices less: pages and totals that say
+    who gained all ask here.
+    """
+    shown_nano = rounded_nano(gain_nano, COIN_DIGITS)
+    return (shown_nano > 0) - (shown_nano < 0)
+
+
+def sides_of(gains_nano: Iterable[int]) -> Sides:
+    """Divide gains into those above zero, those below, and those too small to count."""
+    sides: dict[int, list[int]] = {1: [], -1: [], 0: []}
+    for nano in gains_nano:
+        sides[change_of(nano)].append(nano)
+    return Sides(sides[1], sides[-1], len(sides[0]))
+
+
+def winners_headline(
+    gains_nano: Mapping[str, int], noun: str, currency: str, why_none: str = ""
+) -> Html:
+    """Say how many gained and lost, and how much; where nobody did, why, if that is known."""
+    gained, lost, as_before = sides_of(gains_nano.values())
+    everybody = counted(len(gains_nano), noun)
+    if not gained and not lost:
+        why = f": {why_none}." if why_none else "."
+        return joined("Nobody gained by the market, and ", tag("b", "nobody lost"), why)
+    won, paid = (tag("b", money_with_code(abs(sum(side)), currency)) for side in (gained, lost))
+    if len(gained) == len(gains_nano) > 1:
+        everyone = f"Both {noun}s" if len(gained) == 2 else f"All {everybody}"
+        return joined(everyone, " gained, ", won, " together.")
+    parts = [joined(tag("b", count_text(len(gained))), f" of {everybody} gained ", won)]
+    if not gained:
+        count = count_text(len(lost))
+        parts = [joined("Nobody gained: ", count, f" of {everybody} lost ", paid)]
+    elif lost:
+        parts.append(joined(tag("b", count_text(len(lost))), " lost ", paid))
+    if as_before:
+        parts.append(joined(count_text(as_before), " as before"))
+    return joined(parts[0], *(joined(", ", part) for part in parts[1:]), ".")
+
+
+def ends_text(
+    gains_nano: Mapping[str, int], labels: Mapping[str, str], currency: str
+) -> Iterator[str]:
+    """Name in a line who gained most and least; nobody where there is no difference to tell."""
+    order = _best_first(gains_nano)
+    titles = _titles(order)
+    if len(order) > 1 and titles:
+        most, least = (
+            f"{title}: {labels.get(name, name)}, {money_with_code(abs(_counted(nano)), currency)}"
+            for title, (name, nano) in zip(titles, (order[0], order[-1]), strict=True)
+        )
+        yield f"{most}; {least[0].lower()}{least[1:]}"
+
+
+def winners_lists(
+    gains_nano: Mapping[str, int],
+    pages: Mapping[str, str],
+    labels: Mapping[str, str],
+    digits: int,
+) -> Html:
+    """Name those who gained most and those at the other end, with their amounts."""
+    order = _best_first(gains_nano)
+    first = _like_first(order[: min(ENDS_SHOWN, (len(order) + 1) // 2)])
+    last = _like_first(order[len(first) :][-ENDS_SHOWN:][::-1])
+    lists = [
+        _named(title, members, pages, labels, digits)
+        for title, members in zip(_titles(order), (first, last), strict=False)
+        if members
+    ]
+    return tag("div", *lists, class_="winners") if lists else Html()
+
+
+def _like_first(members: Sequence[tuple[str, int]]) -> list[tuple[str, int]]:
+    """Leave out who is of another side than the first: who is as before did not gain most."""
+    return [one for one in members if change_of(one[1]) == change_of(members[0][1])]
+
+
+def _best_first(gains_nano: Mapping[str, int]) -> list[tuple[str, int]]:
+    return sorted(gains_nano.items(), key=lambda each: (-each[1], each[0]))
+
+
+def _counted(gain_nano: int) -> int:
+    """Return a gain or loss, and nothing for what is too small to be one."""
+    return gain_nano if change_of(gain_nano) else 0
+
+
+def _titles(order: Sequence[tuple[str, int]]) -> tuple[str, ...]:
+    """Say what the first and the last of an order are; nothing where all are as before."""
+    best, worst = change_of(order[0][1]), change_of(order[-1][1])
+    if not best and not worst:
+        return ()
+    return (
+        "Gained most" if best > 0 else "Lost least",
+        "Lost most" if worst < 0 else "Gained least",
+    )
+
+
+def _named(
+    title: str,
+    members: Sequence[tuple[str, int]],
+    pages: Mapping[str, str],
+    labels: Mapping[str, str],
+    digits: int,
+) -> Html:
+    items = (
+        tag(
+            "li",
+            member_link(name, pages, labels),
+            tag(
+                "span", money_fixed(_counted(nano), digits, signed=True), class_=change_class(nano)
+            ),
+        )
+        for name, nano in members
+    )
+    return tag("div", tag("h2", title), tag("ol", *items))
+
+
+def change_class(nano: int) -> str | bool:
+    """Name the colour of a gain or a loss; False of neither."""
+    change = change_of(nano)
+    if not change:
+        return False
+    return "better" if change > 0 else "worse"
+
+
+def headline(result: RunResult, totals: Totals, consumption: str) -> Html:
+    """Say what sellers gained, what buyers saved, how much was traded, and of what it is a part."""
+    gains, currency = result.gains, result.scenario.currency
+    income, cost = gains.seller_income_nano, gains.buyer_cost_nano
+    sellers = _side(
+        income, gains.seller_baseline_nano, currency, "Sellers earned", "Nobody fed energy in"
+    )
+    nobody = "nobody took energy from the network"
+    buyers = _side(cost, gains.buyer_baseline_nano, currency, "buyers paid", nobody)
+    return joined(sellers, ", ", buyers, ", ", *_traded(totals, consumption), ".")
+
+
+def _side(nano: int, baseline_nano: int, currency: str, verb: str, nothing: str) -> Html:
+    """Say how the amount of one side of the market changed, or that there was none."""
+    if baseline_nano:
+        return joined(verb, " ", _change(nano, baseline_nano))
+    if nano:
+        return joined(verb, " ", tag("b", money_with_code(nano, currency)), " instead of nothing")
+    return joined(nothing)
+
+
+def _change(value: int, baseline: int) -> Html:
+    """Write `12.3 % more`, `4.5 % less` or `the same`; the baseline is not zero."""
+    if value == baseline:
+        return tag("b", "the same")
+    share = percent_text(abs(value - baseline), abs(baseline))
+    return tag("b", f"{share}{NO_BREAK}{'more' if value > baseline else 'less'}")
+
+
+def _traded(totals: Totals, consumption: str) -> tuple[str, ...]:
+    if not totals.traded_wh:
+        return ("and ", tag("b", "nothing"), " was traded locally")
+    energy = tag("b", f"{kwh_text(totals.traded_wh)}{NO_BREAK}kWh")
+    if not totals.load_wh:
+        return ("and ", energy, " were traded locally")
+    share = percent_text(totals.traded_wh, totals.load_wh)
+    return ("and ", energy, " were traded locally: ", tag("b", share), f" of {consumption}")

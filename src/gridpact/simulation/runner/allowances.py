@@ -1,0 +1,214 @@
+"""Carbon cycles of a simulated run: who allocates, and what members do about their emissions.
+
+Cycles end with a day whose slots are all final. Members who emitted more than they have bid the
+fine for what is missing, the others offer what they do not need for half of it; the order book says
+what it costs. Personal carbon accounts need none of that.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from gridpact.core.model import (
+    ALLOWANCE_AUTHORITY,
+    AllowanceCycleResult,
+    AllowancePolicy,
+    AllowanceRule,
+    AllowanceStatementResult,
+    LaterAllocation,
+    Phase,
+    Side,
+)
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.allowances.keys import REGISTER, holding_key
+from gridpact.ledger.allowances.types import (
+    UNITS_MAX,
+    Allocation,
+    AllowanceHolding,
+    AllowanceStatement,
+    Basis,
+    CloseCycle,
+    Cycle,
+    CycleState,
+    Emissions,
+    OpenCycle,
+    SchemeRules,
+    SetAllowanceRules,
+    SurrenderAllowances,
+    SurrenderPayload,
+    VerifyCycle,
+)
+from gridpact.ledger.goods.types import GoodsOrderPayload, MatchGoods, PlaceGoodsOrder
+from gridpact.ledger.rules.transactions import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.codec import Wire
+    from gridpact.core.model import Scenario, Slot
+    from gridpact.simulation.runner.outbox import Outbox, Signed
+    from gridpact.simulation.runner.stored_results import RunLedger
+
+Filled = TypeVar("Filled", AllowanceCycleResult, AllowanceStatementResult)
+UG_PER_G = 10**6
+PERMILLE = 1000
+SCHEMES = {AllowanceRule.TRADING: "trading", AllowanceRule.PERSONAL: "personal"}
+"""Names on the ledger."""
+BASES = {
+    LaterAllocation.EQUAL: Basis.EQUAL,
+    LaterAllocation.BENCHMARK: Basis.USE,
+    LaterAllocation.HISTORY: Basis.HISTORY,
+}
+
+
+def scheme_rules(policy: AllowancePolicy) -> SchemeRules:
+    """Return the rules that the ledger gets."""
+    trades = policy.rule is AllowanceRule.TRADING
+    return SchemeRules(
+        unit_ug=policy.unit_g * UG_PER_G,
+        emissions=Emissions.SUPPLIED if policy.contractual else Emissions.USED,
+        threshold=0,
+        fine_micro=policy.fine_micro,
+        fine_price_permille=0,
+        owed_permille=PERMILLE if trades else 0,
+        banked_permille=PERMILLE if trades else 0,
+        banked_max=UNITS_MAX,
+        automatic=int(not trades),
+        shared=int(not trades),
+    )
+
+
+@dataclass(slots=True)
+class AllowanceRun:
+    """Plays the allowance authority, and the members as far as allowances go."""
+
+    scenario: Scenario
+    policy: AllowancePolicy
+    outbox: Outbox
+    _cycles: list[tuple[str, str]] = field(default_factory=list)
+    """First and last day of each so far."""
+
+    @property
+    def scheme(self) -> str:
+        """Name of the scheme on the ledger."""
+        return SCHEMES[self.policy.rule]
+
+    def founding(self) -> list[Signed]:
+        """Write the scheme's rules, to be sent with the members' registrations."""
+        body = SetAllowanceRules(self.scheme, scheme_rules(self.policy), 0)
+        return [self._by_authority(Kind.ALLOWANCE_RULES, body)]
+
+    async def begin_day(self, number: int) -> None:
+        """Open a cycle if one begins with this day of the run; the next barrier allocates."""
+        if number % self.policy.cycle_days:
+            return
+        days = min(self.policy.cycle_days, self.scenario.days - number)
+        first, last = self._day(number), self._day(number + days - 1)
+        budget = self.policy.per_member_day * days * len(self.scenario.members)
+        allocation = Allocation(Basis.EQUAL, budget, 0, first, first)
+        if self._cycles:
+            basis = BASES[self.policy.later]
+            allocation = Allocation(basis, budget, self.policy.rate, *self._cycles[-1])
+        self._cycles.append((first, last))
+        cycle = len(self._cycles)
+        body = OpenCycle(self.scheme, cycle, first, last, allocation, 0)
+        await self.outbox.send_sound([self._by_authority(Kind.OPEN_CYCLE, body)])
+
+    async def end_day(self, number: int, slots: Sequence[Slot]) -> None:
+        """Verify, trade, surrender and close, if a cycle ends with this day of the run.
+
+        The day's slots are all final: moving them once more is a barrier.
+        """
+        if self._day(number) != self._cycles[-1][1]:
+            return
+        cycle = len(self._cycles)
+        verified = self._by_authority(Kind.VERIFY_CYCLE, VerifyCycle(self.scheme, cycle, 0))
+        await self.outbox.send_sound([verified])
+        await self.outbox.move(slots, Phase.FINAL)
+        if self.policy.rule is AllowanceRule.TRADING:
+            # Who cannot pay is refused, and fined in the end.
+            await self.outbox.send(self._orders(await self._holdings()))
+            matched = MatchGoods(REGISTER, self.scheme, 0)
+            await self.outbox.send_sound([self.outbox.by_operator(Kind.GOODS_MATCHING, matched)])
+            await self.outbox.move(slots, Phase.FINAL)
+            await self.outbox.send_sound(self._surrenders(cycle, await self._holdings()))
+        closed = self._by_authority(Kind.CLOSE_CYCLE, CloseCycle(self.scheme, cycle, 0))
+        await self.outbox.send_sound([closed])
+        await self.outbox.move(slots, Phase.FINAL)
+
+    def _day(self, number: int) -> str:
+        return (self.scenario.first_day + timedelta(days=number)).isoformat()
+
+    def _by_authority(self, kind: Kind, body: Wire) -> Signed:
+        return self.outbox.by(ALLOWANCE_AUTHORITY, kind, body)
+
+    async def _holdings(self) -> dict[str, AllowanceHolding]:
+        """Return what members have, as far as they were in the cycle."""
+        names = [member.participant_id for member in self.scenario.members]
+        values = await self.outbox.engine.values([holding_key(name, self.scheme) for name in names])
+        pairs = zip(names, values, strict=True)
+        return {name: value for name, value in pairs if isinstance(value, AllowanceHolding)}
+
+    def _orders(self, holdings: dict[str, AllowanceHolding]) -> list[Signed]:
+        sent = []
+        fine_micro = self.policy.fine_micro
+        for name, holding in holdings.items():
+            spare = holding.flows.held - holding.duty.due
+            if not spare:
+                continue
+            side, price_micro = (
+                (Side.OFFER, fine_micro // 2) if spare > 0 else (Side.BID, fine_micro)
+            )
+            order = GoodsOrderPayload(side, price_micro, min(abs(spare), QUANTITY_MAX), 0)
+            body = PlaceGoodsOrder(REGISTER, self.scheme)
+            sent.append(self.outbox.by(name, Kind.GOODS_ORDER, body, order))
+        return sent
+
+    def _surrenders(self, cycle: int, holdings: dict[str, AllowanceHolding]) -> list[Signed]:
+        body = SurrenderAllowances(self.scheme, cycle)
+        sent = []
+        for name, holding in holdings.items():
+            quantity = min(holding.flows.held - holding.locked, holding.duty.due)
+            if quantity:
+                payload = SurrenderPayload(quantity)
+                sent.append(self.outbox.by(name, Kind.SURRENDER, body, payload))
+        return sent
+
+
+def allowances_of(
+    store: RunLedger,
+) -> tuple[tuple[AllowanceCycleResult, ...], tuple[AllowanceStatementResult, ...]]:
+    """Return the closed cycles of a run, in time order, and what each came to for its members."""
+    closed, statements, owed = {}, [], Counter[int]()
+    for key, entry in store.entries():
+        value = entry.value
+        if isinstance(value, Cycle) and value.state == CycleState.CLOSED:
+            closed[int(key.split("/")[2])] = value
+        elif isinstance(value, AllowanceStatement):
+            _, participant, _, number = key.split("/")
+            statements.append(
+                _filled(
+                    AllowanceStatementResult,
+                    *(value, value.flows, value.duty),
+                    participant_id=participant,
+                    cycle=int(number),
+                )
+            )
+            owed[int(number)] += value.duty.owed
+    cycles = [
+        _filled(AllowanceCycleResult, cycle, cycle.flows, cycle=number, owed=owed[number])
+        for number, cycle in closed.items()
+    ]
+    cycles.sort(key=lambda each: each.cycle)
+    statements.sort(key=lambda each: (each.cycle, each.participant_id))
+    return tuple(cycles), tuple(statements)
+
+
+def _filled(kind: type[Filled], *sources: object, **known: Any) -> Filled:
+    """Make a result whose other fields are read from what the ledger calls the same."""
+    for name in kind.__dataclass_fields__.keys() - known.keys():
+        known[name] = next(getattr(each, name) for each in sources if hasattr(each, name))
+    return kind(**known)

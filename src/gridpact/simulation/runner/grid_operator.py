@@ -1,0 +1,256 @@
+"""The network in a trading day: which trades it can carry, and what flowed in the end."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from gridpact.core.model import BranchPeak, BusBand, GridResult, SlotGrid, SlotPaths, TradeCut
+from gridpact.core.model.grid import BusTrade, LimitKind, Violation
+from gridpact.energy.grid import (
+    GridModel,
+    curtail,
+    explain_collapse,
+    lagging_q_var,
+    load_at_buses,
+    load_network,
+    unsupplied,
+    violations,
+)
+from gridpact.simulation.runner.paths import Router, let_through
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from gridpact.core.model import Member, NetworkPolicy, Slot
+    from gridpact.core.model.grid import DeliverableTrade, PowerFlow
+    from gridpact.core.quantize import FloatArray
+    from gridpact.ledger.rules.paths import RoutesPayload
+    from gridpact.simulation.runner.market_agents import Delivered, Trade
+
+    Energies = Sequence[Sequence[int]]
+    """Of each member in each of some slots, Wh."""
+
+SECONDS_PER_HOUR = 3600
+PLACE_MAX = 100
+"""Characters of a branch or bus that a transaction may name."""
+WHOLE_NETWORK = "network"
+"""Named where a collapse has no known place."""
+
+
+class Carried(NamedTuple):
+    """What the lines make of a slot's trades."""
+
+    cuts: tuple[TradeCut, ...]
+    """What they cannot carry."""
+    paths: SlotPaths | None
+    """Where the rest goes; None in scenarios without routing."""
+
+
+class Lines:
+    """The scenario's network, asked slot by slot."""
+
+    def __init__(self, policy: NetworkPolicy, members: Sequence[Member]) -> None:
+        self.policy = policy
+        self._members = members
+        self._buses = [member.bus for member in members]
+        self.network = load_network(policy.reference, policy.folder)
+        self.model = GridModel(self.network)
+        self._vm_min_pu: FloatArray = np.full(len(self.network.buses), np.inf)
+        self._vm_max_pu: FloatArray = np.full(len(self.network.buses), -np.inf)
+        branches = len(self.network.lines) + len(self.network.transformers)
+        self._loading_max: FloatArray = np.full(branches, -np.inf)
+        self._router: Router | None = None
+        if policy.routing is not None:
+            self._router = Router(self.network, policy.limits, policy.routing)
+        self.spent_s = 0.0
+        """Time spent on power flows."""
+
+    def routes(self) -> RoutesPayload | None:
+        """Return `Router.routes`; None in scenarios without routing."""
+        return None if self._router is None else self._router.routes(self._members)
+
+    def carry(self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]) -> Carried:
+        """Find out what of a cleared slot's trades the lines cannot carry, and route the rest.
+
+        Trades are in the order in which they were made; `expected_wh` is + for export.
+        """
+        started = time.perf_counter()
+        asked = [
+            BusTrade(
+                str(trade.number),
+                self._buses[trade.seller],
+                self._buses[trade.buyer],
+                trade.energy_wh,
+                trade.number,
+            )
+            for trade in trades
+        ]
+        ends = {
+            trade.number: (
+                self._members[trade.seller].participant_id,
+                self._members[trade.buyer].participant_id,
+            )
+            for trade in trades
+        }
+        limited = self._limited(slot, expected_wh, trades)
+        undelivered, queue = let_through(asked, limited, self._router, slot.length_s)
+        paths = None
+        if self._router is not None and queue is not None:
+            paths = self._router.paths(asked, ends, queue, slot.length_s)
+        missing = {each.trade: each for each in undelivered}
+        cuts = tuple(
+            TradeCut(
+                trade.number,
+                *ends[trade.number],
+                trade.energy_wh,
+                missing[trade.number].energy_wh,
+                _place(missing[trade.number].bound_by),
+            )
+            for trade in trades
+            if trade.number in missing
+        )
+        self.spent_s += time.perf_counter() - started
+        return Carried(cuts, paths)
+
+    def _limited(
+        self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
+    ) -> Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]]:
+        """Return what tells how much of trades the power flow lets through, by the scenario's rule.
+
+        What members expect to exchange beside their trades stays the same, whatever becomes of
+        these.
+        """
+        beside_wh = list(expected_wh)
+        for trade in trades:
+            beside_wh[trade.seller] -= trade.energy_wh
+            beside_wh[trade.buyer] += trade.energy_wh
+        w_per_wh = SECONDS_PER_HOUR / slot.length_s
+        expected_w, besides_w = -np.array([expected_wh, beside_wh], dtype=np.float64) * w_per_wh
+        beside_w, q_var = self._at_buses(np.stack([besides_w, self._q_var(expected_w)], axis=1))
+
+        def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
+            return curtail(
+                self.model,
+                left,
+                beside_w,
+                self.policy.rule,
+                self.policy.limits,
+                slot_length_s=slot.length_s,
+                baseline_q_var=q_var,
+            ).trades
+
+        return curtailed
+
+    def observe(
+        self,
+        first: int,
+        slots: Sequence[Slot],
+        delivered: Sequence[Delivered],
+        cuts: Sequence[tuple[TradeCut, ...]],
+    ) -> tuple[PowerFlow, list[SlotGrid]]:
+        """Solve the power flows of what was metered, and list the limits that they break.
+
+        Args:
+            first: place of the first slot in the run.
+            slots, delivered, cuts: of slots that follow each other.
+        """
+        started = time.perf_counter()
+        net_wh, load_wh = zip(*((one.net_wh, one.load_wh) for one in delivered), strict=True)
+        flow = self.solve(slots, net_wh, load_wh)
+        np.fmin(self._vm_min_pu, np.fmin.reduce(flow.vm_pu), out=self._vm_min_pu)
+        np.fmax(self._vm_max_pu, np.fmax.reduce(flow.vm_pu), out=self._vm_max_pu)
+        np.fmax(self._loading_max, np.fmax.reduce(flow.loading_percent), out=self._loading_max)
+        found: list[list[Violation]] = [[] for _ in slots]
+        for each in violations(flow, self.policy.limits):
+            found[each.snapshot].append(dataclasses.replace(each, snapshot=first + each.snapshot))
+        seen = [
+            self._seen(slot.length_s / SECONDS_PER_HOUR, flow, row, tuple(found[row]), cuts[row])
+            if flow.converged[row]
+            else self._collapsed(first + row, flow, row, cuts[row])
+            for row, slot in enumerate(slots)
+        ]
+        self.spent_s += time.perf_counter() - started
+        return flow, seen
+
+    def solve(self, slots: Sequence[Slot], net_wh: Energies, load_wh: Energies) -> PowerFlow:
+        """Solve the power flows of slots, given net export and gross load.
+
+        The gross load draws the reactive power.
+        """
+        w_per_wh = SECONDS_PER_HOUR / np.array([slot.length_s for slot in slots])
+        net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
+        load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh
+        return self.model.flow(self._at_buses(net_w), self._at_buses(self._q_var(load_w)))
+
+    def _seen(
+        self,
+        hours: float,
+        flow: PowerFlow,
+        row: int,
+        found: tuple[Violation, ...],
+        cuts: tuple[TradeCut, ...],
+    ) -> SlotGrid:
+        voltage, loading = flow.vm_pu[row], flow.loading_percent[row]
+        low, high = int(np.nanargmin(voltage)), int(np.nanargmax(voltage))
+        rated = bool(np.isfinite(loading).any())
+        most = int(np.nanargmax(loading)) if rated else 0
+        return SlotGrid(
+            vm_min_pu=float(voltage[low]),
+            vm_min_bus=flow.bus_ids[low],
+            vm_max_pu=float(voltage[high]),
+            vm_max_bus=flow.bus_ids[high],
+            loading_max_percent=float(loading[most]) if rated else None,
+            loading_max_branch=flow.branch_ids[most] if rated else "",
+            losses_wh=float(flow.losses_w[row]) * hours,
+            from_outside_wh=float(flow.p_external_mw[row].sum()) * 1e6 * hours,
+            cuts=cuts,
+            violations=found,
+        )
+
+    def _collapsed(
+        self, index: int, flow: PowerFlow, row: int, cuts: tuple[TradeCut, ...]
+    ) -> SlotGrid:
+        """Describe a slot whose load the network cannot carry at all; the day goes on."""
+        bus = explain_collapse(self.model, flow, row).bus
+        nan = float("nan")
+        collapse = Violation(LimitKind.COLLAPSE, index, bus, nan, nan, float("inf"))
+        return SlotGrid(None, "", None, "", None, "", None, None, cuts, (collapse,))
+
+    def _at_buses(self, load_w: FloatArray) -> FloatArray:
+        return load_at_buses(self.network, self._buses, load_w)
+
+    def _q_var(self, load_w: FloatArray) -> FloatArray:
+        return lagging_q_var(load_w, self.policy.power_factor_permille / 1000)
+
+    def result(self) -> GridResult:
+        """Return voltages and loadings over all slots observed."""
+        network = self.network
+        return GridResult(
+            reference=network.reference,
+            buses=tuple(
+                BusBand(bus.bus_id, _number(low), _number(high))
+                for bus, low, high in zip(
+                    network.buses, self._vm_min_pu, self._vm_max_pu, strict=True
+                )
+            ),
+            branches=tuple(
+                BranchPeak(branch, _number(loading))
+                for branch, loading in zip(self.model.branch_ids, self._loading_max, strict=True)
+            ),
+            unsupported=network.unsupported,
+            unsupplied=tuple(str(problem) for problem in unsupplied(network)),
+        )
+
+
+def _number(value: float) -> float | None:
+    return float(value) if np.isfinite(value) else None
+
+
+def _place(bound_by: str) -> str:
+    """Shorten a place to what a transaction takes: printable ASCII, at most `PLACE_MAX`."""
+    name = bound_by or WHOLE_NETWORK
+    return "".join(c if " " <= c <= "~" else "?" for c in name)[:PLACE_MAX]

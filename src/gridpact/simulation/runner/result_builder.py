@@ -1,0 +1,314 @@
+"""Reading a finished run's ledger and adding it up."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import (
+    Bill,
+    BillLine,
+    BillResult,
+    CarbonLine,
+    CarbonMix,
+    CarbonResult,
+    CarbonStatement,
+    CarbonStatementResult,
+    CarbonStore,
+    CertificateResult,
+    CreditNote,
+    CreditResult,
+    Gains,
+    LineKind,
+    Origin,
+    Profiles,
+    RunResult,
+    Scenario,
+    SlotCarbon,
+    SlotResult,
+)
+from gridpact.core.model.certificates import DailyUse, Device
+from gridpact.core.model.preferences import NO_PREFERENCE, SellerChoice
+from gridpact.core.units import money_nano
+from gridpact.energy.metering.import_warnings import network_remarks, number_of, uncertified_remarks
+from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.kernel import Account, owner_of
+from gridpact.ledger.rules.keys import slot_carbon_key
+from gridpact.ledger.rules.preferences import green_members
+from gridpact.ledger.settlement.carbon import with_certificates
+from gridpact.simulation.runner.allowances import allowances_of
+from gridpact.simulation.runner.certificate_results import certificates_of
+from gridpact.simulation.runner.estimates import Estimates
+from gridpact.simulation.runner.metering import registers_wh
+from gridpact.simulation.runner.origins import Origins
+from gridpact.simulation.runner.stored_results import RunLedger
+from gridpact.simulation.runner.trader import DayTrader
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.simulation.runner.carbon import CarbonRun
+
+
+@dataclass
+class ResultBuilder:
+    """A run that is over, and the ledger it left."""
+
+    scenario: Scenario
+    profiles: Profiles
+    slots: list[SlotResult]
+    trader: DayTrader
+    engine: str
+    store: RunLedger
+    premiums_nano: int = 0
+    """Paid for certified energy, by the lines that were read."""
+
+    def result(self) -> RunResult:
+        """Return everything that reports and other tools read."""
+        income: dict[bool, int] = {True: 0, False: 0}
+        bills = self._bills(income)
+        notes = self._credits(income)
+        outside = self._outside.values()
+        base = {True: sum(sold for _, sold in outside), False: sum(paid for paid, _ in outside)}
+        system, money_residual = self._accounts()
+        trader, outcome = self.trader, self.trader.players.outcome()
+        cycles, statements = allowances_of(self.store) if trader.allowances else ((), ())
+        return RunResult(
+            scenario=self.scenario,
+            engine=self.engine,
+            slots=tuple(self.slots),
+            bills=tuple(bills),
+            credits=tuple(notes),
+            own=outcome.own,
+            grid=trader.lines.result() if trader.lines is not None else None,
+            homes=outcome.homes,
+            forecast=outcome.forecast,
+            carbon=self._carbon(),
+            gains=Gains(income[True], base[True], -income[False], -base[False]),
+            energy_residual_wh=sum(
+                abs(slot.metered_net_wh - (slot.state.grid_export_wh - slot.state.grid_import_wh))
+                for slot in self.slots
+            ),
+            money_residual_nano=money_residual,
+            system_nano=system,
+            ledger=self.store.summary(),
+            receipts=dict(sorted(trader.outbox.verdicts.items())),
+            sizes=self.store.sizes(),
+            timings_s=dict(outcome.timings_s),
+            sources=self.profiles.sources,
+            remarks=(*outcome.remarks, *self.profiles.remarks, *self._left_out()),
+            estimated=self._estimates.of_bills,
+            certificates=self._certificates(),
+            allowances=cycles,
+            allowance_statements=statements,
+            scores=tuple(self.trader.scores),
+            origins=self._origins_of_members(),
+        )
+
+    def _certificates(self) -> CertificateResult | None:
+        policy = self.scenario.certificates
+        run = self.trader.certificates
+        if policy is None or run is None:
+            return None
+        values = ((key, entry.value) for key, entry in self.store.entries())
+        return certificates_of(values, policy, self.premiums_nano, run.paid_nano)
+
+    def _origins_of_members(self) -> tuple[Origin, ...]:
+        if self._origins is None:
+            return ()
+        values = {key: entry.value for key, entry in self.store.entries()}
+        green = green_members(
+            (owner_of(key), one) for key, one in values.items() if isinstance(one, Device)
+        )
+        return self._origins.result(
+            {
+                one.participant_id: SellerChoice(one.preference, one.participant_id in green)
+                for one in self.scenario.members
+            }
+        )
+
+    def _left_out(self) -> list[str]:
+        """List in words what the day went on without."""
+        collapsed = [
+            slot.slot.start_s
+            for slot in self.slots
+            if slot.grid is not None and slot.grid.vm_min_pu is None
+        ]
+        remarks = []
+        if collapsed:
+            slots = number_of(len(collapsed), "slot has", "slots have")
+            remarks.append(f"{slots} no power flow: the network cannot carry their load")
+        policy = self.scenario.certificates
+        if policy is not None:
+            remarks.extend(uncertified_remarks(self.scenario.members, policy.scheme))
+        if self.trader.carbon is not None:
+            remarks.extend(self.trader.carbon.untraced)
+        if self.trader.lines is not None:
+            grid = self.trader.lines.result()
+            remarks.extend(network_remarks(grid.reference, grid.unsupported, grid.unsupplied))
+        return remarks
+
+    def _accounts(self) -> tuple[dict[str, int], int]:
+        """Return balances of system accounts, and the sum over all accounts."""
+        system: dict[str, int] = {}
+        total = 0
+        for key, entry in self.store.entries():
+            if isinstance(entry.value, Account):
+                balance = entry.value.available_nano + entry.value.escrow_nano
+                total += balance
+                if key.startswith("system/"):
+                    system[key.removeprefix("system/")] = balance
+        return system, total
+
+    def _bills(self, income: dict[bool, int]) -> list[BillResult]:
+        """Return bills by day and participant, with the cost of the same readings without a market.
+
+        Adds their lines to `income`, by whether the participant injected in the slot.
+        """
+        bills: list[BillResult] = []
+        for key, entry in self.store.entries():
+            if isinstance(entry.value, Bill):
+                _, participant, day = key.split("/")
+                lines = self._lines(key, participant, day, income)
+                baseline = sum(self._outside[participant, day])
+                bills.append(BillResult(participant, day, entry.value, lines, baseline))
+        return sorted(bills, key=lambda bill: (bill.day, bill.participant_id))
+
+    def _credits(self, income: dict[bool, int]) -> list[CreditResult]:
+        """Return credit notes by day and participant; add their lines to `income` too."""
+        notes: list[CreditResult] = []
+        for key, entry in self.store.entries():
+            if isinstance(entry.value, CreditNote):
+                _, participant, day = key.split("/")
+                lines = self._lines(key, participant, day, income)
+                notes.append(CreditResult(participant, day, entry.value, lines))
+        return sorted(notes, key=lambda note: (note.day, note.participant_id))
+
+    def _carbon(self) -> CarbonResult | None:
+        """Return slots, statements and storages, and whether they agree."""
+        run = self.trader.carbon
+        if run is None:
+            return None
+        if not run.told:
+            return self._carbon_beside(run)
+        entries = dict(self.store.entries())
+        market = self.scenario.market_id
+        found = [entries.get(slot_carbon_key(market, each.slot.start_s)) for each in self.slots]
+        slots = [
+            entry.value if entry is not None and isinstance(entry.value, SlotCarbon) else None
+            for entry in found
+        ]
+        statements, held_ug = [], {}
+        for key, entry in entries.items():
+            if isinstance(entry.value, CarbonStatement):
+                _, participant, day = key.split("/")
+                count = entry.value.lines
+                lines = self.store.lines(key, count, CarbonLine)
+                statement, use = entry.value, entries.get(use_key(participant, day))
+                if use is not None and isinstance(use.value, DailyUse):
+                    statement = with_certificates(statement, use.value, run.policy.rules)
+                statements.append(CarbonStatementResult(participant, day, statement, lines))
+            elif isinstance(entry.value, CarbonStore):
+                held_ug[owner_of(key)] = entry.value.held_ug
+        statements.sort(key=lambda each: (each.day, each.participant_id))
+        traced = [slot for slot in slots if slot is not None]
+        stated = [each.statement for each in statements]
+        stored_ug = sum(slot.charged_ug - slot.discharged_ug for slot in traced)
+        residual_ug = (
+            sum(abs(slot.residual_ug) for slot in traced)
+            + abs(sum(slot.load_ug for slot in traced) - sum(one.load_ug for one in stated))
+            + abs(stored_ug - sum(one.charged_ug - one.discharged_ug for one in stated))
+            + abs(stored_ug - sum(held_ug.values()))
+        )
+        return CarbonResult(
+            tuple(slots),
+            tuple(statements),
+            held_ug,
+            residual_ug,
+            tuple(run.untraced),
+            CarbonMix(run.import_share, run.storage_share, run.mixed),
+        )
+
+    def _carbon_beside(self, run: CarbonRun) -> CarbonResult:
+        """Return slots and storages as traced, for a market whose ledger takes no carbon."""
+        names = (member.participant_id for member in self.scenario.members)
+        held_ug = dict(zip(names, run.held_ug, strict=True))
+        traced = [slot for slot in run.slots if slot is not None]
+        stored_ug = sum(slot.charged_ug - slot.discharged_ug for slot in traced)
+        residual_ug = sum(abs(slot.residual_ug) for slot in traced)
+        return CarbonResult(
+            tuple(run.slots),
+            (),
+            held_ug,
+            residual_ug + abs(stored_ug - sum(run.held_ug)),
+            tuple(run.untraced),
+            CarbonMix(run.import_share, run.storage_share, run.mixed),
+        )
+
+    def _lines(
+        self, series: str, participant: str, day: str, income: dict[bool, int]
+    ) -> Sequence[BillLine]:
+        """Add the lines of a bill or credit note to income and estimates; they stay stored."""
+        lines = self.store.read(series, BillLine)
+        row = self._row[participant]
+        for line in lines:
+            index = self._place[line.slot_start_s]
+            income[self._sells(row, index, line.kind)] += line.amount_nano
+            if line.kind == LineKind.PREMIUM:
+                self.premiums_nano += max(0, line.amount_nano)
+            self._estimates.add(participant, row, index, day, line)
+            if self._origins is not None:
+                self._origins.add(participant, line)
+        return self.store.lines(series, len(lines), BillLine)
+
+    def _sells(self, row: int, index: int, kind: LineKind) -> bool:
+        """Tell whether a line counts as a seller's; registers may show both directions at once."""
+        if self.scenario.members[row].registers:
+            return kind in {LineKind.SALE, LineKind.GRID_EXPORT}
+        return bool(self._net[row, index] > 0)
+
+    @cached_property
+    def _outside(self) -> dict[tuple[str, str], tuple[int, int]]:
+        """What the readings of each participant and day come to with feed-in and retail alone.
+
+        For import, below zero, and for export.
+        """
+        sums: dict[tuple[str, str], tuple[int, int]] = defaultdict(lambda: (0, 0))
+        for row, member in enumerate(self.scenario.members):
+            for index, net_wh in enumerate(self._net[row].tolist()):
+                import_wh, export_wh = registers_wh(member, self.profiles, row, index, net_wh)
+                tariff = self.slots[index].state.tariff
+                key = member.participant_id, tariff.billing_day
+                paid_nano, got_nano = sums[key]
+                paid_nano -= money_nano(tariff.retail_micro_per_kwh, import_wh)
+                got_nano += money_nano(tariff.feed_in_micro_per_kwh, export_wh)
+                sums[key] = paid_nano, got_nano
+        return sums
+
+    @property
+    def _net(self) -> IntArray:
+        """What flowed through each connection, shape (members, slots)."""
+        return self.trader.net_wh
+
+    @cached_property
+    def _origins(self) -> Origins | None:
+        """Kept where somebody has an area or a preference, as it needs the lines of all members."""
+        stated = any(one.preference != NO_PREFERENCE for one in self.scenario.members)
+        return Origins() if stated else None
+
+    @cached_property
+    def _estimates(self) -> Estimates:
+        return Estimates(self.profiles, self.slots)
+
+    @cached_property
+    def _place(self) -> dict[int, int]:
+        """Place of each slot in the run, by its start."""
+        return {slot.slot.start_s: place for place, slot in enumerate(self.slots)}
+
+    @cached_property
+    def _row(self) -> dict[str, int]:
+        """Row of each member."""
+        return {m.participant_id: row for row, m in enumerate(self.scenario.members)}

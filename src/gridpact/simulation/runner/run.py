@@ -1,0 +1,112 @@
+"""A whole run: inputs, engine, pipeline, and what it came to."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractAsyncContextManager, contextmanager
+from functools import partial
+from pathlib import Path
+
+import structlog
+
+from gridpact.consensus.engines import ENGINES, VALIDATORS
+from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
+from gridpact.core.registry import MARKETS, load
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN
+from gridpact.node import EmbeddedEngine, EnginePort, LedgerStore, SimulatedKeys, Wallet
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.engine.memory import MemoryEngine, UnsignedWallet
+from gridpact.node.launcher import hosted
+from gridpact.node.runtime.loops import starts_a_loop
+from gridpact.simulation.runner.genesis import genesis_of
+from gridpact.simulation.runner.result_builder import ResultBuilder
+from gridpact.simulation.runner.stored_results import RunLedger, StoredRun
+from gridpact.simulation.runner.trader import DayTrader, Progress
+from gridpact.simulation.scenario import load_profiles
+
+_log = structlog.get_logger(__name__)
+
+
+@starts_a_loop
+def run_scenario(
+    scenario: Scenario,
+    folder: Path,
+    progress: Progress | None = None,
+    *,
+    engine: str = EMBEDDED,
+    validators: int | None = None,
+) -> RunResult:
+    """Trade all days of a scenario on a new ledger.
+
+    Args:
+        scenario: what to run.
+        folder: where the ledger goes; empty or absent.
+        engine: see `hosted`.
+        validators: how many decide on a network, `VALIDATORS` when None.
+        progress: told (slots done, slots in all, the slot that was just done).
+    Raises:
+        InputError: the scenario's data are wrong, or there is a ledger in the folder.
+        StoreError: the disk refused.
+    """
+    started = time.perf_counter()
+    profiles = load_profiles(scenario)
+    loaded = time.perf_counter()
+    load(MARKETS[scenario.mechanism].playing).prepare()
+    compiled = time.perf_counter()
+    host = partial(hosted, engine, folder)
+    if validators is None or not ENGINES[engine].network:
+        # one genesis on every engine, and so one market root
+        validators = VALIDATORS if scenario.voting != DELEGATED else ELECTED_MIN + 1
+    trader, slots, execution_s = asyncio.run(_trade(scenario, profiles, host, progress, validators))
+    traded = time.perf_counter()
+    with _left_by(trader.outbox.engine, folder) as left:
+        result = ResultBuilder(scenario, profiles, slots, trader, engine, left).result()
+    ended = time.perf_counter()
+    result.timings_s.update(
+        inputs=loaded - started,
+        compilation=compiled - loaded,
+        clearing=trader.outbox.clearing_s,
+        grid=trader.lines.spent_s if trader.lines is not None else 0.0,
+        trading=traded - compiled,
+        summary=ended - traded,
+    )
+    if execution_s is not None:
+        result.timings_s["ledger"] = execution_s - trader.outbox.clearing_s
+    _log.info("run", receipts=result.receipts, sizes=result.sizes, timings_s=result.timings_s)
+    return result
+
+
+async def _trade(
+    scenario: Scenario,
+    profiles: Profiles,
+    host: Callable[[Genesis], AbstractAsyncContextManager[EnginePort]],
+    progress: Progress | None,
+    validators: int,
+) -> tuple[DayTrader, list[SlotResult], float | None]:
+    """Return the trader, its slots, and the seconds of execution if this process executed."""
+    keys = SimulatedKeys(scenario.seed)
+    async with host(genesis_of(scenario, keys, validators)) as engine:
+        if isinstance(engine, EmbeddedEngine):
+            engine.store.sync_late()
+        write = UnsignedWallet if isinstance(engine, MemoryEngine) else Wallet
+        wallet = write(keys, engine.genesis_hash)
+        trader = DayTrader(engine, scenario, profiles, wallet)
+        slots = await trader.trade(progress)
+        spent = engine.execution_s if isinstance(engine, EmbeddedEngine) else None
+        return trader, slots, spent
+
+
+@contextmanager
+def _left_by(engine: EnginePort, folder: Path) -> Iterator[RunLedger]:
+    """Open what a run left: the engine itself where that keeps everything in memory."""
+    if isinstance(engine, MemoryEngine):
+        yield engine
+        return
+    store = LedgerStore.open(folder, writable=False)
+    try:
+        yield StoredRun(store)
+    finally:
+        store.close()

@@ -1,0 +1,129 @@
+"""What a finished run is read from: its ledger, or the engine that kept everything in memory.
+
+Lines of bills and statements stay in the ledger until somebody reads them: a year has millions.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Generic, Protocol, overload
+
+from gridpact.core.codec import WireType, decode
+from gridpact.core.errors import invariant
+from gridpact.core.model import LedgerResult, RunResult
+from gridpact.ledger.kernel import Entry
+from gridpact.node import LedgerStore
+
+
+class RunLedger(Protocol):
+    """Everything that a run left."""
+
+    def entries(self) -> Iterable[tuple[str, Entry]]:
+        """Return the state."""
+
+    def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
+        """Read all lines, in order."""
+
+    def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
+        """Return the same lines for results, which outlive this object."""
+
+    def summary(self) -> LedgerResult:
+        """Return where the ledger is, its size and its roots."""
+
+    def sizes(self) -> dict[str, int]:
+        """Return the bytes of envelopes, of payloads, and of the folder."""
+
+
+class StoredRun:
+    """See `RunLedger`: a run that is on the disk."""
+
+    def __init__(self, store: LedgerStore) -> None:
+        self._store = store
+        self.entries, self.sizes = store.entries, store.sizes
+
+    def read(self, series: str, line_type: type[WireType]) -> list[WireType]:
+        """Read all lines, in order."""
+        return [decode(line_type, document.data) for document in self._store.documents(series)]
+
+    def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
+        """Return lines that are read when somebody asks for them."""
+        return StoredLines(self._store.folder, series, length, line_type)
+
+    def summary(self) -> LedgerResult:
+        """Describe the ledger as its last block with transactions left it."""
+        last = self._store.last_filled()
+        invariant(last is not None, "a finished run has blocks")
+        height, last_hash = last if last is not None else (0, b"")
+        record = self._store.record(height)
+        return LedgerResult(
+            path=self._store.folder,
+            height=height,
+            transactions=self._store.count("transactions"),
+            record_hash=last_hash.hex(),
+            state_root=record.state_root.hex(),
+            market_state_root=record.market_root.hex(),
+        )
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StoredLines(Sequence[WireType], Generic[WireType]):
+    """The lines of one bill, credit note or carbon statement, read anew each time.
+
+    Raises on reading:
+        InputError: the ledger is not there any more.
+    """
+
+    folder: Path
+    """Of the ledger."""
+    series: str
+    """State key of the bill, note or statement."""
+    length: int
+    line_type: type[WireType]
+
+    def read(self) -> list[WireType]:
+        """Read all lines, in order."""
+        store = LedgerStore.open(self.folder, writable=False)
+        try:
+            return StoredRun(store).read(self.series, self.line_type)
+        finally:
+            store.close()
+
+    def __len__(self) -> int:
+        return self.length
+
+    @overload
+    def __getitem__(self, index: int) -> WireType: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> list[WireType]: ...
+
+    def __getitem__(self, index: int | slice) -> WireType | list[WireType]:
+        return self.read()[index]
+
+    def __iter__(self) -> Iterator[WireType]:
+        return iter(self.read())
+
+
+def moved_to(result: RunResult, folder: Path) -> RunResult:
+    """Return the result of a run whose ledger was moved to another folder."""
+
+    def at(lines: Sequence[WireType]) -> Sequence[WireType]:
+        return (
+            dataclasses.replace(lines, folder=folder) if isinstance(lines, StoredLines) else lines
+        )
+
+    carbon = result.carbon
+    if carbon is not None:
+        statements = tuple(
+            dataclasses.replace(each, lines=at(each.lines)) for each in carbon.statements
+        )
+        carbon = dataclasses.replace(carbon, statements=statements)
+    return dataclasses.replace(
+        result,
+        carbon=carbon,
+        ledger=dataclasses.replace(result.ledger, path=folder),
+        bills=tuple(dataclasses.replace(bill, lines=at(bill.lines)) for bill in result.bills),
+        credits=tuple(dataclasses.replace(note, lines=at(note.lines)) for note in result.credits),
+    )

@@ -1,0 +1,69 @@
+"""The [allowances] table of a scenario file: who may emit how much, and what more costs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import ALLOWANCE_AUTHORITY, AllowancePolicy, AllowanceRule, LaterAllocation
+from gridpact.core.units import QUANTITY_MAX
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Member
+    from gridpact.energy.tables.toml_table import TableReader
+
+RULES = {"trading": AllowanceRule.TRADING, "personal": AllowanceRule.PERSONAL}
+LATER = {
+    "equal": LaterAllocation.EQUAL,
+    "benchmark": LaterAllocation.BENCHMARK,
+    "history": LaterAllocation.HISTORY,
+}
+CONTRACTUAL = {"traced": False, "contractual": True}
+"""By which carbon counts."""
+RATES = {
+    "benchmark_mg_per_kwh": LaterAllocation.BENCHMARK,
+    "history_permille": LaterAllocation.HISTORY,
+}
+"""Keys that only one way of allocating has."""
+PER_DAY_MAX = 10**5
+"""So that all allowances of 10,000 members over years fit a scheme; for more, take larger ones."""
+CYCLE_DAYS_MAX = 366
+RATE_MAX = 3_000_000
+HISTORY_MAX = 2_000
+
+
+def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePolicy | None:
+    """Return the policy; None when the whole file, `top`, has no such table."""
+    if not top.has("allowances"):
+        return None
+    table = top.table("allowances")
+    if not top.given("carbon"):
+        remedy = "add a [carbon] table, which needs a network"
+        table.problem("per_member_day", f"allowances are for carbon that is traced; {remedy}")
+    if any(member.participant_id == ALLOWANCE_AUTHORITY for member in members):
+        text = f"{ALLOWANCE_AUTHORITY!r} is the id of who allocates allowances; rename the member"
+        table.problem("per_member_day", text)
+    later = table.choice("allocation", LATER, default="equal")
+    rates = {
+        LaterAllocation.EQUAL: 0,
+        LaterAllocation.BENCHMARK: table.integer(
+            "benchmark_mg_per_kwh", 1, RATE_MAX, default=400_000
+        ),
+        LaterAllocation.HISTORY: table.integer("history_permille", 1, HISTORY_MAX, default=1_000),
+    }
+    for key, way in RATES.items():
+        if way != later:
+            table.refuse((key,), f"allocation is {later.name.lower()!r}")
+    policy = AllowancePolicy(
+        rule=table.choice("policy", RULES, default="trading"),
+        unit_g=table.integer("unit_g", 1, 10**6, default=1),
+        per_member_day=table.integer("per_member_day", 1, PER_DAY_MAX),
+        cycle_days=table.integer("cycle_days", 1, CYCLE_DAYS_MAX, default=1),
+        later=later,
+        rate=rates[later],
+        fine_micro=table.integer("fine_micro", 0, QUANTITY_MAX, default=100),
+        contractual=table.choice("emissions", CONTRACTUAL, default="traced"),
+    )
+    table.finish()
+    return policy

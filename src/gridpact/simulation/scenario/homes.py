@@ -1,0 +1,98 @@
+"""What members own, from the wall clock of a scenario to instants of its run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from gridpact.core.model.asset_checks import home_problems
+from gridpact.core.model.assets import DeferrableLoad, ElectricVehicle, Home, Stay, Window
+from gridpact.energy.tables.calendar import parse_zone
+
+if TYPE_CHECKING:
+    from datetime import date, tzinfo
+
+    from gridpact.core.model import (
+        DeferrablePattern,
+        HomePattern,
+        Profiles,
+        Scenario,
+        SlotRow,
+        VehiclePattern,
+    )
+    from gridpact.core.model.assets import DailyWindow
+
+
+@dataclass(frozen=True, slots=True)
+class RunDays:
+    """The days of a run, and the clock that its members live by."""
+
+    first_day: date
+    days: int
+    zone: tzinfo
+    slots: SlotRow
+    """Those of the run; the first is the first traded one."""
+
+    def windows(self, daily: DailyWindow) -> tuple[Window, ...]:
+        """List the windows that begin within the run or are open when it begins."""
+        found = daily.windows(self.first_day - timedelta(days=1), self.days + 1, self.zone)
+        return tuple(window for window in found if window.end_s > self.slots.start_s)
+
+
+def homes_of(scenario: Scenario, profiles: Profiles) -> dict[str, Home]:
+    """Return the homes of the members that own more than a meter, by participant id.
+
+    A vehicle whose stay began before the first slot has `arrival_wh` when the run begins. A
+    deferrable load whose window began before it is due in what is left of the window, and counts
+    as done when that is too short.
+    """
+    zone = parse_zone(scenario.time_zone)
+    run = RunDays(scenario.first_day, scenario.days, zone, profiles.row)
+    return {
+        member.participant_id: home_of(member.participant_id, member.home, run)
+        for member in scenario.members
+        if member.home is not None
+    }
+
+
+def home_of(participant_id: str, pattern: HomePattern, run: RunDays) -> Home:
+    """One member's home in the days of a run."""
+    return Home(
+        participant_id=participant_id,
+        planning=pattern.planning,
+        battery=pattern.battery,
+        deferrable=tuple(deferrable_of(load, run) for load in pattern.deferrable),
+        flexible=pattern.flexible,
+        vehicles=tuple(vehicle_of(vehicle, run) for vehicle in pattern.vehicles),
+        export_max_w=pattern.export_max_w,
+    )
+
+
+def deferrable_of(pattern: DeferrablePattern, run: RunDays) -> DeferrableLoad:
+    """Place a load in all its windows that matter to a run."""
+    windows = run.windows(pattern.window)
+    load = DeferrableLoad(
+        pattern.name, pattern.energy_wh, pattern.power_w, pattern.interruptible, windows
+    )
+    if windows and windows[0].start_s < run.slots.start_s:
+        rest = replace(load, windows=(Window(run.slots.start_s, windows[0].end_s),))
+        if home_problems(Home(participant_id="", deferrable=(rest,)), run.slots):
+            return replace(load, windows=windows[1:])
+    return load
+
+
+def vehicle_of(pattern: VehiclePattern, run: RunDays) -> ElectricVehicle:
+    """Place a vehicle with all its stays that matter to a run."""
+    return ElectricVehicle(
+        name=pattern.name,
+        capacity_wh=pattern.capacity_wh,
+        charge_w=pattern.charge_w,
+        charge_permille=pattern.charge_permille,
+        discharge_w=pattern.discharge_w,
+        discharge_permille=pattern.discharge_permille,
+        stays=tuple(
+            Stay(window.start_s, window.end_s, pattern.arrival_wh, pattern.needed_wh)
+            for window in run.windows(pattern.at_home)
+        ),
+    )

@@ -1,0 +1,291 @@
+"""Scenario files: TOML to a checked `Scenario`, or all problems at once.
+
+The table of keys with units, defaults and ranges is `docs/scenario.md`.
+"""
+
+from __future__ import annotations
+
+import re
+from importlib import resources
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import (
+    FeePayer,
+    MeteringPolicy,
+    Reporting,
+    Scenario,
+    Settlement,
+    Tariff,
+    TieRule,
+)
+from gridpact.core.model.assets import PERMILLE
+from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE
+from gridpact.core.registry import MARKETS
+from gridpact.core.units import INT64_MAX
+from gridpact.energy.tables.calendar import (
+    FIRST_DATE,
+    LAST_DATE,
+    SECONDS_PER_DAY,
+    parse_zone,
+    row_of_days,
+)
+from gridpact.energy.tables.toml_file import read_toml
+from gridpact.energy.tables.toml_table import Findings, TableReader
+from gridpact.ledger.rules.genesis import PARTICIPATION_MAX
+from gridpact.simulation.scenario import simbench
+from gridpact.simulation.scenario.allowance_policy import read_allowances
+from gridpact.simulation.scenario.carbon_policy import read_carbon
+from gridpact.simulation.scenario.certificate_policy import read_certificates
+from gridpact.simulation.scenario.connections import read_network
+from gridpact.simulation.scenario.homes import RunDays
+from gridpact.simulation.scenario.market_settings import refuse_keys_of_others, settings_reader
+from gridpact.simulation.scenario.members import Offered, read_members
+from gridpact.simulation.scenario.profile_table import read_profile_source, read_zone
+from gridpact.simulation.scenario.profiles import load_profiles, simbench_problems
+from gridpact.simulation.scenario.tariffs import read_tariff
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+VERSION = 1
+"""Of the file format."""
+DAYS_MAX = 366
+SLOT_LENGTH_MIN_S = 60
+ORDERS_PER_SLOT_MAX = 100
+SEALED_DEPOSIT_MAX_MICRO = 10**12
+"""A million units of currency for each order."""
+BUILTIN = ("rural-day",)
+"""Scenarios that ship with the package."""
+TIES = {"pro_rata": TieRule.PRO_RATA, "time": TieRule.TIME}
+VOTING = {name: name for name in ("fixed", "scores", "delegates")}
+FEE_PAYERS = {
+    "buyer": FeePayer.BUYER,
+    "seller": FeePayer.SELLER,
+    "shared": FeePayer.SHARED,
+}
+GATES_MAX = 60
+"""Of a slot."""
+SETTLEMENTS = {"metered": Settlement.METERED, "firm": Settlement.FIRM}
+REPORTINGS = {"meter": Reporting.METER, "metering_operator": Reporting.METERING_OPERATOR}
+DATA_ROOTS = frozenset(
+    {"first_day", "days", "slot_length_s", "time_zone", "profiles", "agents", "participant"}
+)
+"""Keys that say what to read from the profiles."""
+
+
+def scenario_file(path: str | Path) -> Path:
+    """Return the file of a scenario that is named by its file or by its folder."""
+    path = Path(path)
+    try:
+        return path / "scenario.toml" if path.is_dir() else path
+    except OSError:  # Reading the file says what is wrong.
+        return path
+
+
+def load_scenario(path: str | Path, content: Mapping[str, Any] | None = None) -> Scenario:
+    """Read a scenario from a TOML file, or from `scenario.toml` in a folder.
+
+    Args:
+        path: of the file or folder.
+        content: what to take for the content of the file, which is not opened then.
+    Raises:
+        InputError: everything that is wrong with the file, by table and key. The rows of its
+            profile file are checked by `load_profiles`.
+    """
+    scenario, findings = _read(scenario_file(path), content)
+    if findings.problems:
+        raise InputError(findings.problems)
+    return scenario
+
+
+def builtin_scenario(name: str = "rural-day") -> Scenario:
+    """Read a scenario that ships with the package.
+
+    >>> builtin_scenario().name
+    'rural-day'
+
+    Raises:
+        InputError: there is none of this name.
+    """
+    if name not in BUILTIN:
+        message = f"{shown(name)} is not a built-in scenario; allowed: {', '.join(BUILTIN)}"
+        raise InputError([Problem("scenario", message)])
+    file = resources.files("gridpact").joinpath("data", "scenarios", f"{name}.toml")
+    with resources.as_file(file) as path:
+        return load_scenario(path)
+
+
+class Checked(NamedTuple):
+    """What a scenario and its files hold beside what is right."""
+
+    problems: tuple[Problem, ...]
+    """Empty when it can run."""
+    remarks: tuple[str, ...]
+    """What is mended, taken for something or left out, a sentence each."""
+
+
+def check_scenario(path: str | Path) -> Checked:
+    """Read a scenario, named as for `load_scenario`, and all its files, without running it.
+
+    The profiles are read too, even when other parts of the file are wrong, as long as the keys
+    that say what to read are right.
+    """
+    try:
+        scenario, findings = _read(scenario_file(path))
+    except InputError as error:
+        return Checked(error.problems, ())
+    problems, remarks = findings.problems, findings.remarks
+    if findings.roots.isdisjoint(DATA_ROOTS):
+        try:
+            remarks = [*load_profiles(scenario).remarks, *remarks]
+        except InputError as error:
+            problems += error.problems
+    return Checked(tuple(problems), tuple(remarks))
+
+
+def _check_version(top: TableReader, name: str) -> None:
+    """Stop at a file of another version: its keys would have other meanings."""
+    version = top.integer("version", 0, INT64_MAX, remedy=f"write version = {VERSION}")
+    if version != VERSION and not top.faulty("version"):
+        message = f"{version} is not a version that this release reads; allowed: {VERSION}"
+        raise InputError([Problem(f"{name}: version", message)])
+
+
+def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenario, Findings]:
+    """Read a scenario and its problems; only without problems is it what the file says."""
+    findings = Findings(path.name)
+    top = TableReader(read_toml(path) if content is None else content, findings)
+    _check_version(top, path.name)
+    time_zone, slot_length_s = read_zone(top, default=None), _slot_length(top)
+    source = top.table("profiles")
+    profiles, tables = read_profile_source(source, path.parent, time_zone)
+    of_grid = None if source.faulty("source") else not profiles.files
+    _check_interval(top, slot_length_s, of_grid=bool(of_grid))
+    network, market = top.table("network"), top.table("market")
+    mechanism = market.choice("mechanism", {name: name for name in MARKETS}, default="auction")
+    settings = settings_reader(mechanism)
+    policy, connections = read_network(network, path.parent, of_grid=of_grid)
+    first_day = top.day("first_day", FIRST_DATE, LAST_DATE)
+    days = top.integer("days", 1, DAYS_MAX, default=1)
+    settlement = market.choice("settlement", SETTLEMENTS, default="metered")
+    is_metered = settlement is Settlement.METERED
+    any_prices = is_metered if settings.any_prices is None else settings.any_prices
+    tariff = _tariff(top, network, slot_length_s, any_prices=any_prices)
+    zone = parse_zone(time_zone)
+    run = RunDays(first_day, days, zone, row_of_days(first_day, days, zone, slot_length_s))
+    offered = Offered(
+        of_grid=of_grid, tables=tables, has_network=policy is not None, connections=connections
+    )
+    members, forecasting = read_members(
+        top, offered, run, lambda row: settings.member(row, slot_length_s)
+    )
+    scenario = Scenario(
+        name=top.name("name"),
+        seed=top.integer("seed", 0, INT64_MAX, default=1),
+        currency=_currency(top),
+        time_zone=time_zone,
+        first_day=first_day,
+        days=days,
+        slot_length_s=slot_length_s,
+        market_id=market.name("id", default="local"),
+        tie=market.choice("tie", TIES, default="pro_rata"),
+        orders_per_slot=market.integer("orders_per_slot", 1, ORDERS_PER_SLOT_MAX, default=4),
+        network=policy,
+        tariff=tariff,
+        profiles=profiles,
+        members=members,
+        forecasting=forecasting,
+        metering=_metering(top.table("metering")),
+        carbon=read_carbon(top.table("carbon"), path.parent, has_network=bool(policy), run=run),
+        certificates=read_certificates(top.table("certificates"), members),
+        allowances=read_allowances(top, members),
+        sealed_deposit_micro=_sealed_deposit(market),
+        settlement=settlement,
+        fee_payer=market.choice("fee_payer", FEE_PAYERS, default="buyer"),
+        gates=market.integer("gates", 1, GATES_MAX, default=0),
+        mechanism=mechanism,
+        settings=settings.market(market, top.table("agents")),
+        scores=market.boolean("scores", default=False),
+        voting=market.choice("voting", VOTING, default="fixed"),
+        participation_permille=market.integer(
+            "participation_permille", 0, PARTICIPATION_MAX, default=0
+        ),
+        tolerance_permille=_tolerance(market, scored=settings.scored),
+    )
+    refuse_keys_of_others(market)
+    for table in (network, market, top):
+        table.finish()
+    found = [] if findings.problems else list(settings.problems(scenario))
+    if of_grid and findings.roots.isdisjoint(DATA_ROOTS):
+        found += simbench_problems(scenario)
+    for problem in found:
+        findings.add(problem.where, problem.message)
+    return scenario, findings
+
+
+def _tariff(
+    top: TableReader, network: TableReader, slot_length_s: int, *, any_prices: bool
+) -> Tariff:
+    """Read the tariff by the currency that the file names, right or wrong."""
+    currency = str(top.given("currency"))
+    table = top.table("tariff")
+    region = network.name("region", default="local")
+    return read_tariff(table, region, slot_length_s, currency=currency, any_prices=any_prices)
+
+
+def _slot_length(top: TableReader) -> int:
+    value = top.integer("slot_length_s", SLOT_LENGTH_MIN_S, SECONDS_PER_DAY, default=900)
+    if SECONDS_PER_DAY % value:
+        top.problem(
+            "slot_length_s",
+            f"{value} does not divide a day; allowed: divisors of {SECONDS_PER_DAY} from "
+            f"{SLOT_LENGTH_MIN_S}; use 900, 1800 or 3600",
+        )
+        return simbench.INTERVAL_S
+    return value
+
+
+def _check_interval(top: TableReader, slot_length_s: int, *, of_grid: bool) -> None:
+    if of_grid and slot_length_s % simbench.INTERVAL_S and not top.faulty("slot_length_s"):
+        top.problem(
+            "slot_length_s",
+            f"{slot_length_s} does not hold whole intervals of the SimBench profiles; allowed: "
+            f"multiples of {simbench.INTERVAL_S}; set slot_length_s = {simbench.INTERVAL_S}",
+        )
+
+
+def _currency(top: TableReader) -> str:
+    allowed = "three capital letters, an ISO 4217 code such as 'EUR'"
+    value = top.text("currency", allowed)
+    if value and not re.fullmatch(r"[A-Z]{3}", value):
+        top.problem("currency", f"{shown(value)} is not a currency; allowed: {allowed}; correct it")
+    return value
+
+
+def _sealed_deposit(market: TableReader) -> int:
+    return market.integer(
+        "sealed_deposit_micro",
+        0,
+        SEALED_DEPOSIT_MAX_MICRO,
+        default=0,
+        remedy="give micro-currency: a deposit of 0.10 is 100000",
+    )
+
+
+def _tolerance(market: TableReader, *, scored: bool) -> int:
+    """Read which part of contracts may be missing, where members have scores."""
+    asked = market.given("scores"), market.given("participation_permille")
+    if not (scored or any(asked) or market.given("voting") in {"scores", "delegates"}):
+        market.refuse(("tolerance_permille",), "members have no scores without scores = true")
+    return market.integer("tolerance_permille", 0, PERMILLE, default=SCORE_TOLERANCE_PERMILLE)
+
+
+def _metering(table: TableReader) -> MeteringPolicy:
+    policy = MeteringPolicy(
+        reporting=table.choice("reporting", REPORTINGS, default="meter"),
+        late_permille=table.integer("late_permille", 0, PERMILLE, default=0),
+    )
+    table.finish()
+    return policy

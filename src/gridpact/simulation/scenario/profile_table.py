@@ -1,0 +1,316 @@
+"""The [profiles] table of a scenario file: where load and generation come from, and how to read it.
+
+What the keys mean is `docs/meter-files.md`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from glob import glob
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import (
+    DataPolicy,
+    IntervalLabel,
+    LongColumns,
+    ProfileLayout,
+    ProfileSource,
+    ProfileUnit,
+    Repeats,
+)
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.metering.file_format import UNITS
+from gridpact.energy.metering.series import landmarks_of
+from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.reader import missing_columns, open_table
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.toml_table import TableReader
+
+SIMBENCH, CSV, PARQUET = "simbench", "csv", "parquet"
+LAYOUTS = {
+    "wide": ProfileLayout.WIDE,
+    "long": ProfileLayout.LONG,
+    "uci": ProfileLayout.UCI,
+    "ausgrid": ProfileLayout.AUSGRID,
+}
+PUBLISHED = {
+    ProfileLayout.UCI: ProfileSource(
+        files=(),
+        time_column="",
+        time_zone="Europe/Lisbon",
+        unit=ProfileUnit.KW,
+        layout=ProfileLayout.UCI,
+        label=IntervalLabel.END,
+        delimiter=";",
+        decimal=",",
+        month_first=False,
+    ),
+    ProfileLayout.AUSGRID: ProfileSource(
+        files=(),
+        time_column="date",
+        time_zone="Australia/Sydney",
+        unit=ProfileUnit.KWH,
+        layout=ProfileLayout.AUSGRID,
+        label=IntervalLabel.END,
+        decimal=".",
+        month_first=False,
+    ),
+}
+"""Data sets whose publishers have decided everything."""
+COLUMN_KEYS = (
+    "meter_column",
+    "value_column",
+    "import_column",
+    "export_column",
+    "quality_column",
+)
+TEXT_KEYS = ("delimiter", "decimal")
+FORM_KEYS = ("time_column", "dates", "unit", "values", "label", *TEXT_KEYS, *COLUMN_KEYS)
+"""How a file is written, where its format leaves that open."""
+POLICY_KEYS = ("split", "gaps", "duplicates", "absurd", "highest_w")
+FILE_KEYS = ("file", "format", "time_zone", *FORM_KEYS, *POLICY_KEYS)
+DELIMITERS = {",": ",", ";": ";", "|": "|", "tab": "\t"}
+DECIMALS = {".": ".", ",": ","}
+LABELS = {"start": IntervalLabel.START, "end": IntervalLabel.END}
+DATES = {"day_first": False, "month_first": True}
+VALUES = {"interval": False, "total": True}
+REPEATS = {"refuse": Repeats.REFUSE, "first": Repeats.FIRST, "last": Repeats.LAST}
+GAPS = ("refuse", "substitute", "leave")
+REFUSE_OR_SUBSTITUTE = {"refuse": False, "substitute": True}
+DEFAULT_VALUE, DEFAULT_IMPORT, DEFAULT_EXPORT = "energy_wh", "import_wh", "export_wh"
+ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet"}
+"""Files of a folder that are read."""
+
+
+def files_in(folder: Path) -> list[Path]:
+    """List the meter files of a folder by name, without those of programs that have one open."""
+    return sorted(
+        file
+        for file in folder.iterdir()
+        if file.suffix.lower() in ENDINGS and not file.name.startswith((".", "~"))
+    )
+
+
+def listed(paths: Sequence[Path], besides: Path | None = None) -> list[Path]:
+    """Put the files of folders in their place.
+
+    Args:
+        besides: file that may lie among them and is none, such as the member table.
+    Raises:
+        InputError: a folder has no meter files.
+    """
+    found: list[Path] = []
+    for path in paths:
+        if not path.is_dir():
+            found.append(path)
+            continue
+        files = [file for file in files_in(path) if not (besides and file.samefile(besides))]
+        if not files:
+            message = f"has no meter files; allowed: {', '.join(sorted(ENDINGS))}; check the path"
+            raise InputError([Problem(str(path), message)])
+        found += files
+    return found
+
+
+def read_zone(table: TableReader, default: str | None) -> str:
+    """Read the name of a time zone; UTC when it is wrong."""
+    key = "time_zone"
+    text = table.text(key, "an IANA name or an offset such as '+01:00'", default=default)
+    try:
+        parse_zone(text)
+    except ValueError as error:
+        if not table.faulty(key):
+            table.problem(key, str(error))
+        return "+00:00"
+    return text
+
+
+def read_profile_source(
+    table: TableReader, folder: Path, time_zone: str
+) -> tuple[ProfileSource, list[MeterTable] | None]:
+    """Read the source, and its files where members name their columns; paths are in `folder`."""
+    kind = table.choice(
+        "source",
+        {word: word for word in (SIMBENCH, CSV, PARQUET)},
+        default=CSV if table.has("file") else None,
+    )
+    if table.faulty("source"):
+        # Which of the other keys belong here is not known either.
+        for key in FILE_KEYS:
+            table.has(key)
+        kind = SIMBENCH
+    elif kind == SIMBENCH:
+        table.refuse(FILE_KEYS, 'it belongs to source = "csv" or "parquet"')
+    if kind == SIMBENCH:
+        table.finish()
+        return ProfileSource((), "", "", ProfileUnit.RELATIVE), None
+    files = _files(table, folder)
+    layouts = LAYOUTS if kind == CSV else {word: LAYOUTS[word] for word in ("wide", "long")}
+    layout = table.choice("format", layouts, default="wide")
+    if layout in PUBLISHED:
+        word = next(word for word, choice in LAYOUTS.items() if choice is layout)
+        table.refuse(FORM_KEYS, f'format = "{word}" says it')
+        source = replace(
+            PUBLISHED[layout],
+            files=files,
+            time_zone=read_zone(table, PUBLISHED[layout].time_zone),
+            policy=_policy(table),
+        )
+    else:
+        source = _own(table, files, time_zone, parquet=kind == PARQUET, layout=layout)
+    tables = []
+    try:
+        tables = [open_table(file, source.delimiter, landmarks_of(source)) for file in files]
+    except InputError as error:
+        for problem in error.problems:
+            table.problem("file", str(problem))
+    if tables:
+        source = _with_values(table, source, tables[0])
+    table.finish()
+    known = tables and source.layout in {ProfileLayout.WIDE, ProfileLayout.UCI}
+    return source, tables if known else None
+
+
+def _files(table: TableReader, folder: Path) -> tuple[Path, ...]:
+    """List the files that a path, folder, pattern or list of them means, in the order of names."""
+    files: dict[Path, None] = {}
+    allowed = "a path relative to the scenario file, or a list of paths"
+    named = table.text("file", allowed, joined="\0")
+    for text in named.split("\0") if named else ():
+        path = folder / text
+        try:
+            if not text:
+                raise ValueError("no path has a zero character")
+            if path.is_dir():
+                found = files_in(path)
+            elif any(sign in text for sign in "*?["):
+                found = sorted(map(Path, glob(str(path), recursive=True)))  # noqa: PTH207
+            else:
+                found = [path]
+        except (OSError, ValueError) as error:
+            table.problem("file", f"{shown(text)} cannot be read: {error}; check the path")
+            continue
+        if not found:
+            message = f"{shown(text)} matches no file in {folder.resolve()}; check the path"
+            table.problem("file", message)
+        files |= dict.fromkeys(found)
+    return tuple(files)
+
+
+def _own(
+    table: TableReader,
+    files: tuple[Path, ...],
+    time_zone: str,
+    *,
+    parquet: bool,
+    layout: ProfileLayout,
+) -> ProfileSource:
+    """Files whose form the scenario describes, as far as they do not tell it themselves."""
+    long = layout is ProfileLayout.LONG
+    if not long:
+        table.refuse(COLUMN_KEYS, 'it belongs to format = "long"')
+    if parquet:
+        table.refuse(TEXT_KEYS, "Parquet has neither")
+    a_column = "the name of a column of the file"
+    source = ProfileSource(
+        files=files,
+        time_column=table.text("time_column", a_column, default="", joined=SUM),
+        time_zone=read_zone(table, time_zone),
+        unit=table.choice("unit", UNITS, default="kwh") if table.has("unit") else None,
+        layout=layout,
+        long=LongColumns(
+            meter=table.text("meter_column", a_column, default="meter"),
+            values=(),
+            quality=table.text("quality_column", a_column, default=""),
+        )
+        if long
+        else None,
+        label=table.choice("label", LABELS, default="start") if table.has("label") else None,
+        delimiter=_told(table, "delimiter", table.choice("delimiter", DELIMITERS, default=",")),
+        decimal=_told(table, "decimal", table.choice("decimal", DECIMALS, default=".")),
+        month_first=table.choice("dates", DATES, default="day_first")
+        if table.has("dates")
+        else None,
+        total=table.choice("values", VALUES, default="interval"),
+        policy=_policy(table),
+    )
+    if source.delimiter and source.delimiter == source.decimal:
+        table.problem(
+            "decimal",
+            "',' separates fields too; allowed: two different signs; files with a decimal comma "
+            'mostly have delimiter = ";"',
+        )
+    return source
+
+
+def _told(table: TableReader, key: str, sign: str) -> str | None:
+    """Return a sign that the scenario names; None when the file is to tell."""
+    return sign if table.has(key) and not table.faulty(key) else None
+
+
+def _with_values(table: TableReader, source: ProfileSource, file: MeterTable) -> ProfileSource:
+    """Add the value columns of a long file; note columns that are not there."""
+    if source.time_column and source.layout is not ProfileLayout.AUSGRID:
+        times = [source.time_column]
+        if file.place_of(source.time_column) < 0:
+            times = source.time_column.split(SUM)
+        for message in missing_columns(file, times).values():
+            table.problem("time_column", message)
+    if source.long is None:
+        return source
+    a_column = "the name of a column of the file"
+    value = table.text("value_column", a_column, default="")
+    imported = table.text("import_column", a_column, default="")
+    exported = table.text("export_column", a_column, default="")
+    if value and (imported or exported):
+        table.problem(
+            "value_column",
+            "stands beside import_column or export_column; allowed: one value per meter, or "
+            "import and export; remove one of them",
+        )
+    if not (value or imported or exported):
+        if file.place_of(DEFAULT_VALUE) >= 0:
+            value = DEFAULT_VALUE
+        else:
+            imported, exported = DEFAULT_IMPORT, DEFAULT_EXPORT
+            if file.place_of(DEFAULT_IMPORT) < 0 and file.place_of(DEFAULT_EXPORT) < 0:
+                table.problem(
+                    "value_column",
+                    f"is missing, and {file.path.name} has neither {DEFAULT_VALUE} nor "
+                    f"{DEFAULT_IMPORT} and {DEFAULT_EXPORT}; name the column with the values",
+                )
+                return source
+    columns = {
+        "value_column": value,
+        "import_column": imported,
+        "export_column": exported,
+        "meter_column": source.long.meter,
+        "quality_column": source.long.quality,
+    }
+    for key, column in columns.items():
+        if column and not table.faulty(key):
+            for message in missing_columns(file, [column]).values():
+                table.problem(key, message)
+    pairs = (("", value), (IMPORT, imported), (EXPORT, exported))
+    values = tuple((suffix, column) for suffix, column in pairs if column)
+    return replace(source, long=replace(source.long, values=values))
+
+
+def _policy(table: TableReader) -> DataPolicy:
+    highest_w = table.integer("highest_w", 0, QUANTITY_MAX, default=0)
+    gaps = table.choice("gaps", {name: name for name in GAPS}, default="refuse")
+    return DataPolicy(
+        substitute_gaps=gaps != "refuse",
+        leave_gaps=gaps == "leave",
+        substitute_absurd=table.choice("absurd", REFUSE_OR_SUBSTITUTE, default="refuse"),
+        highest_w=highest_w if table.has("highest_w") else None,
+        repeats=table.choice("duplicates", REPEATS, default="refuse"),
+        split_evenly=table.choice("split", {"refuse": False, "even": True}, default="refuse"),
+    )

@@ -1,0 +1,317 @@
+"""Scenario to gross energies per member and slot, with the history that forecasts need."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, date, datetime, timedelta
+from itertools import accumulate, chain, pairwise
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Profiles, ProfileSource, Quality
+from gridpact.core.registry import MARKETS
+from gridpact.energy.metering.import_warnings import more_fed_in, quality_remarks
+from gridpact.energy.metering.plausibility import thousandth
+from gridpact.energy.metering.substitutes import LOOK_BACK_DAYS
+from gridpact.energy.tables.calendar import (
+    FIRST_DATE,
+    LAST_DATE,
+    Window,
+    day_bounds,
+    edges_s,
+    local_text,
+    midnight_s,
+    parse_zone,
+    row_of_days,
+    slots_of_days,
+    utc_text,
+    wall_clock,
+)
+from gridpact.simulation.scenario import simbench
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from typing import Any
+
+    from numpy.typing import NDArray
+
+    from gridpact.core.model import Scenario, Slot
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.readings import ByteArray
+
+
+def load_profiles(scenario: Scenario) -> Profiles:
+    """Gross load and PV of all members, from `season_days` before the first day to the last slot.
+
+    Rows follow the order of the scenario's members.
+
+    Raises:
+        InputError: bad rows of the file, or days that it does not cover.
+    """
+    source = scenario.profiles
+    if isinstance(source, Profiles):
+        return _first_of(source, scenario.days)
+    return _from_files(scenario, source) if source.files else _from_simbench(scenario)
+
+
+def _first_of(profiles: Profiles, days: int) -> Profiles:
+    if days > len(profiles.days):
+        message = f"{days} is more than the data hold; allowed: 1..{len(profiles.days)}"
+        raise InputError([Problem("days", message)])
+    end = profiles.days[days - 1][1]
+    columns = slice(profiles.history + end)
+    quality, plant_wh = profiles.stated_quality, profiles.stated_plant_wh
+    return replace(
+        profiles,
+        slots=profiles.slots[:end],
+        days=profiles.days[:days],
+        load_wh=profiles.load_wh[:, columns],
+        pv_wh=profiles.pv_wh[:, columns],
+        stated_quality=None if quality is None else quality[:, columns],
+        stated_plant_wh=None if plant_wh is None else plant_wh[:, columns],
+        prices=profiles.prices[:end],
+    )
+
+
+def simbench_problems(scenario: Scenario) -> list[Problem]:
+    """Say why the profiles of the built-in network do not hold the scenario's days with history."""
+    return coverage_problems(scenario, simbench.START_S, simbench.END_S, simbench.INTERVAL_S)
+
+
+def coverage_problems(
+    scenario: Scenario, start_s: int, end_s: int, interval_s: int
+) -> list[Problem]:
+    """Say why profiles of this span and interval do not hold the scenario's days with history."""
+    zone = parse_zone(scenario.time_zone)
+    season_days = _season_days(scenario)
+    needed_s = midnight_s(scenario.first_day - timedelta(days=season_days), zone)
+    bounds = day_bounds(scenario.first_day, scenario.days, zone)
+    last_s = bounds[-1][1]
+    for number, (midnight, day_end_s) in enumerate(bounds):
+        if midnight == day_end_s:
+            day = scenario.first_day + timedelta(days=number)
+            message = f"{day} does not exist in {scenario.time_zone}: clocks jump over it"
+            return [Problem("first_day", f"{message}; choose days without it")]
+    source = scenario.profiles
+    if not (isinstance(source, ProfileSource) and source.policy.split_evenly):
+        midnights = [*(midnight for midnight, _ in bounds), last_s, needed_s]
+        of_file = isinstance(source, ProfileSource) and bool(source.files)
+        problem = _cut_interval(scenario, midnights, start_s, interval_s, of_file=of_file)
+        if problem is not None:
+            return [problem]
+    if start_s <= needed_s and last_s <= end_s:
+        return []
+    remedy = _remedy(scenario, season_days, start_s, end_s)
+    return [
+        Problem(
+            "first_day",
+            f"{scenario.first_day} with days = {scenario.days} and {season_days} days of history "
+            f"needs {local_text(needed_s, zone)} to {local_text(last_s, zone)}; the profiles hold "
+            f"{local_text(start_s, zone)} to {local_text(end_s, zone)}; {remedy}",
+        )
+    ]
+
+
+def _cut_interval(
+    scenario: Scenario,
+    midnights: Sequence[int],
+    start_s: int,
+    interval_s: int,
+    *,
+    of_file: bool,
+) -> Problem | None:
+    """Name the first midnight inside an interval; other slots begin with one if midnights do."""
+    inside = [midnight for midnight in midnights if (midnight - start_s) % interval_s]
+    if not inside:
+        return None
+    zone = parse_zone(scenario.time_zone)
+    day = datetime.fromtimestamp(inside[0], zone).date()
+    remedy = "change time_zone"
+    if of_file:
+        remedy += (
+            ", give the profiles in shorter intervals, or have each interval divided evenly with "
+            'profiles.split = "even"'
+        )
+    return Problem(
+        "time_zone",
+        f"midnight of {day} in {scenario.time_zone} is {utc_text(inside[0])}, inside an interval "
+        f"of {interval_s} s of the profiles; allowed: days that begin with an interval; {remedy}",
+    )
+
+
+def _season_days(scenario: Scenario) -> int:
+    if not MARKETS[scenario.mechanism].history:
+        return 0
+    return max(member.agent.season_days for member in scenario.members)
+
+
+def _remedy(scenario: Scenario, season_days: int, start_s: int, end_s: int) -> str:
+    """Say which first day, and how many days, profiles of this span allow."""
+    earliest, day_after = _whole_days(scenario, season_days, start_s, end_s)
+    days = (day_after - earliest).days
+    if days >= scenario.days:
+        latest = day_after - timedelta(days=scenario.days)
+        return f"choose first_day from {earliest} to {latest}"
+    if days > 0:
+        return f"choose first_day = {earliest} and days = {days}, or give longer profiles"
+    earliest, day_after = _whole_days(scenario, min(season_days, 1), start_s, end_s)
+    days = min(scenario.days, (day_after - earliest).days)
+    if days > 0:
+        message = f"choose first_day = {earliest}, days = {days} and agents.season_days = 1"
+        return f"{message}, or give longer profiles"
+    return "give longer profiles"
+
+
+def _whole_days(
+    scenario: Scenario, season_days: int, start_s: int, end_s: int
+) -> tuple[date, date]:
+    """Return the first day with so many days of history in the span, and the day after its last.
+
+    The second comes first when the span has no such day.
+    """
+    zone = parse_zone(scenario.time_zone)
+    season = timedelta(days=season_days)
+    one_day = timedelta(days=1)
+    earliest = datetime.fromtimestamp(start_s, UTC).date() - one_day
+    earliest = max(FIRST_DATE, earliest + season)
+    while midnight_s(earliest - season, zone) < start_s:
+        earliest += one_day
+    day_after = datetime.fromtimestamp(end_s, UTC).date() + one_day
+    while midnight_s(day_after, zone) > end_s:
+        day_after -= one_day
+    return earliest, day_after
+
+
+def _slots(scenario: Scenario, look_back_days: int = 0) -> tuple[tuple[Slot, ...], ...]:
+    """Slots of the traded days and those of history, a row for each day."""
+    before = _season_days(scenario) + look_back_days
+    return slots_of_days(
+        scenario.first_day - timedelta(days=before),
+        before + scenario.days,
+        parse_zone(scenario.time_zone),
+        scenario.slot_length_s,
+    )
+
+
+def _from_simbench(scenario: Scenario) -> Profiles:
+    members = scenario.members
+    problems = simbench_problems(scenario)
+    if problems:
+        raise InputError(problems)
+    shares, sha256 = simbench.read_profiles()
+    days = _slots(scenario)
+    edges = (edges_s(days) - simbench.START_S) // simbench.INTERVAL_S
+    first, last = int(edges[0]), int(edges[-1])
+
+    def energies(nominal_w: list[int], columns: list[str]) -> IntArray:
+        wh = simbench.energy_wh(nominal_w, _rows(shares, columns, first, last))
+        return np.add.reduceat(wh, edges[:-1] - first, axis=1)
+
+    load_wh = energies(
+        [member.load_nominal_w for member in members], [member.load_column for member in members]
+    )
+    pv_wh = energies(
+        [member.pv_nominal_w for member in members], [member.pv_column for member in members]
+    )
+    quality = np.full(load_wh.shape, Quality.MEASURED, dtype=np.uint8)
+    return _profiles(
+        scenario, days, load_wh, pv_wh, quality, (f"{simbench.PROFILE_FILE} {sha256}",)
+    )
+
+
+def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
+    from gridpact.energy.metering.series import read_series
+
+    members = scenario.members
+    loads = [member.load_column for member in members]
+    plants = [member.pv_column for member in members]
+    look_back_days = LOOK_BACK_DAYS if source.policy.substitutes else 0
+    days = _slots(scenario, look_back_days)
+    lead = sum(len(slots) for slots in days[:look_back_days])
+    zone = parse_zone(scenario.time_zone)
+    series, problems = read_series(
+        source,
+        parse_zone(source.time_zone),
+        _periods(scenario),
+        Window(edges_s(days), wall_clock(days, zone), scenario.slot_length_s, lead),
+    )
+    if series is not None:
+        problems += coverage_problems(scenario, series.start_s, series.end_s, series.interval_s)
+    if series is None or problems:
+        raise InputError(problems)
+    days = days[look_back_days:]
+    slots = sum(map(len, days))
+    quality = np.maximum(
+        _rows(series.quality, loads, 0, slots), _rows(series.quality, plants, 0, slots)
+    )
+    load_wh, pv_wh = (_rows(series.wh, columns, 0, slots) for columns in (loads, plants))
+    # Who has said the unit means it.
+    small = "" if source.unit is not None else thousandth(load_wh, pv_wh, len(days))
+    profiles = _profiles(
+        scenario,
+        days,
+        load_wh,
+        pv_wh,
+        quality.astype(np.uint8),
+        series.sources,
+        (*([small] if small else []), *series.remarks, *quality_remarks(quality)),
+    )
+    own = [member.plant.column for member in members]
+    if not any(own):
+        return profiles
+    metered = np.array([bool(column) for column in own])[:, None]
+    plant_wh = np.where(metered, _rows(series.wh, own, 0, slots), pv_wh)
+    remarks = (*profiles.remarks, *more_fed_in(members, pv_wh, plant_wh))
+    return replace(profiles, stated_plant_wh=plant_wh, remarks=remarks)
+
+
+def _periods(scenario: Scenario) -> dict[str, tuple[int, int]]:
+    """For each series of the members when they take part, in seconds UTC."""
+    zone = parse_zone(scenario.time_zone)
+    periods: dict[str, tuple[int, int]] = {}
+    for member in scenario.members:
+        first, last = member.from_day or FIRST_DATE, member.to_day or LAST_DATE
+        period = midnight_s(first, zone), midnight_s(last + timedelta(days=1), zone)
+        columns = (member.load_column, member.pv_column, member.plant.column)
+        periods |= dict.fromkeys(filter(None, columns), period)
+    return periods
+
+
+def _rows(
+    series: Mapping[str, NDArray[np.integer[Any]]], columns: Sequence[str], first: int, last: int
+) -> IntArray:
+    """One row per column name, zeros where the name is empty."""
+    rows = np.zeros((len(columns), last - first), dtype=np.int64)
+    for row, column in zip(rows, columns, strict=True):
+        if column:
+            row[:] = series[column][first:last]
+    return rows
+
+
+def _profiles(
+    scenario: Scenario,
+    days: Sequence[Sequence[Slot]],
+    load_wh: IntArray,
+    pv_wh: IntArray,
+    quality: ByteArray,
+    sources: tuple[str, ...],
+    remarks: tuple[str, ...] = (),
+) -> Profiles:
+    """Build the result from the energies of all slots of some days, history first."""
+    zone, length_s = parse_zone(scenario.time_zone), scenario.slot_length_s
+    history, traded = days[: -scenario.days], days[-scenario.days :]
+    ends = list(accumulate(map(len, traded), initial=0))
+    return Profiles(
+        slots=tuple(chain.from_iterable(traded)),
+        days=tuple(pairwise(ends)),
+        history=sum(map(len, history)),
+        load_wh=load_wh,
+        pv_wh=pv_wh,
+        sources=sources,
+        stated_quality=quality,
+        remarks=remarks,
+        stated_clock=wall_clock(days, zone),
+        stated_row=row_of_days(scenario.first_day, scenario.days, zone, length_s),
+    )

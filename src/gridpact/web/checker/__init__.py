@@ -1,9 +1,0 @@
-"""The page on which members check their documents: `checker_page` returns it.
-
-`scripts` has its JavaScript, a module for each job; `words` a file for each language, which is all
-that another language needs.
-"""
-
-from gridpact.web.checker.page import checker_page
-
-__all__ = ["checker_page"]

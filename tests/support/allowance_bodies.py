@@ -1,0 +1,58 @@
+"""One good transaction of each kind about allowances and goods."""
+
+from __future__ import annotations
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import Side
+from gridpact.ledger.allowances.keys import REGISTER
+from gridpact.ledger.allowances.types import (
+    AllocateAllowances,
+    Allocation,
+    AllocationPayload,
+    AllowancesPayload,
+    Basis,
+    CancelAllowances,
+    CloseCycle,
+    Emissions,
+    EmissionsPayload,
+    OpenCycle,
+    SchemeRules,
+    SetAllowanceRules,
+    StateEmissions,
+    SurrenderAllowances,
+    SurrenderPayload,
+    TransferAllowances,
+    VerifyCycle,
+)
+from gridpact.ledger.goods.types import (
+    CancelGoodsOrder,
+    GoodsOrderPayload,
+    MatchGoods,
+    PlaceGoodsOrder,
+)
+from gridpact.ledger.rules.transactions import Kind
+
+SCHEME, MEMBER = "ets", "ann"
+FIRST, LAST = "2026-01-01", "2026-12-31"
+RULES = SchemeRules(10**12, Emissions.STATED, 10, 100_000_000, 3_000, 1_000, 500, 2**40, 0, 0)
+ALLOWANCE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
+    Kind.ALLOWANCE_RULES: (SetAllowanceRules(SCHEME, RULES, 1), None),
+    Kind.ALLOCATION: (AllocateAllowances(SCHEME, 1, MEMBER, 1), AllocationPayload(70)),
+    Kind.OPEN_CYCLE: (
+        OpenCycle(SCHEME, 1, FIRST, LAST, Allocation(Basis.HISTORY, 900, 950, FIRST, LAST), 1),
+        None,
+    ),
+    Kind.EMISSIONS: (StateEmissions(SCHEME, 1, MEMBER, 1), EmissionsPayload(71 * 10**12)),
+    Kind.VERIFY_CYCLE: (VerifyCycle(SCHEME, 1, 1), None),
+    Kind.CLOSE_CYCLE: (CloseCycle(SCHEME, 1, 1), None),
+    Kind.SURRENDER: (SurrenderAllowances(SCHEME, 1), SurrenderPayload(70)),
+    Kind.ALLOWANCE_CANCEL: (CancelAllowances(SCHEME), AllowancesPayload(1, "for good")),
+    Kind.ALLOWANCE_TRANSFER: (TransferAllowances(SCHEME, "bob", 1), AllowancesPayload(5, "")),
+    Kind.GOODS_ORDER: (
+        PlaceGoodsOrder(REGISTER, SCHEME),
+        GoodsOrderPayload(Side.BID, 80_000_000, 1, 1),
+    ),
+    Kind.GOODS_CANCEL: (CancelGoodsOrder(REGISTER, SCHEME, 12), None),
+    Kind.GOODS_MATCHING: (MatchGoods(REGISTER, SCHEME, 1), None),
+}
+"""By kind: body and payload."""

@@ -1,0 +1,45 @@
+"""Ballots and raised rules with every fault that they can have, for the table of verdicts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from gridpact.core.codec import Wire
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.transactions import Ballot, CastBallot, RaiseRules
+
+
+def ballots(
+    make: Callable[..., Any], odd: Wire, deciding: Sequence[str], auditor: str, guest: str
+) -> list[Any]:
+    """Rows of the table.
+
+    Args:
+        make: one of them.
+        odd: a payload that no kind has.
+        deciding: validators of the chain.
+        auditor: a party that is no member.
+        guest: a member without an account.
+    """
+    body, crowd = CastBallot(), Ballot(["zoe", "zoe", *deciding])
+    return [
+        make("expired, odd payload, no role, too many", auditor, body, odd, 0),
+        make("odd payload, no role, too many", auditor, body, odd),
+        make("no role, too many", auditor, body, crowd),
+        make("no account, too many", guest, body, crowd),
+        make("too many, one twice, no validator", "ann", body, crowd),
+        make("one twice, no validator", "ann", body, Ballot(["zoe", "zoe"])),
+        make("no validator", "ann", body, Ballot(["val-1", "ann"])),
+        make("", "ann", body, Ballot(["val-5", "val-1"])),
+    ]
+
+
+def raises(make: Callable[..., Any], auditor: str, operator: str) -> list[Any]:
+    """Rows of the table: what makes one, a party without the role, and one with it."""
+    body = RaiseRules(RULES_VERSION, 0)
+    return [
+        make("expired, no role", auditor, body, None, 0),
+        make("no role", auditor, body),
+        make("in force already", operator, body),
+    ]

@@ -1,0 +1,194 @@
+"""A chain in memory whose members sign contracts with each other."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+import msgspec
+from tests.support.certificate_harness import ROOF
+from tests.support.ledger_harness import (
+    AUDITOR,
+    DAY,
+    LENGTH_S,
+    MARKET,
+    OPERATOR,
+    OTHER_LENGTH_S,
+    OTHER_MARKET,
+    SLOT,
+    UNIT,
+    Bench,
+    Signed,
+    genesis_with,
+)
+
+from gridpact.core.codec import decode
+from gridpact.core.model import BillLine, LineKind, Phase, Role, Side, SlotTariff
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
+from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
+from gridpact.ledger.kernel.blocks import Proposal
+from gridpact.ledger.kernel.envelope import countersign
+from gridpact.ledger.rules.genesis import PAPER_SCORING, Genesis, Scoring
+from gridpact.ledger.rules.keys import position_key, score_key
+from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload, Kind
+from gridpact.ledger.settlement.score_parts import ScoreParts
+from gridpact.markets.bilateral.offers import ContractOffer
+from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules, bilateral_market
+from gridpact.markets.bilateral.terms import (
+    ContractBody,
+    ContractTerms,
+    Deal,
+    SignedTerms,
+    SlotDeals,
+    contract_id,
+    end_of,
+)
+from gridpact.node import SimulatedKeys
+
+PAPER = SlotTariff(750_000, 400_000, 40_000, "north", DAY)
+"""B, S and G. Source: [XIONG23], section 5.1."""
+PRICE = 550_000
+GRIDCO = "gridco"
+"""Reports line faults."""
+
+
+def terms_of(
+    seller: str, buyer: str, *energy_wh: int, price: int = PRICE, number: int = 0
+) -> ContractTerms:
+    return ContractTerms(number, seller, buyer, price, list(energy_wh))
+
+
+def deal(
+    bench: Bench,
+    sender: str,
+    terms: ContractTerms,
+    *,
+    by: str = "",
+    first_s: int = SLOT,
+    market: str = MARKET,
+    end: bool = False,
+    submitted_ms: int = 0,
+) -> Signed:
+    """A contract or its end, with the signature of the other side, or of somebody else."""
+    contract = contract_id(market, first_s, terms)
+    key = bench.keys.pair(by or (terms.buyer if sender == terms.seller else terms.seller))[1]
+    statement = end_of(contract) if end else contract
+    signature = countersign(bench.application.genesis_hash, key, statement)
+    return bench.write(
+        sender,
+        Kind.CONTRACT_END if end else Kind.CONTRACT,
+        ContractBody(market, first_s, submitted_ms),
+        SignedTerms(terms, signature),
+    )
+
+
+def contract_offer(
+    bench: Bench,
+    sender: str,
+    energy_wh: int = 1_000,
+    *,
+    side: Side = Side.OFFER,
+    price: int = PRICE,
+    first_s: int = SLOT,
+    slots: int = 1,
+    market: str = MARKET,
+) -> Signed:
+    """What a member tells everybody."""
+    body = ContractOffer(market, first_s, slots, side, price, energy_wh)
+    return bench.write(sender, Kind.CONTRACT_OFFER, body)
+
+
+def fault(
+    bench: Bench, trade: int, lost_wh: int, *, slot_s: int = SLOT, sender: str = GRIDCO
+) -> Signed:
+    """What a line failed to carry of a contract."""
+    payload = CurtailmentPayload([CurtailedTrade(trade, lost_wh, "line-7")])
+    return bench.write(sender, Kind.LINE_FAULT, Curtail(MARKET, slot_s, 0), payload)
+
+
+def register_device(bench: Bench, owner: str, market: str = MARKET, **terms: object) -> None:
+    """Give a member a device behind its meter, in a zone of its own making."""
+    bench.accept(bench.grant(AUDITOR, Role.ISSUER))
+    barrier(bench)
+    zone = OpenZone(market, market, AUDITOR, SCHEMES["granular"], 0)
+    if bench.entry(f"zone/{market}/{market}") is None:
+        bench.accept(bench.write(OPERATOR, Kind.OPEN_ZONE, zone))
+    device = msgspec.structs.replace(ROOF, zone=market, meter=f"{owner}.meter", **terms)
+    name = f"{owner}.{device.technology}"
+    body, payload = RegisterDevice(name, owner, 0), DevicePayload(device)
+    bench.accept(bench.write(AUDITOR, Kind.REGISTER_DEVICE, body, payload))
+    barrier(bench)
+
+
+def barrier(bench: Bench) -> None:
+    """Let what waits take effect: a slot of the other market opens."""
+    start_s = SLOT + OTHER_LENGTH_S * (50 + bench.application.phase)
+    bench.accept(bench.tariff(first_s=start_s, market=OTHER_MARKET))
+    bench.accept(bench.phase(Phase.OPEN, first_s=start_s, market=OTHER_MARKET))
+
+
+def genesis_of_deals(
+    keys: SimulatedKeys, rules: BilateralRules = DEFAULT_RULES, scores: Scoring = PAPER_SCORING
+) -> Genesis:
+    """The usual chain, whose first market is one of contracts between two members."""
+    genesis = genesis_with(keys, parties=[(GRIDCO, Role.GRID_COMPANY)])
+    market = msgspec.structs.replace(bilateral_market(MARKET, LENGTH_S, rules), scores=scores)
+    return msgspec.structs.replace(genesis, markets=[market, *genesis.markets[1:]])
+
+
+class DealBench(Bench):
+    """One such chain with open slots, and every line of every bill and credit note."""
+
+    def __init__(
+        self,
+        *members: str,
+        rules: BilateralRules = DEFAULT_RULES,
+        scores: Scoring = PAPER_SCORING,
+        prices: SlotTariff = PAPER,
+        slots: int = 1,
+        deposit_nano: int = 1000 * UNIT,
+    ) -> None:
+        keys = SimulatedKeys(7)
+        self.lines: dict[str, list[BillLine]] = defaultdict(list)
+        super().__init__(genesis_of_deals(keys, rules, scores), keys)
+        self.members = members or ("sol", "bea")
+        self.join(*self.members, deposit_nano=deposit_nano)
+        self.open(slots=slots, prices=prices)
+
+    def settle(
+        self, metered_wh: dict[str, int], *, first_s: int = SLOT, last: Phase = Phase.FINAL
+    ) -> None:
+        """Deliver a slot: each member's meter sees a net energy, + = export, or nothing."""
+        self.walk(Phase.DELIVERED, first_s=first_s)
+        self.accept(
+            *(
+                self.reading(
+                    name,
+                    max(0, -metered_wh.get(name, 0)),
+                    max(0, metered_wh.get(name, 0)),
+                    slot_s=first_s,
+                )
+                for name in self.members
+            )
+        )
+        self.walk(last, first_s=first_s)
+
+    def deals(self, owner: str, start_s: int = SLOT) -> list[Deal]:
+        key = position_key("deals", owner, MARKET, start_s)
+        return self.value(key, SlotDeals).deals if self.entry(key) is not None else []
+
+    def score(self, owner: str) -> ScoreParts | None:
+        key = score_key(owner, MARKET)
+        return self.value(key, ScoreParts) if self.entry(key) is not None else None
+
+    def sum_nano(self, owner: str, *kinds: LineKind) -> int:
+        """What a member got in lines of these kinds, or of all; - what it paid."""
+        return sum(
+            line.amount_nano for line in self.lines[owner] if not kinds or line.kind in kinds
+        )
+
+    def _execute(self, proposal: Proposal, candidates: list[Candidate | Unreadable]) -> BlockResult:
+        result = super()._execute(proposal, candidates)
+        for document in result.documents:
+            self.lines[document.owner].append(decode(BillLine, document.data))
+        return result

@@ -1,0 +1,144 @@
+"""Quotes, blocks and proposals with every fault that they can have, for the table of verdicts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import msgspec
+from tests.support.block_harness import MOST, at, block, proposal, quotes
+from tests.support.ledger_harness import (
+    AUDITOR,
+    LENGTH_S,
+    MARKET,
+    NEVER,
+    Bench,
+    Signed,
+    genesis_with,
+)
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import AccountMode, Phase, Role
+from gridpact.ledger.rules.transactions import Kind, PlaceOrder
+from gridpact.markets.blocks.terms import ProposalBody, block_market
+from gridpact.node import SimulatedKeys
+
+BLOCKS = "bk"
+"""A market of blocks; the others take orders."""
+GUEST = "guest"
+"""A member without an account."""
+TOGETHER, CLOSED, UNSEEN = 0, 2, 3
+"""Its slots: the first two open together, the next is closed, the last was never opened."""
+
+Row = tuple[str, str, Callable[[Bench], Signed]]
+
+
+def block_world() -> Bench:
+    """Dan and Fay have meters, Eve has none; in the closed slot Dan wants what Fay offers."""
+    keys = SimulatedKeys(7)
+    genesis = genesis_with(keys, parties=[(GUEST, Role.MEMBER)])
+    markets = [*genesis.markets, block_market(BLOCKS, LENGTH_S, orders_per_slot=4)]
+    bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
+    bench.join("dan", "fay", mode=AccountMode.POSTPAID)
+    bench.accept(bench.register("eve"))
+    bench.open()
+    bench.accept(bench.tariff(slots=3, market=BLOCKS))
+    bench.accept(bench.phase(Phase.OPEN, slots=2, market=BLOCKS))
+    bench.accept(bench.phase(Phase.OPEN, first_s=at(CLOSED), market=BLOCKS))
+    bench.accept(quotes(bench, "fay", 500, price=150_000, slot=CLOSED, market=BLOCKS))
+    parent = bench.party("dan").nonce + 1
+    bench.accept(
+        block(bench, "dan", 100, slot=CLOSED, market=BLOCKS),
+        block(bench, "dan", 100, slot=CLOSED, market=BLOCKS, parent=parent),
+        block(bench, "dan", 900, slot=CLOSED, market=BLOCKS),
+        block(bench, "dan", 100, slot=CLOSED, market=BLOCKS, price=149_999),
+    )
+    bench.accept(bench.phase(Phase.CLOSED, first_s=at(CLOSED), market=BLOCKS))
+    bench.accept(*(quotes(bench, "dan", -1, market=BLOCKS) for _ in range(4)))
+    return bench
+
+
+def block_table(odd: Wire) -> list[tuple[str, list[Row]]]:
+    """All three kinds by descending precedence, given a payload that no kind has."""
+    quote, whole = _maker(quotes, -100), _maker(block, 100)
+    return [
+        ("slot_quotes", [*_first(quote, Kind.SLOT_QUOTES, odd), *_then(quote), quote("", "fay")]),
+        (
+            "block_order",
+            [
+                *_first(whole, Kind.BLOCK_ORDER, odd),
+                *_then(whole),
+                whole("a parent that is not there", "fay", parent=99),
+                whole("", "fay", 100, 100),
+            ],
+        ),
+        ("block_proposal", _proposals(odd)),
+    ]
+
+
+def _maker(order: Callable[..., Signed], usual_wh: int) -> Callable[..., Row]:
+    def make(faults: str, sender: str, *energy_wh: int, **more: object) -> Row:
+        where = {"market": BLOCKS, **more}
+        energies = energy_wh or (usual_wh,)
+        return (faults, sender, lambda bench: order(bench, sender, *energies, **where))
+
+    return make
+
+
+def _first(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
+    """Begin with what any order can have, up to its gate."""
+    body = PlaceOrder("lv9", at(0))
+    return [
+        *(
+            (
+                f"{expired}odd payload, no role, no market",
+                AUDITOR,
+                lambda b, expiry_s=expiry_s: b.write(AUDITOR, kind, body, odd, expiry_s=expiry_s),
+            )
+            for expired, expiry_s in (("expired, ", 0), ("", NEVER))
+        ),
+        make("no role, no market", AUDITOR, market="lv9"),
+        make("no market, no account", GUEST, market="lv9"),
+        make("no slot, no account", GUEST, slot=UNSEEN),
+        make("no account, price too high", GUEST, price=MOST + 1),
+        make("gate closed, price too high", "fay", price=MOST + 1, slot=CLOSED),
+    ]
+
+
+def _then(make: Callable[..., Row]) -> list[Row]:
+    """Go on with prices, the cap, meters, energy and slots."""
+    return [
+        make("price above retail less fee, too many orders", "dan", price=MOST + 1),
+        make("price below feed-in, no meter", "eve", price=79_999),
+        make("too many orders, nothing", "dan", 0),
+        make("no meter, nothing", "eve", 0),
+        make("a market of orders, nothing", "fay", 0, market=MARKET),
+        make("nothing, a slot that opened later", "fay", 0, 0, 0),
+        make("a slot that opened later", "fay", 100, 100, 100),
+    ]
+
+
+def _proposals(odd: Wire) -> list[Row]:
+    body = ProposalBody("lv9", at(CLOSED), [])
+
+    def make(faults: str, sender: str, *accepted: int | tuple[int, int], **more: object) -> Row:
+        where = {"market": BLOCKS, "slot": CLOSED, **more}
+        return (faults, sender, lambda b: proposal(b, *accepted, sender=sender, **where))
+
+    def write(expiry_s: int) -> Callable[[Bench], Signed]:
+        return lambda b: b.write(AUDITOR, Kind.BLOCK_PROPOSAL, body, expiry_s=expiry_s)
+
+    return [
+        ("expired, no role, no market", AUDITOR, write(0)),
+        ("no role, no market", AUDITOR, write(NEVER)),
+        make("no market, block not there", "operator", 9, market="lv9"),
+        make("no slot, block not there", "operator", 9, slot=UNSEEN),
+        make("a market of orders, block not there", "operator", 9, market=MARKET, slot=0),
+        make("slots still open, block not there", "operator", 9, slot=TOGETHER),
+        make("block not there, child alone", "operator", 1, 9),
+        make("a block twice", "operator", 0, 0),
+        make("begins too late", "operator", (0, 1)),
+        make("child alone, too much", "operator", 1, 2),
+        make("more than is offered, at a loss", "operator", 2, 3),
+        make("at a loss", "operator", 3),
+        make("", "val-1", 0, 1),
+    ]

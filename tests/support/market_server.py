@@ -1,0 +1,158 @@
+"""A community's server for tests of its devices: real HTTP before a real `Application`.
+
+It answers three requests of devices, one block for each transaction. Its time is set by the test.
+"""
+
+from __future__ import annotations
+
+import json
+import threading
+import time
+from base64 import b64decode, b64encode
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, Bench, Signed
+
+from gridpact.core.codec import encode, sha256
+from gridpact.core.model import Phase, SlotReadings, Verdict
+from gridpact.ledger.app.application import Unreadable
+from gridpact.ledger.rules.keys import position_key
+
+OWNER, DEVICE = "ann", "ann.meter"
+
+
+class MarketServer(ThreadingHTTPServer):
+    """One market with a member whose device reports."""
+
+    daemon_threads = True
+
+    def __init__(self, slots: int = 8, *, speed: float = 1.0, now_s: float = SLOT) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.bench = Bench()
+        self.bench.join(OWNER, deposit_nano=10**11)
+        self.bench.open(slots=slots)
+        self.speed, self.now_s, self._since = speed, now_s, time.monotonic()
+        self.away = False
+        """Whether it answers as when it restarts."""
+        self.lose = 0
+        """So many answers to transactions get lost after they were executed."""
+        self.told: list[Verdict] = []
+        """What became of every transaction."""
+        self.changed = threading.Condition()
+
+    @property
+    def address(self) -> str:
+        return f"http://127.0.0.1:{self.server_port}"
+
+    def device_toml(self, folder: Path) -> Path:
+        """The file that the member gets."""
+        seed = self.bench.keys.pair(DEVICE)[1][:32].hex()
+        path = folder / "device.toml"
+        path.write_text(
+            f'server = "{self.address}"\nowner = "{OWNER}"\ndevice = "{DEVICE}"\nkey = "{seed}"\n'
+        )
+        path.chmod(0o600)
+        return path
+
+    def readings(self) -> dict[int, tuple[int, int, int, int]]:
+        """(version, quality, import, export) of each slot on the ledger, by its number."""
+        found = {}
+        for key, entry in self.bench.application.state.entries.items():
+            if key.startswith(position_key("readings", OWNER, MARKET, 0)[:-1]):
+                assert isinstance(entry.value, SlotReadings)
+                (one,) = entry.value.readings
+                number = (int(key.rpartition("/")[2]) - SLOT) // LENGTH_S
+                found[number] = (one.version, int(one.quality), one.import_wh, one.export_wh)
+        return found
+
+    def wait_for(self, count: int, timeout_s: float = 60) -> None:
+        """Return when so many slots have a reading."""
+        with self.changed:
+            assert self.changed.wait_for(lambda: len(self.readings()) >= count, timeout_s)
+
+    def market(self) -> dict[str, Any]:
+        passed = (time.monotonic() - self._since) * self.speed
+        return {
+            "name": "Sonnfeld",
+            "market": MARKET,
+            "genesis": self.bench.application.genesis_hash.hex(),
+            "currency": "EUR",
+            "slot_length_s": LENGTH_S,
+            "now_s": self.now_s + passed,
+            "speed": self.speed,
+        }
+
+    def value(self, key: str) -> str | None:
+        entry = self.bench.application.state.entries.get(key)
+        return None if entry is None else b64encode(encode(entry.value)).decode()
+
+    def execute(self, signed: Signed) -> Verdict:
+        candidate = self.bench.candidate(*signed)
+        if isinstance(candidate, Unreadable):
+            return candidate.verdict
+        verdict = self.bench.application.check_tx(candidate)
+        return self.bench.told(signed)[0] if verdict == Verdict.ACCEPTED else verdict
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: MarketServer
+
+    def log_message(self, *_: object) -> None:
+        """Say nothing."""
+
+    def do_GET(self) -> None:
+        self._answer(self.server.market() if self.path == "/api/market" else None)
+
+    def do_POST(self) -> None:
+        server = self.server
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        with server.changed:
+            if self.path == "/api/ledger/values":
+                self._answer({"values": [server.value(key) for key in body["keys"]]})
+            elif self.path == "/api/ledger/transactions" and not server.away:
+                outcomes = []
+                for one in body["transactions"]:
+                    signed = b64decode(one["envelope"]), b64decode(one["payload"])
+                    server.told.append(verdict := server.execute(signed))
+                    outcomes.append(
+                        {"id": sha256(signed[0]).hex(), "verdict": verdict.name.lower()}
+                    )
+                server.changed.notify_all()
+                if server.lose:
+                    server.lose -= 1
+                    self.close_connection = True
+                else:
+                    self._answer({"outcomes": outcomes})
+            else:
+                self._answer(None)
+
+    def _answer(self, body: dict[str, Any] | None) -> None:
+        if self.server.away or body is None:
+            self.send_response(503 if self.server.away else 404)
+            body = {"problems": [{"where": "server", "message": "starts; try again"}]}
+        else:
+            self.send_response(200)
+        data = json.dumps(body).encode()
+        self.send_header("Content-Length", str(len(data)))
+        self.end_headers()
+        self.wfile.write(data)
+
+
+@contextmanager
+def serving(slots: int = 8, *, delivered: int = 0, **more: float) -> Iterator[MarketServer]:
+    """Serve a market with so many open slots, the first of which are delivered."""
+    server = MarketServer(slots, **more)
+    if delivered:
+        server.bench.walk(Phase.DELIVERED, slots=delivered)
+    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
+    thread.start()
+    try:
+        yield server
+    finally:
+        server.shutdown()
+        thread.join()
+        server.server_close()

@@ -1,0 +1,101 @@
+"""A market whose replicas know the branches, and statements about paths with every fault."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+from tests.support.ledger_harness import (
+    AUDITOR,
+    LENGTH_S,
+    MARKET,
+    OPERATOR,
+    OTHER_MARKET,
+    PRICES,
+    SLOT,
+    Bench,
+)
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import AccountMode, Phase
+from gridpact.core.model.routes import PathPart, PathQueue, TradePaths
+from gridpact.energy.routing import queue_hash
+from gridpact.ledger.rules.paths import PathsPayload, Routes, RoutesPayload, SetRoutes
+from gridpact.ledger.rules.transactions import Curtail, Kind
+
+ROUTES = RoutesPayload(Routes([0, 1], [("line-7", 0, 1, 10_000, 40)]), [("ann", 0), ("dan", 1)])
+SENT = PathsPayload(queue_hash(PathQueue([TradePaths(0, [PathPart(500, ["line-7"])])])))
+"""500 of the 600 Wh that Ann sells to Dan."""
+PATH_BODIES: dict[Kind, tuple[Wire, Wire]] = {
+    Kind.ROUTES: (SetRoutes(MARKET, 7), ROUTES),
+    Kind.PATHS: (Curtail(MARKET, SLOT, 7), SENT),
+}
+NEXT_S, OPEN_S = SLOT + LENGTH_S, SLOT + 2 * LENGTH_S
+"""Slots of the same trade, whose paths are stated, and that is open."""
+Make = Callable[..., Any]
+
+
+def world() -> Bench:
+    """Ann has sold to Dan in two slots, of which both lost 100 Wh; another market has no routes."""
+    bench = Bench()
+    bench.join("ann", "dan", mode=AccountMode.POSTPAID)
+    bench.accept(bench.write(OPERATOR, Kind.ROUTES, *PATH_BODIES[Kind.ROUTES]))
+    bench.open(slots=3)
+    for start_s in (SLOT, NEXT_S):
+        bench.accept(
+            bench.offer("ann", 100_000, 600, slot_s=start_s),
+            bench.bid("dan", 200_000, 600, slot_s=start_s),
+        )
+    bench.walk(Phase.CLEARED, slots=2)
+    bench.accept(*(bench.curtailment((0, 100, "line-7"), slot_s=at) for at in (SLOT, NEXT_S)))
+    bench.move(Phase.DELIVERED, slots=2)
+    bench.accept(state(bench, SENT, NEXT_S))
+    bench.accept(bench.tariff(market=OTHER_MARKET))
+    for phase in (Phase.OPEN, Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED):
+        bench.accept(bench.phase(phase, market=OTHER_MARKET))
+    return bench
+
+
+def state(bench: Bench, payload: PathsPayload, start_s: int = SLOT) -> tuple[bytes, bytes]:
+    """The operator's word for what the paths of a slot hash to."""
+    return bench.write(OPERATOR, Kind.PATHS, Curtail(MARKET, start_s, 0), payload)
+
+
+def routes(make: Make, odd: Wire) -> list[Any]:
+    """Rows of the table, given what makes one and a payload that no kind has."""
+    nowhere, here = SetRoutes("lv9", 0), SetRoutes(MARKET, 0)
+    twice = msgspec.structs.replace(ROUTES, routes=Routes([], ROUTES.routes.branches * 2))
+    return [
+        make("expired, odd payload, no role, no market", AUDITOR, nowhere, odd, 0),
+        make("odd payload, no role, no market", AUDITOR, nowhere, odd),
+        make("no role, no market", AUDITOR, nowhere, twice),
+        make("no market, a branch twice", OPERATOR, nowhere, twice),
+        make("a branch twice", OPERATOR, here, twice),
+        make(
+            "members not by name",
+            OPERATOR,
+            here,
+            RoutesPayload(Routes([], []), ROUTES.members[::-1]),
+        ),
+        make("", OPERATOR, here, ROUTES),
+    ]
+
+
+def paths(make: Make, odd: Wire) -> list[Any]:
+    """The same for what paths hash to."""
+    none, other = Curtail("lv9", 1, 0), PathsPayload(bytes(32))
+    return [
+        make("expired, odd payload, no role, no slot", PRICES, none, odd, 0),
+        make("odd payload, no role, no slot", PRICES, none, odd),
+        make("no role, no slot", PRICES, none, other),
+        make("no slot", OPERATOR, none, other),
+        make("not delivered", OPERATOR, Curtail(MARKET, OPEN_S, 0), other),
+        make("no routes, another hash", OPERATOR, Curtail(OTHER_MARKET, SLOT, 0), other),
+        make("stated, another hash", OPERATOR, Curtail(MARKET, NEXT_S, 0), other),
+        make("another hash", OPERATOR, Curtail(MARKET, SLOT, 0), other),
+        make("", OPERATOR, Curtail(MARKET, SLOT, 0), SENT),
+    ]
+
+
+ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {Kind.ROUTES: routes, Kind.PATHS: paths}

@@ -1,0 +1,50 @@
+"""Pages on a real port of this machine, for tests with a real browser."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Coroutine, Iterator
+from contextlib import contextmanager
+from threading import Event, Thread
+from typing import Any
+
+import uvicorn
+
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.site import Site
+
+
+class Served(uvicorn.Server):
+    """A site while it is served, by another thread's event loop."""
+
+    address: str
+
+    def __init__(self, site: Site) -> None:
+        app = make_app(site, ["127.0.0.1", "localhost"])
+        super().__init__(uvicorn.Config(app, port=0, log_level="error"))
+        self.begun = Event()
+
+    async def startup(self, sockets: Any = None) -> None:
+        """Tell the test when and where browsers can connect."""
+        await super().startup(sockets)
+        self._loop = asyncio.get_running_loop()
+        self.address = f"http://127.0.0.1:{self.servers[0].sockets[0].getsockname()[1]}"
+        self.begun.set()
+
+    def call(self, work: Coroutine[Any, Any, Any]) -> Any:
+        """Let the server's loop do something, and wait for it."""
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result(60)
+
+
+@contextmanager
+def serving(site: Site) -> Iterator[Served]:
+    """Serve a site until the test is over."""
+    server = Served(site)
+    thread = Thread(target=server.run)
+    thread.start()
+    assert server.begun.wait(60)
+    try:
+        yield server
+    finally:  # also when the test fails, or its process would never end
+        server.should_exit = True
+        thread.join()

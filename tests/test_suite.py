@@ -1,0 +1,60 @@
+"""Rules for the test suite itself: no test sleeps, and CI skips none."""
+
+import ast
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from tests.support.syntax import nodes_of
+
+TESTS = Path(__file__).resolve().parent
+
+
+def find_sleeps(source):
+    return [
+        node.lineno
+        for node in nodes_of(source)
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in {"sleep", "time.sleep"}
+    ]
+
+
+def test_no_test_sleeps():
+    """A test waits for an event or uses a simulated clock, so that a slow machine passes too."""
+    sleeps = [
+        f"{path}:{line}"
+        for path in sorted(TESTS.rglob("*.py"))
+        for line in find_sleeps(path.read_text(encoding="utf-8"))
+    ]
+    assert sleeps == []
+
+
+@pytest.mark.parametrize(
+    "source", ["import time\ntime.sleep(1)", "from time import sleep\nsleep(1)"]
+)
+def test_a_sleep_is_found(source):
+    assert find_sleeps(source) == [2]
+
+
+def test_ci_counts_a_skip_as_a_failure(tmp_path):
+    """The rule of conftest.py, for a test, a module, and an expected failure that stays one."""
+    shutil.copy(TESTS / "conftest.py", tmp_path)
+    (tmp_path / "test_one.py").write_text(
+        "import pytest\n"
+        "@pytest.mark.skipif(True, reason='no broker')\n"
+        "def test_skips(): pass\n"
+        "@pytest.mark.xfail(strict=True)\n"
+        "def test_known(): assert not 1\n"
+        "def test_runs(): pass\n"
+    )
+    (tmp_path / "test_two.py").write_text("import pytest\npytest.importorskip('no_such_module')\n")
+    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", str(tmp_path)]
+    for required, closing in (("0", "1 passed, 2 skipped, 1 xfailed"), ("1", "1 error")):
+        environment = {**os.environ, "GRIDPACT_REQUIRE_SERVICES": required}
+        result = subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+        )
+        assert closing in result.stdout
+        assert (result.returncode == 0) == (required == "0")

@@ -1,0 +1,33 @@
+"""Reading the manual from the command line, and writing it for a browser."""
+
+from pathlib import Path
+
+from tests.unit.apps.cli.small_run import call
+from typer.testing import CliRunner
+
+from gridpact.apps.cli import app
+
+
+def test_every_page_is_listed_and_can_be_read():
+    listed = CliRunner().invoke(app, ["manual"])
+    names = [line.split()[0] for line in listed.stdout.splitlines()]
+    assert {"scenario", "meter-files", "results"} <= set(names)
+    for name in names:
+        page = CliRunner().invoke(app, ["manual", f"docs/{name}.md"])
+        assert page.stdout.startswith("# ")
+
+
+def test_an_unknown_page_names_the_others():
+    found = CliRunner().invoke(app, ["manual", "scenarios"])
+    assert found.exit_code
+    assert "scenario" in str(found.exception)
+
+
+def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:
+    site = tmp_path / "manual"
+    for _ in range(2):
+        assert call("manual", "--site", site).out == f"open {site / 'index.html'}\n"
+    (site / "mine.txt").write_text("kept")
+    refused = call("manual", "--site", site)
+    assert (refused.code, (site / "mine.txt").read_text()) == (2, "kept")
+    assert "has other files than this manual; name another folder" in refused.err

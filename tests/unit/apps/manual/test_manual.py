@@ -1,0 +1,82 @@
+"""The manual as a site: whole, without a dead link, and alone on a disk."""
+
+from __future__ import annotations
+
+import re
+import runpy
+from html.parser import HTMLParser
+from pathlib import Path
+
+import pytest
+
+from gridpact.apps.manual.parser import read_page
+from gridpact.apps.manual.site import site_of
+from gridpact.apps.manual.sources import manual_pages
+
+ROOT = Path(__file__).resolve().parents[4]
+
+
+class Found(HTMLParser):
+    """What a page names and loads."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__()
+        self.ids: list[str] = []
+        self.links: list[str] = []
+        self.loads: list[str] = []
+        self.elsewhere: list[str] = []
+        self.feed(text)
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        given = {name: value or "" for name, value in attrs}
+        self.ids += [given["id"]] if "id" in given else []
+        self.links += [given["href"]] if tag == "a" else []
+        self.loads += [given[name] for name in ("src", "href") if name in given and tag != "a"]
+        if given.get("title", "").endswith(" in the repository"):
+            self.elsewhere.append(given["title"].removesuffix(" in the repository"))
+
+
+@pytest.fixture(scope="module")
+def site() -> dict[str, str]:
+    return site_of(manual_pages())
+
+
+@pytest.fixture(scope="module")
+def pages(site: dict[str, str]) -> dict[str, Found]:
+    return {name: Found(text) for name, text in site.items() if name.endswith(".html")}
+
+
+def test_every_link_leads_somewhere(pages: dict[str, Found]) -> None:
+    """To a heading, or to a file of the repository that the site does not have."""
+    dead = []
+    for name, page in pages.items():
+        for link in page.links:
+            target, _, anchor = link.partition("#")
+            other = pages.get(target or name)
+            if ":" not in link and (other is None or (anchor and anchor not in other.ids)):
+                dead.append(f"{name}: {link}")
+        dead += [f"{name}: {path}" for path in page.elsewhere if not (ROOT / path).exists()]
+    assert not dead, "\n".join(dead)
+
+
+def test_nothing_is_loaded_from_elsewhere(site: dict[str, str], pages: dict[str, Found]) -> None:
+    loaded = {address for page in pages.values() for address in page.loads}
+    assert {"manual.css", "manual.js"} <= loaded
+    assert loaded - {"data:,"} <= set(site)
+    assert not re.search(r"https?://|@import", site["manual.css"] + site["manual.js"])
+
+
+def test_markdown_becomes_text_anchors_and_links_of_the_site() -> None:
+    text = (
+        "# A\n## `b`, c\n[x](y.md#z) [s](../src/s.py) <b>\n## `b`, c\n```console\n$ a < b\nc\n```"
+    )
+    page = read_page("docs/a.md", text, {"docs/a.md": "a.html", "docs/y.md": "y.html"})
+    assert [section.anchor for section in page.sections] == ["a", "b-c", "b-c-1"]
+    assert '<a href="y.html#z">x</a>' in page.html
+    assert '<span title="src/s.py in the repository">s</span> &lt;b&gt;' in page.html
+    assert "<kbd><span>a</span> <span>&lt;</span> <span>b</span></kbd>\n<samp>c</samp>" in page.html
+
+
+def test_the_picture_is_as_its_script_draws_it() -> None:
+    drawn = runpy.run_path(str(ROOT / "tools" / "draw_way.py"))
+    assert drawn["PICTURE"].read_text(encoding="utf-8") == drawn["picture"]()

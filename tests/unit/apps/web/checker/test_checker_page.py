@@ -1,0 +1,65 @@
+"""The page as a file: what it may do, and that each language says everything."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+from litestar.testing import TestClient
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.apps.web.checker import checker_page
+
+HOME = Path(__file__).parents[5] / "src" / "gridpact" / "apps" / "web" / "checker"
+WORDS = {path.stem: json.loads(path.read_text("utf-8")) for path in HOME.glob("words/*.json")}
+
+
+@pytest.mark.parametrize(("documents", "connects"), [("", "'none'"), ("documents/", "'self'")])
+def test_nothing_runs_but_its_own_script(documents: str, connects: str) -> None:
+    page = checker_page(documents)
+    policy = re.search(r'Content-Security-Policy" content="([^"]*)"', page)
+    assert policy is not None
+    assert "default-src 'none'; script-src 'sha256-" in policy[1]
+    assert f"connect-src {connects}" in policy[1]
+    assert ("fetch(" in page) == bool(documents)
+    assert not re.search(r"https?://", page)
+
+
+def test_the_command_writes_the_page_for_the_disk(tmp_path: Path) -> None:
+    path = tmp_path / "check.html"
+    assert call("checker", path).code == 0
+    assert path.read_text("utf-8") == checker_page()
+
+
+def test_a_server_shows_the_page_with_the_pages_own_policy(visitor: TestClient) -> None:
+    """That of other pages would stop its script."""
+    answer = visitor.get("/check?document=2026-0001")
+    assert answer.text == checker_page("documents/", "/")
+    assert answer.headers["content-security-policy"] == "frame-ancestors 'none'"
+
+
+def test_every_language_says_the_same() -> None:
+    """With the same room for names and amounts."""
+    room = {
+        language: {key: sorted(re.findall(r"\{\w+\}", text)) for key, text in words.items()}
+        for language, words in WORDS.items()
+    }
+    assert set(room) >= {"de", "en"}
+    assert all(keys == room["en"] for keys in room.values())
+
+
+def test_every_word_is_there_and_used() -> None:
+    source = "".join(
+        path.read_text("utf-8") for path in [*HOME.glob("scripts/*.js"), HOME / "page.html"]
+    )
+    said = set(re.findall(r'say\("([\w.-]+)"', source)) | set(
+        re.findall(r'data-say="(\w+)"', source)
+    )
+    assert said <= set(WORDS["en"])
+    reasons = set(
+        re.findall(r'"([a-z]+-[a-z-]+|damaged|forged|mistyped|newer|resaved|unreadable)"', source)
+    )
+    titles = {key.removesuffix(".title") for key in WORDS["en"] if key.endswith(".title")}
+    assert titles <= reasons

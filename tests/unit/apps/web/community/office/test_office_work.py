@@ -1,0 +1,143 @@
+"""Work in a thread: one job at a time, gone on with after a stop; and letters by e-mail."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from shutil import copytree, ignore_patterns
+from threading import Event, Thread
+
+import pytest
+from tests.support.community_folder import KEY, unlock
+from tests.unit.apps.web.office_client import clicking, ended, press, words_of
+from tests.unit.community.periods.test_mail import MailServer
+
+from gridpact.apps.web.community.office import close as closing
+from gridpact.apps.web.community.office import progress
+from gridpact.apps.web.community.office.jobs import BusyError, Jobs, NoKeyError
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import SETTINGS
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.core.text.markup import Html
+
+
+@pytest.fixture
+def own(folder, tmp_path) -> Path:
+    """A copy that a test may change, without accounts."""
+    return Path(copytree(folder, tmp_path / "c", ignore=ignore_patterns("accounts.sqlite*")))
+
+
+def test_one_job_at_a_time(own):
+    jobs, go_on, begun = Jobs(own, unlock(own / KEY)), Event(), []
+
+    def work(*_) -> Html:
+        begun.append(1)
+        go_on.wait()
+        return Html("done")
+
+    jobs.begin("Close November", "/", work)
+    first = jobs.latest
+    assert first is not None
+    jobs.begin("Close November", "/", work)
+    with pytest.raises(BusyError, match="Close November"):
+        jobs.begin("Close December", "/", work)
+    go_on.set()
+    first.ended.wait()
+    assert (jobs.latest, begun, first.result) == (first, [1], "done")
+    jobs.begin("Close December", "/", work)
+    assert jobs.latest is not first
+
+
+def test_without_a_key_no_job_begins(own):
+    with pytest.raises(NoKeyError):
+        Jobs(own, None).begin("Close November", "/", lambda *_: Html())
+
+
+def test_a_closing_that_was_killed_goes_on(own):
+    """Its documents are on the ledger, and one page was not written."""
+    lost = own / DOCUMENTS / "2026-11" / "2026-0002.pdf"
+    lost.unlink()
+    with clicking(own) as office:
+        page = office.get("/office")
+        assert "Closing November 2026 was interrupted" in words_of(page)
+        assert "Done: 2 documents" in words_of(press(office, page, "Continue"))
+        assert "interrupted" not in words_of(office.get("/office"))
+    assert lost.exists()
+
+
+def test_pages_say_what_is_running(own, monkeypatch):
+    go_on, calls = Event(), []
+
+    def slow(office, period, key, today, tell):
+        calls.append(period)
+        tell(1, 2)
+        go_on.wait()
+        return close(office, period, key, today, tell)
+
+    monkeypatch.setattr(closing, "close", slow)
+    monkeypatch.setattr(progress, "FIRST_S", 0.01)
+    (own / DOCUMENTS / "2026-11" / "2026-0002.pdf").unlink()
+    with clicking(own) as office:
+        page = office.post("/office/closing/2026-11")
+        assert "1 of 2" in words_of(page)
+        assert "Still running: Close November 2026" in words_of(office.get("/office"))
+        assert "1 of 2" in words_of(office.post("/office/closing/2026-11"))
+        busy = office.post("/office/payments/files")
+        assert "Something else is still running" in words_of(busy)
+        go_on.set()
+        assert "Done: 2 documents" in words_of(ended(office, page))
+    assert calls == ["2026-11"]
+
+
+@pytest.fixture
+def mail(own):
+    """A mail server that the settings name, with Ada's address in the member list."""
+    server = MailServer()
+    path = own / SETTINGS
+    text = path.read_text(encoding="utf-8").replace('email = ""', 'email = "o@example.org"')
+    text = text.replace('server = ""', 'server = "127.0.0.1"')
+    text = text.replace("port = 587", f"port = {server.server_address[1]}")
+    path.write_text(text, encoding="utf-8")
+    people = own / "members.json"
+    people.write_text(people.read_text().replace('"email": ""', '"email": "ada@example.org"', 1))
+    Thread(target=server.serve_forever, daemon=True).start()
+    yield server
+    server.shutdown()
+    server.server_close()
+
+
+def test_documents_and_invitations_go_by_mail(own, mail):
+    with clicking(own) as office:
+        assert "November 2026: 1 document not sent yet" in words_of(office.get("/office"))
+        page = office.get("/office/closing/2026-11")
+        assert "Without an e-mail address: Sun GmbH" in words_of(page)
+        assert "1 e-mail sent" in words_of(press(office, page, "Send 1 e-mail"))
+        assert "not sent yet" not in words_of(office.get("/office"))
+        page = press(office, office.get("/office/members"), "Invite")
+        sent = press(office, page, "Send a new link by e-mail")
+        assert "on its way to ada@example.org" in words_of(sent)
+    assert b"2026-0001.pdf" in mail.taken[0]
+    assert b"/invitation/" in mail.taken[1]
+
+
+def test_links_that_no_phone_can_open_are_not_sent(own, mail):
+    """The server has a local address only; the office still gets a link, for its own computer."""
+    with clicking(own, host="127.0.0.1") as office:
+        page = press(office, office.get("/office/members"), "Invite")
+        assert "Others cannot open this link" in words_of(page)
+        assert "http://127.0.0.1/invitation/" in page.text
+        assert "Send a new link" not in page.text
+        number = read_people(own)[0].id
+        before = office.app.state.site.accounts.everyone()
+        refused = office.post(f"/office/members/{number}/letter")
+        assert (refused.status_code, mail.taken) == (422, [])
+        assert office.app.state.site.accounts.everyone() == before
+
+
+def test_links_have_the_address_that_others_type(own):
+    """Also where the office works at the server itself."""
+    with clicking(own, host="127.0.0.1") as office:
+        office.app.state.address = "https://energie.example.org"
+        page = press(office, office.get("/office/members"), "Invite")
+    assert "https://energie.example.org/invitation/" in page.text
+    assert "cannot open" not in page.text

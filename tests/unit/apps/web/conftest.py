@@ -1,0 +1,63 @@
+"""A community with two members, served to a client in this process."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from litestar.testing import TestClient
+from tests.support.community_folder import KEY, TODAY, day_file, month, new_office, take, unlock
+
+from gridpact.apps.web.accounts import Accounts, Role
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.site import Site
+from gridpact.apps.web.sites import community_site
+from gridpact.community.periods.close import close
+
+PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
+NAMES = {"m1": "ada@example.org", "m2": "sun@example.org"}
+
+
+@pytest.fixture(scope="session")
+def folder(tmp_path_factory) -> Path:
+    """Of a community with an invoiced month, and a day after it."""
+    office = new_office(tmp_path_factory.mktemp("served"))
+    month(office)
+    close(office, "2026-11", unlock(office.folder / KEY), TODAY)
+    take(office, day_file(office.folder.parent, TODAY.replace(day=1)))
+    return office.folder
+
+
+@pytest.fixture(scope="session")
+def site(folder: Path) -> Iterator[Site]:
+    found = community_site(folder)
+    for member, name in NAMES.items():
+        join(found.accounts, name, Role.MEMBER, member)
+    join(found.accounts, "office", Role.OPERATOR)
+    yield found
+    found.accounts.close()
+
+
+def join(accounts: Accounts, name: str, role: Role, member: str = "", now_s: int = 0) -> None:
+    accounts.accept(accounts.invite(name, role, member, now_s), PASSWORD, now_s)
+
+
+@pytest.fixture
+def visitor(site: Site) -> Iterator[TestClient]:
+    """Somebody who has not signed in."""
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        client.headers["accept-language"] = "en"
+        yield client
+
+
+def sign_in(client: TestClient, name: str, password: str = PASSWORD):
+    form = {"name": name, "password": password}
+    return client.post("/sign-in", data=form, follow_redirects=False)
+
+
+@pytest.fixture
+def ada(visitor: TestClient) -> TestClient:
+    """A member that takes energy."""
+    assert sign_in(visitor, NAMES["m1"]).headers["location"] == "/me"
+    return visitor

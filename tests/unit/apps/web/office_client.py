@@ -1,0 +1,70 @@
+"""The office's pages of a community's folder, as somebody clicks through them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import date, datetime, time
+from html import unescape
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+from httpx import Response
+from litestar.testing import TestClient
+from tests.support.community_folder import KEY, TODAY, unlock
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.sites import community_site
+
+
+@contextmanager
+def clicking(
+    folder: Path, *, today: date = TODAY, can_write: bool = True, host: str = "testserver.local"
+) -> Iterator[TestClient]:
+    """Sign an operator in, on a server with its clock at noon of a day."""
+    site = community_site(folder, unlock(folder / KEY) if can_write else None)
+    noon = datetime.combine(today, time(12), ZoneInfo("Europe/Vienna"))
+    site = replace(site, now_s=lambda: int(noon.timestamp()))
+    account = site.accounts.invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)
+    assert account is not None
+    token = site.accounts.begin_session(account, site.now_s())
+    with TestClient(make_app(site, [host]), base_url=f"http://{host}") as client:
+        client.headers["accept-language"] = "en"
+        client.cookies["session"] = token
+        yield client
+    site.accounts.close()
+
+
+def send_files(client: TestClient, page: str, *paths: Path) -> Response:
+    """Send files with the form of a page; return what they would do, or did."""
+    files = [("files", (path.name, path.read_bytes())) for path in paths]
+    return ended(client, client.post(page, files=files))
+
+
+def press(client: TestClient, page: Response, text: str, /, **fields: str) -> Response:
+    """Press the button with a text; return the page on which its work has ended."""
+    form = next(
+        one for one in re.findall(r"(?s)<form.*?</form>", page.text) if f">{text}</b" in one
+    )
+    action = re.search(r'action="([^"]*)"', form)
+    sent = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', form)
+    assert action is not None
+    data = {name: unescape(value) for name, value in sent} | fields
+    return ended(client, client.post(unescape(action[1]), data=data))
+
+
+def ended(client: TestClient, page: Response) -> Response:
+    """Wait as browsers do, which load a page again when it says so."""
+    while "refresh" in page.headers:
+        page = client.get(str(page.url))
+    return page
+
+
+def words_of(page: Response) -> str:
+    """Return what people read, with plain spaces."""
+    main = page.text.partition('id="content">')[2].partition("</main>")[0]
+    text = re.sub(r"<[^>]*>", " ", main)
+    return " ".join(unescape(text).split())

@@ -1,0 +1,60 @@
+"""What is no answer of a passkey; `tests/services` has the real ones."""
+
+from __future__ import annotations
+
+import json
+from base64 import urlsafe_b64encode
+
+import pytest
+from tests.unit.apps.web.conftest import PASSWORD
+
+from gridpact.apps.web.accounts import Accounts, Role
+from gridpact.apps.web.passkeys.challenges import VALID_S, Challenges
+from gridpact.apps.web.passkeys.store import Passkey, keep_passkey, passkeys_of
+
+
+def test_a_challenge_is_for_one_account_once_and_for_minutes():
+    challenges = Challenges()
+    mine, late = challenges.new(1, 0), challenges.new(1, 0)
+    assert challenges.take(mine, 1, VALID_S)
+    assert not challenges.take(mine, 1, VALID_S)
+    assert not challenges.take(late, 1, VALID_S + 1)
+    assert not challenges.take(challenges.new(1, 0), 2, 0)
+    assert not challenges.take(b"", 1, 0)
+
+
+def told(**values):
+    """What a browser says of its answer."""
+    return urlsafe_b64encode(json.dumps(values).encode()).decode()
+
+
+SAID = told(type="webauthn.get", challenge="AAAA", origin="http://localhost")
+WRONG = [
+    {},
+    {"id": 3},
+    {"id": "ä"},
+    {"id": "AAAA"},
+    {"id": "AAAA", "response": 3},
+    {"id": "AAAA", "response": {"clientDataJSON": 3}},
+    {"id": "AAAA", "response": {"clientDataJSON": "AAAA"}},
+    {"id": "AAAA", "response": {"clientDataJSON": told(type=1, challenge=None, origin=2)}},
+    {"id": "AAAA", "response": {"clientDataJSON": SAID}},
+]
+
+
+@pytest.mark.parametrize("sent", WRONG)
+def test_what_no_passkey_has_signed_is_refused(ada, site, sent):
+    account = next(one for one in site.accounts.everyone() if one.member == "m1")
+    keep_passkey(site.accounts.file, Passkey(bytes(3), account.id, b"", 0))
+    for path in ("/sign-in/passkey", "/account/passkey"):
+        assert ada.post(path, json=sent).status_code == 403
+    assert len(passkeys_of(site.accounts.file, account.id)) == 1
+
+
+def test_another_password_ends_passkeys(tmp_path):
+    accounts = Accounts(tmp_path / "accounts.sqlite")
+    account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    keep_passkey(accounts.file, Passkey(b"1", account.id, b"", 0))
+    accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
+    assert passkeys_of(accounts.file, account.id) == []
+    accounts.close()

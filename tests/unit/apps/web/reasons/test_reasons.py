@@ -1,0 +1,254 @@
+"""Texts that are English in the source, in the language of the office's pages."""
+
+from __future__ import annotations
+
+import ast
+import re
+import tomllib
+from collections.abc import Iterator
+from datetime import date
+from functools import cache
+from itertools import product
+from pathlib import Path
+from shutil import copytree, ignore_patterns
+
+import pytest
+from litestar.testing import TestClient
+from tests.support.community_folder import ADA, BEN, SUN, TABLE, day_file, join
+from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
+
+import gridpact
+from gridpact.apps.web import reasons
+from gridpact.apps.web.reasons import BETWEEN, reason
+from gridpact.apps.web.words import Words
+from gridpact.community.office import SETTINGS, Office
+from gridpact.community.settings import read_settings
+from gridpact.core.errors import InputError, Problem
+from gridpact.simulation.scenario.survey import asked
+
+GERMAN = Words("de", "AT")
+CATALOGUE = tomllib.loads(Path(reasons.__file__).with_name("de.toml").read_text(encoding="utf-8"))
+VALUE = re.compile(r"\{\w*\}")
+SOURCES = (
+    "core/errors.py",
+    "core/files.py",
+    "community/**/*.py",
+    "energy/metering/*.py",
+    "energy/tables/*.py",
+    "simulation/scenario/*.py",
+    "markets/sharing/*.py",
+    "apps/web/community/office/jobs.py",
+    "apps/web/invitations.py",
+)
+
+
+@cache
+def source_texts() -> frozenset[str]:
+    """Return all texts of the source with {} for values, whole and in parts."""
+    found: set[str] = set()
+    for path in (path for some in SOURCES for path in Path(gridpact.__file__).parent.glob(some)):
+        module = ast.parse(path.read_text(encoding="utf-8"))
+        scopes = [one for one in ast.walk(module) if isinstance(one, ast.FunctionDef)]
+        for scope in (module, *scopes):
+            found.update(texts_in(scope))
+    found |= {text.replace("{}{}", "{}") for text in found}  # values may be empty
+    found |= set(map(asked, found))
+    return frozenset(found.union(*(text.split(BETWEEN) for text in found)))
+
+
+def texts_in(scope: ast.AST) -> Iterator[str]:
+    """Yield the texts of a function, also with texts in them that it has put together before."""
+    named: dict[str, set[str]] = {}
+
+    def texts(node: ast.AST | None) -> set[str]:
+        match node:
+            case ast.Constant(value=str(text)):
+                return {text}
+            case ast.JoinedStr(values=parts):
+                return {"".join(some) for some in product(*map(texts, parts))}
+            case ast.FormattedValue(value=value):
+                return {"{}"} | texts(value)
+            case ast.Name(id=name):
+                return {"{}"} | named.get(name, set())
+            case ast.BinOp(left=left, op=ast.Add(), right=right):
+                return {"".join(some) for some in product(texts(left), texts(right))}
+            case ast.BinOp(left=left, op=ast.Mult()):
+                return {""} | texts(left)
+            case ast.IfExp(body=body, orelse=other):
+                return texts(body) | texts(other)
+            case ast.Subscript(value=ast.Tuple(elts=parts)):
+                return set().union(*map(texts, parts))
+        return {"{}"}
+
+    for node in ast.walk(scope):
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                named[name] = named.get(name, set()) | texts(value)
+            case ast.AugAssign(target=ast.Name(id=name), value=value):
+                before = named.get(name, {"{}"})
+                named[name] = before | {"".join(some) for some in product(before, texts(value))}
+    for node in ast.walk(scope):
+        if isinstance(node, ast.Constant | ast.JoinedStr | ast.BinOp):
+            yield from texts(node)
+
+
+def test_each_text_is_in_the_source() -> None:
+    known = source_texts()
+    gone = [one for one in CATALOGUE["texts"] if VALUE.sub("{}", one) not in known]
+    assert gone == [], "reword these in de.toml, too"
+    names = {one.strip().replace("_", " ") for one in known}
+    assert [one for some in CATALOGUE["terms"].values() for one in some if one not in names] == []
+
+
+def test_each_translation_has_all_values_or_says_which() -> None:
+    for text, translation in (CATALOGUE["texts"] | CATALOGUE["others"]).items():
+        values = VALUE.findall(text)
+        if not re.search(r"\{[0-9]\}", translation):
+            assert translation.count("{}") in {0, len(values)}, text
+        assert "{" not in translation.format(*map(str, range(len(values)))), text
+
+
+@pytest.fixture
+def office(folder, tmp_path) -> Iterator[TestClient]:
+    own = copytree(folder, tmp_path / "c", ignore=ignore_patterns("accounts.sqlite*"))
+    with clicking(Path(own)) as client:
+        client.headers["accept-language"] = "de"
+        yield client
+
+
+READINGS, MEMBERS, STATEMENTS = (
+    f"/office/{one}" for one in ("readings", "members", "payments/statements")
+)
+DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for n in range(24))
+
+
+@pytest.mark.parametrize(
+    ("page", "text", "said"),
+    [
+        (READINGS, "", "x.csv:1: hat keine Kopfzeile; in die erste Zeile gehören"),
+        (
+            READINGS,
+            "a;b\n1,5;2,5\n",
+            "x.csv: keine Spalte enthält Zeiten; die Spalten sind: 'a, b'",
+        ),
+        (
+            READINGS,
+            DAY.replace("02:00;1,000", "02:00;viel"),
+            f"x.csv:4: Spalte {ADA}: 'viel' ist keine Zahl; schreiben Sie Ziffern mit Dezimalkomma",
+        ),
+        (
+            READINGS,
+            DAY,
+            "x.csv: Messwerte für den 5. Dezember 2026, der noch kommt; bitte das Jahr",
+        ),
+        (MEMBERS, "a;b\n1;2\n", "x.csv: hat keine Spalte mit den Namen der Mitglieder"),
+        (
+            MEMBERS,
+            f"{TABLE}Ben; {BEN};Verbrauch;31.02.2026\n",
+            "x.csv:4: von '31.02.2026' ist nicht möglich; möglich: ein Tag wie 30.11.2026; bitte",
+        ),
+        (
+            MEMBERS,
+            f"{TABLE}Ben <b>;{ADA};Verbrauch;01.05.2026\n",
+            f"x.csv:4: {ADA}: Ada Moser und Ben <b> haben ihn beide ab 1. Mai 2026, siehe Zeile 2;",
+        ),
+        (
+            STATEMENTS,
+            "Buchungsdatum;Text;Betrag\n01.12.2026;a;fünf\n",
+            "x.csv:2: 'fünf' ist kein Betrag; schreiben Sie 12,50 oder -12,50",
+        ),
+    ],
+)
+def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None:
+    (tmp_path / "x.csv").write_text(text, encoding="utf-8")
+    answer = send_files(office, page, tmp_path / "x.csv")
+    assert f"Das ging nicht Der Grund: {said}" in words_of(answer)
+    assert '<span lang="en">' not in answer.text
+    assert "<b>" not in answer.text
+
+
+def test_how_files_were_read_is_told_in_german(office, tmp_path) -> None:
+    said = words_of(send_files(office, READINGS, day_file(tmp_path, date(2026, 12, 2), ben=True)))
+    assert f"{BEN}: Bezug 24,0 kWh, aber kein Zählpunkt, der teilnimmt. Nicht übernommen" in said
+    assert (
+        "2026-12-02.csv: UTF-8, Strichpunkte; Spalte 'Zeit' nennt den Beginn von je 60 Minuten; "
+        "Einheit kWh, nach der Größe der Werte; Reihen: 3 1 Tag, 2. Dezember 2026 Andere"
+    ) in said
+
+
+def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None:
+    path = tmp_path / "x.csv"
+    path.write_text(
+        "Name;Zählpunkt;Richtung;bis;Tarif;Ort;Status;Hobby\n"
+        f"Ada Moser;{ADA};Verbrauch;31.12.2026;Haus;Linz;;\nSun GmbH;{SUN};Erzeugung;;;;;\n"
+        f"Ben Kern;{BEN};Verbrauch;;;;angefragt;\n",
+        encoding="utf-8",
+    )
+    said = words_of(send_files(office, MEMBERS, path))
+    assert "Neu Ben Kern (angefragt) Geändert Ada Moser: " in said
+    assert f"{ADA}: letzter Tag 31. Dezember 2026, Tarif Haus; geändert: Ort" in said
+    assert "Hinweise Nicht verwendete Spalten: Hobby Tarife zum allgemeinen Preis" in said
+
+
+def test_names_that_stay_english_are_explained(office, tmp_path) -> None:
+    iban = "AT611904300234573201"
+    table = f"Name;Zählpunkt;Richtung;IBAN\nAda Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;"
+    join(Office.open(tmp_path / "c"), f"{table}{iban}\n")
+    said = "2026-12-03-1200-payout.xml · Auszahlungen"
+    assert said in words_of(ended(office, office.post("/office/payments/files")))
+    assert f"{said} 24,00 € · Datei zurücknehmen" in words_of(office.get("/office/payments"))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "said"),
+    [
+        ("shared = 12", "shared = 12,5", "ist ab Spalte 12 nicht lesbar; schreiben Sie 12.5 mit"),
+        ("shared = 12", 'shared = "12"', "prices.shared muss eine Zahl sein, nicht Text in Anf"),
+        ("shared = 12", "shared = 201", "prices.shared darf höchstens 200.0 sein; bitte berichti"),
+        ("shared = 12", "shared = -1", "prices.shared muss mindestens 0.0 sein; bitte berichtig"),
+        ("shared = 12", "", "shared fehlt im Abschnitt prices; bitte berichtigen"),
+        ("iban =", "ibann =", "ibann gibt es im Abschnitt sender nicht; bitte berichtigen"),
+        ("name =", "nam =", "nam gibt es nicht; bitte berichtigen"),
+        ('"month"', '"week"', "'week' ist für billing nicht möglich; bitte berichtigen"),
+        ('"AT"', '"Österreich"', "country muss aus zwei Großbuchstaben bestehen, wie AT; bitte"),
+        ("delivered = 10", "delivered = 13", "delivered = 13.0 ist höher als shared = 12.0; die"),
+    ],
+)
+def test_settings_are_refused_in_german(folder, tmp_path, before, after, said) -> None:
+    path = tmp_path / SETTINGS
+    path.write_text((folder / SETTINGS).read_text("utf-8").replace(before, after, 1), "utf-8")
+    with pytest.raises(InputError) as refused:
+        read_settings(path)
+    found = reason(GERMAN, refused.value.problems[0])
+    assert found.startswith(f"{SETTINGS}: ")
+    assert said in found
+
+
+def test_a_text_without_a_translation_is_marked() -> None:
+    marked = '<span lang="en">x.csv: has &lt;b&gt; fleas; correct it</span>'
+    assert reason(GERMAN, Problem("x.csv", "has <b> fleas; correct it")) == marked
+    assert reason(Words("en", "AT"), "correct it") == "correct it"
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("columns that are not used: a; b", "Nicht verwendete Spalten: a; b"),
+        ("has other energy of AT1 at x than another report", "hat für AT1 um x andere Energie als"),
+        ("2026-11-03 waits for readings of Ada", "3. November 2026: Es fehlen Messwerte von Ada"),
+        (
+            (
+                "A pays 9.5; B C pays 8 ct/kWh, while others get up to 11.5: "
+                "the community pays the difference"
+            ),
+            "A zahlt 9,5; B C zahlt 8 ct/kWh, während andere bis zu 11,5 bekommen: Die Gemeinsch",
+        ),
+        ("2026-31-11 waits for readings of Ada", '<span lang="en">2026-31-11 waits'),
+        (
+            "A took 1,234.5\xa0kWh and is no metering point that takes part: left out",
+            "A: Bezug 1.234,5 kWh, aber kein Zählpunkt, der teilnimmt. Nicht",
+        ),
+    ],
+)
+def test_values_are_written_as_in_german(text, said) -> None:
+    assert reason(GERMAN, text).replace("\N{NO-BREAK SPACE}", " ").startswith(said)

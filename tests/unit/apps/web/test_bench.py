@@ -1,0 +1,15 @@
+"""The bench of pages: a server is started, asked and stopped."""
+
+from __future__ import annotations
+
+import pytest
+
+from gridpact.apps.web.bench import bench_web
+
+
+@pytest.mark.slow
+def test_members_look_at_their_pages() -> None:
+    figures = bench_web(days=1, members=4, visits=3)["4 members x 1 days"]
+    assert figures["requests"] == 4 * 3
+    assert 0 < figures["median_ms"] <= figures["p99_ms"]
+    assert 0 < figures["memory_after_mb"] <= figures["peak_memory_mb"]

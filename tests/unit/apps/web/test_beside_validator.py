@@ -1,0 +1,251 @@
+"""What the pages beside a validator answer while it runs, is away, or finds no quorum."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from base64 import b64encode
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import pytest
+from litestar.testing import TestClient
+from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.conftest import PASSWORD
+from typer.testing import CliRunner
+
+from gridpact import verify_bill
+from gridpact.apps.cli.office.group import community
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.sites import validator_site
+from gridpact.apps.web.validator import engine as timely
+from gridpact.core.model import Phase
+from gridpact.lab.workload import Signed, Workload, send
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.node import EmbeddedEngine, LedgerStore
+from gridpact.node.rpc import LocalApi, NodeStatus, door_path
+from gridpact.node.runtime.metrics import Health, Metrics
+from gridpact.node.runtime.ports import free_ports
+
+
+class Validator:
+    """A ledger behind a socket, whose other validators can go away: then nothing is decided."""
+
+    def __init__(self, engine: EmbeddedEngine) -> None:
+        self.engine, self.quorum = engine, asyncio.Event()
+        self.quorum.set()
+        self.genesis_hash = engine.genesis_hash
+        self.door = LocalApi(self, self.status)
+
+    def status(self, number: int) -> NodeStatus:
+        chain = self.genesis_hash
+        return NodeStatus(number, "validator-1", "embedded", chain, 0, b"", b"", "", 0, 0)
+
+    async def submit(self, envelope: bytes, payload: bytes):
+        return await self.engine.submit(envelope, payload)
+
+    async def receipts(self, ids: Sequence[bytes]):
+        await self.quorum.wait()
+        return await self.engine.receipts(ids)
+
+    async def values(self, keys: Sequence[str]):
+        return await self.engine.values(keys)
+
+    async def query(self, key: str):
+        return await self.engine.query(key)
+
+
+@pytest.fixture
+def members(tmp_path) -> Workload:
+    """Two members on a ledger with an open slot."""
+    found = Workload(1, 2, chain="two-valleys")
+
+    async def begin() -> None:
+        engine = await EmbeddedEngine.create(tmp_path / "ledger", found.genesis)
+        await found.open_market(engine, 1)
+        await engine.close()
+
+    asyncio.run(begin())
+    return found
+
+
+@pytest.fixture
+def client(members: Workload, tmp_path: Path) -> Iterator[TestClient]:
+    site = validator_site(tmp_path)
+    with TestClient(make_app(site, ["testserver.local"])) as found:
+        found.headers["accept-language"] = "en"
+        yield found
+    site.accounts.close()
+
+
+@pytest.fixture
+def validator(client: TestClient, tmp_path: Path) -> Iterator[Validator]:
+    """One that runs in the loop of the pages."""
+
+    async def start() -> Validator:
+        store = LedgerStore.open(tmp_path / "ledger")
+        found = Validator(await EmbeddedEngine.start(store))
+        await found.door.start(door_path(tmp_path))
+        return found
+
+    async def stop() -> None:
+        await found.door.close()
+        await found.engine.close()
+
+    found = client.blocking_portal.call(start)
+    yield found
+    client.blocking_portal.call(stop)
+
+
+def hand_in(client: TestClient, signed: Sequence[Signed]):
+    sent = [
+        {"envelope": b64encode(one).decode(), "payload": b64encode(two).decode()}
+        for one, two in signed
+    ]
+    return client.post("/api/ledger/transactions", json={"transactions": sent})
+
+
+def verdicts(answer) -> list[str]:
+    assert answer.status_code == 200, answer.text
+    return [one["verdict"] for one in answer.json()["outcomes"]]
+
+
+def reason(answer) -> str:
+    assert answer.status_code == 503
+    (problem,) = answer.json()["problems"]
+    return problem["message"]
+
+
+def test_signed_orders_come_to_the_ledger(client, validator, members):
+    assert "two-valleys" in client.get("/").text
+    assert verdicts(hand_in(client, members.orders(3))) == ["accepted"] * 3
+    assert "Blocks: 3." in client.get("/").text
+
+
+def test_a_validator_that_is_away_is_named_at_once(client, members):
+    assert "does not run" in reason(hand_in(client, members.orders(1)))
+    assert client.post("/api/ledger/values", json={"keys": ["clock"]}).json()["values"] != [None]
+    assert "Blocks: 2." in client.get("/").text
+
+
+def test_without_a_quorum_nobody_waits_for_ever_and_nothing_is_lost(
+    client, validator, members, monkeypatch
+):
+    orders = members.orders(2)
+    validator.quorum.clear()
+    with monkeypatch.context() as impatient:
+        impatient.setattr(timely, "PATIENCE_S", 0.0)
+        assert "too few validators" in reason(hand_in(client, orders))
+    client.blocking_portal.call(validator.quorum.set)
+    assert verdicts(hand_in(client, orders)) == ["accepted"] * 2
+
+
+def test_another_transaction_with_a_used_nonce_is_refused(client, validator, members):
+    (order,) = members.orders(1)
+    assert verdicts(hand_in(client, [order])) == ["accepted"]
+    members.wallet.resume(members.members[0], members.wallet.next_nonce(members.members[0]) - 2)
+    assert verdicts(hand_in(client, members.orders(2)[1:])) == ["nonce_used"]
+
+
+def test_visitors_see_the_last_day_and_the_code_of_a_block(client, validator, members):
+    client.blocking_portal.call(send, validator.engine, members.orders(8))
+    assert "traded" not in client.get("/").text
+    for phase in (Phase.CLOSED, Phase.CLEARED):
+        client.blocking_portal.call(send, validator.engine, [members.move(phase, 0)])
+    page = client.get("/").text
+    (slot,) = client.blocking_portal.call(validator.engine.values, ["slot/m/1735689600"])
+    assert slot.traded_wh > 0
+    assert f"traded {slot.traded_wh / 1000}\N{NO-BREAK SPACE}kWh" in page
+    assert "Not all of it is settled yet." in page
+    record = client.blocking_portal.call(validator.engine.query, "clock").record
+    assert record_hash(record).hex() in page
+    assert record_hash(record).hex() in client.get(f"/?block={record.height}").text
+    for block in (-1, record.height + 1, 2**70):
+        assert f"There is no block {block} here." in client.get(f"/?block={block}").text
+
+
+def test_visitors_see_who_is_away_but_no_addresses(client, tmp_path):
+    health = Health(
+        is_well=True, reason="val-2 at 10.0.0.2:7101: refused", voters=["val-1", "val-2"]
+    )
+    metrics = Metrics(
+        lambda number: NodeStatus(number, *["val-1", "pbft", b"", 0, b"", b"", "", 0, 0]),
+        dict,
+        lambda: health,
+    )
+    (port,) = free_ports("127.0.0.1", 1)
+    metrics.start("127.0.0.1", port)
+    (tmp_path / "node.json").write_text(f'{{"metrics_port": {port}}}')
+    page = client.get("/").text
+    metrics.close()
+    assert "<li>val-1</li><li>val-2 (away)</li>" in page
+    assert "10.0.0.2" not in page
+    assert "<li>validator-a</li>" in client.get("/").text  # from the ledger, when nobody says more
+
+
+def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
+    (tmp_path / "node.json").write_text("{}")
+    command = ["invite", str(tmp_path), "anna@example.org", "--role", "auditor"]
+    token = CliRunner().invoke(community, command).stdout.split("/")[-1].strip()
+    answer = client.post(f"/invitation/{token}", data={"password": PASSWORD})
+    assert answer.url.path == "/record"
+    page = client.post("/record/replay")
+    while "refresh" in page.headers:
+        page = client.get("/record")
+    assert "everything is right. Blocks: 2" in page.text
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        (["member-000"], "did you mean 'member-0001'?"),
+        (["operator"], "no member on this ledger"),
+        (["member-0000", "--role", "auditor"], "is no e-mail address"),
+        (["anna", "--role", "office"], "in communities only"),
+    ],
+)
+def test_nobody_else_is_invited(members, tmp_path, options, message):
+    (tmp_path / "node.json").write_text("{}")
+    error = CliRunner().invoke(community, ["invite", str(tmp_path), *options]).exception
+    assert message in str(error)
+
+
+def test_a_member_checks_its_bill_against_the_code_of_another_validator(
+    client, validator, members, tmp_path
+):
+    def on_ledger(*signed: Signed) -> None:
+        assert set(client.blocking_portal.call(send, validator.engine, signed)) == {0}
+
+    on_ledger(*members.orders(8))
+    for phase in (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED):
+        on_ledger(members.move(phase, 0))
+    on_ledger(*members.readings(0))
+    for phase in (Phase.METERED, Phase.SETTLED):
+        on_ledger(members.move(phase, 0))
+    (tmp_path / "node.json").write_text("{}")
+    said = CliRunner().invoke(community, ["invite", str(tmp_path), "member-0000"]).stdout
+    token = said.split("/")[-1].strip()
+    page = client.post(f"/invitation/{token}", data={"password": PASSWORD})
+    assert page.url.path == "/me"
+    assert "1\N{NO-BREAK SPACE}January 2025" in page.text
+    answer = client.get("/documents/2025-01-01.proof")
+    (code,) = re.findall(r"<code>(\w{64})</code>", client.get("/").text)
+    proved = verify_bill(answer.content, code)
+    assert proved.key == "bill/member-0000/2025-01-01"
+    assert f"-block-{proved.height}.proof" in answer.headers["content-disposition"]
+    for name in ("2025-01-02.proof", "2025-01-01-corrected.proof", "2025-01-01", ".proof"):
+        assert client.get(f"/documents/{name}").status_code == 404
+    assert client.get("/record").status_code == 403
+
+
+@pytest.mark.parametrize(
+    ("folder", "message"),
+    [("", "holds several validators"), ("val-1", "start its validator first")],
+)
+def test_a_folder_that_cannot_be_served_is_refused(tmp_path, folder, message):
+    (tmp_path / "val-1").mkdir()
+    (tmp_path / "val-1" / "node.json").write_text("{}")
+    (port,) = free_ports("127.0.0.1", 1)
+    done = call("serve", tmp_path / folder, "--port", port)
+    assert (done.code, message in done.err) == (2, True)
+    assert [path.name for path in tmp_path.rglob("*")] == ["val-1", "node.json"]

@@ -1,0 +1,40 @@
+"""Forgotten members cannot sign in, and their devices report no longer."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+from tests.support.community_folder import new_office
+from tests.unit.apps.web.conftest import PASSWORD, join
+
+from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.community.devices import FILE as DEVICES
+from gridpact.apps.web.community.devices import Devices
+from gridpact.apps.web.erasure import remove_forgotten
+from gridpact.community.invoicing import Party
+from gridpact.community.membership.directory import Person, read_people, write_people
+from gridpact.community.membership.table import Member
+
+
+def test_accounts_sessions_and_devices_of_forgotten_members_go(tmp_path):
+    folder = new_office(tmp_path).folder
+    with (
+        closing(Accounts(folder / FILE)) as accounts,
+        closing(Devices(folder / DEVICES, "", b"", lambda: 0)) as devices,
+    ):
+        for member in ("m1", "m2"):
+            join(accounts, member, Role.MEMBER, member)
+            devices.connect(member)
+        sessions = [accounts.begin_session(one, 0) for one in accounts.everyone()]
+        ada, sun = read_people(folder)
+        write_people(folder, [Person(ada.id, "", "", Member(Party(id=ada.id, name=""), ())), sun])
+        remove_forgotten(folder)
+        assert [one.member for one in accounts.everyone()] == ["m2"]
+        assert [accounts.session(one, 0) is None for one in sessions] == [True, False]
+        assert accounts.with_password("m1", PASSWORD) is None
+        assert [devices.has_device(one) for one in ("m1", "m2")] == [False, True]
+
+
+def test_forgetting_needs_no_pages(tmp_path):
+    remove_forgotten(tmp_path)
+    assert not list(tmp_path.iterdir())

@@ -1,0 +1,98 @@
+"""What every answer has, and what no request may do."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+import pytest
+from litestar.testing import TestClient
+from tests.support.community_folder import ADA, SUNS, join, new_office
+from tests.unit.apps.web.conftest import NAMES, sign_in
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.app import BODY_BYTES_MAX, make_app
+from gridpact.apps.web.sites import community_site
+
+MARKUP = "<script>alert(1)</script>"
+
+
+@pytest.mark.parametrize("path", ["/", "/nowhere", "/me", "/office", "/api/market", "/api/nowhere"])
+def test_all_answers_say_what_pages_may_do(visitor, path):
+    answer = visitor.get(path, follow_redirects=False)
+    assert answer.headers["content-security-policy"].startswith("default-src 'none'")
+    assert answer.headers["cache-control"] == "no-store"
+    assert answer.headers["x-content-type-options"] == "nosniff"
+
+
+@pytest.mark.parametrize("path", ["/", "/nowhere", "/me", "/check"])
+def test_head_gets_what_get_gets(visitor, path):
+    found, whole = (ask(path, follow_redirects=False) for ask in (visitor.head, visitor.get))
+    assert (found.status_code, found.headers) == (whole.status_code, whole.headers)
+
+
+@pytest.mark.parametrize(
+    ("sent", "where", "message"),
+    [
+        (b"", "data", "is empty; send JSON"),
+        (b"[", "request", "truncated"),
+        (b'{"keys": ["party/a", 1]}', "keys[1]", "Expected `str`, got `int`"),
+        (b'{"keys": ["readings/a"]}', "keys[0]", "is not public"),
+    ],
+)
+def test_programs_are_told_which_field_is_wrong(visitor, sent, where, message):
+    (problem,) = visitor.post("/api/ledger/values", content=sent).json()["problems"]
+    assert problem["where"] == where
+    assert message in problem["message"]
+
+
+def test_large_requests_are_refused_before_they_are_read(visitor, ada):
+    for path in ("/sign-in", "/api/ledger/values"):
+        size = {"content-length": f"{BODY_BYTES_MAX + 1}"}
+        assert visitor.post(path, content=b"", headers=size).status_code == 413
+    assert ada.post("/office/readings", files={"files": b"x"}).status_code == 403
+
+
+def test_a_page_says_when_files_cannot_be_read(tmp_path):
+    office = new_office(tmp_path)
+    site = community_site(office.folder)
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        (office.folder / "community.toml").write_text("[", "utf-8")
+        answer = client.get("/", headers={"accept-language": "en"})
+    site.accounts.close()
+    assert answer.status_code == 500
+    assert "files have a mistake" in answer.text
+
+
+def test_names_with_markup_are_text_on_all_pages(tmp_path):
+    office = new_office(tmp_path)
+    join(office, f"Name;Zählpunkt;Richtung;von\n{MARKUP};{ADA};Verbrauch;\n{SUNS}")
+    site = replace(community_site(office.folder), name=MARKUP)
+    seen = 0
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        for role, member, first in ((Role.MEMBER, "m1", "/me"), (Role.OPERATOR, "", "/office")):
+            name = f"{MARKUP}{role}"
+            account = site.accounts.invited(site.accounts.invite(name, role, member, 0), 0)
+            client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
+            paths = [first, "/account", f"/sign-in?back=%22%3E{MARKUP}", f"/{MARKUP}"]
+            for path in paths:  # grows by the links of each page
+                page = client.get(path).text
+                assert "<script>alert" not in page
+                seen += "&lt;script&gt;alert" in page
+                found = re.findall(r'href="(/[^"]*)"', page)
+                paths += [one for one in found if one not in paths and "/language/" not in one]
+    site.accounts.close()
+    assert seen > 15
+
+
+def test_nobody_reads_others_documents(ada, visitor, folder):
+    numbers = [one.stem for one in folder.glob("documents/*/*.pdf")]
+    answers = {one: ada.get(f"/documents/{one}.pdf").status_code for one in numbers}
+    assert sorted(answers.values()) == [200, 404]
+    (others,) = (one for one, status in answers.items() if status == 404)
+    for path in (f"..%2F{others}", f"2026-11%2F{others}.pdf", f"{others}.PDF", f"{others}%00.pdf"):
+        assert ada.get(f"/documents/{path}").status_code == 404
+    for path in ("/office", "/record", "/record/ledger.zip", "/office/members"):
+        assert ada.get(path).status_code == 403
+    sign_in(visitor, NAMES["m2"])
+    assert visitor.get(f"/documents/{others}.pdf").status_code == 200

@@ -1,0 +1,137 @@
+"""A market that people watch and trade in: by pages, and by programs that sign for themselves."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Iterator
+from types import SimpleNamespace
+
+import pytest
+from litestar.testing import TestClient
+from tests.unit.simulation.live.stepped_clock import SteppedClock
+from tests.unit.simulation.runner.small_day import scenario_in
+
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.live.market import clock
+from gridpact.apps.web.live.source import LiveSource
+from gridpact.apps.web.sites import live_site
+from gridpact.apps.web.words import Words
+from gridpact.core.codec import decode
+from gridpact.core.model import Clock, Party
+from gridpact.core.text.markup import text_of
+from gridpact.simulation.live import LiveMarket
+
+HOUR_S = 3600
+
+
+@pytest.fixture
+def clocks() -> list[SteppedClock]:
+    """Of the market, once it runs."""
+    return []
+
+
+@pytest.fixture
+def guest(tmp_path, clocks) -> Iterator[TestClient]:
+    """Somebody who watches four homes from 8 o'clock."""
+
+    def clock_at(start_s: int) -> SteppedClock:
+        clocks.append(SteppedClock(start_s))
+        return clocks[0]
+
+    site = live_site(tmp_path, scenario_in(tmp_path), clock_at)
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        client.headers["accept-language"] = "en"
+        while client.get("/").status_code == 503 or not clocks:
+            pass
+        yield client
+    site.accounts.close()
+
+
+def pass_hours(client: TestClient, clocks: list[SteppedClock], hours: int) -> None:
+    clock = clocks[0]
+    client.blocking_portal.call(clock.go_to, clock.now_s + hours * HOUR_S)
+
+
+def test_the_market_is_seen_as_it_trades(guest, clocks):
+    pass_hours(guest, clocks, 4)
+    page = guest.get("/").text
+    assert "4 households" in page
+    assert "12:00" in page
+    assert "From 12:00 to 13:00: 2 sell" in page
+
+
+def test_the_clock_waits_for_the_morning(tmp_path):
+    source = LiveSource(tmp_path, scenario_in(tmp_path), SteppedClock, 8)
+    words = Words("en", "AT")
+    now = SimpleNamespace(time_s=source.begins_s - HOUR_S, problem="")
+    assert text_of(clock(source, words, now)) == "The morning until 08:00 is being traded."
+    now.time_s += HOUR_S
+    assert text_of(clock(source, words, now)) == "08:00"
+
+
+def test_the_legend_names_what_is_drawn(guest, clocks):
+    pass_hours(guest, clocks, 4)
+    assert "Supplier and grid" not in guest.get("/").text
+    guest.post("/homes/home-1")
+    assert "Supplier and grid" in guest.get("/me").text
+
+
+def test_markets_without_limits_have_no_form_for_them(guest, monkeypatch):
+    guest.post("/homes/home-1")
+    monkeypatch.setattr(LiveMarket, "takes_limits", False)
+    assert "My prices" not in guest.get("/me").text
+    assert guest.post("/me/limits", data={"sell_above": "12"}).status_code == 404
+
+
+def test_a_guest_takes_over_a_home_and_its_price_counts(guest, clocks):
+    assert "home-1" in guest.post("/homes/home-1").text
+    answer = guest.post("/me/limits", data={"sell_above": "12,5", "buy_below": ""})
+    assert 'value="12.5"' in answer.text
+    pass_hours(guest, clocks, 5)
+    assert "from 12.5 cents" in guest.get("/me").text
+
+
+@pytest.mark.parametrize(
+    ("price", "message"),
+    [("900", "Possible are "), ("cheap", "Please type prices as numbers"), ("inf", "as numbers")],
+)
+def test_a_price_that_cannot_be_is_refused(guest, price, message):
+    guest.post("/homes/home-1")
+    answer = guest.post("/me/limits", data={"sell_above": price})
+    assert answer.status_code == 422
+    assert message in answer.text
+    assert f'value="{price}"' in answer.text
+    assert 'id="today"' in guest.get(answer.url).text  # from where the page is brought up to date
+    assert guest.get("/me").text.count('value=""') == 2
+
+
+def test_the_form_says_what_its_prices_do_not_stop(guest):
+    guest.post("/homes/home-1")
+    assert "shared with neighbours at the average price" in guest.get("/me").text
+
+
+def test_there_is_no_home_of_another_name(guest):
+    assert guest.post("/homes/home-9").status_code == 404
+
+
+def test_programs_read_what_everybody_may_know(guest):
+    market = guest.get("/api/market").json()
+    assert (market["slot_length_s"], market["currency"]) == (HOUR_S, "EUR")
+    keys = {"keys": ["party/home-1.meter", "clock", "party/nobody"]}
+    party, clock, nobody = guest.post("/api/ledger/values", json=keys).json()["values"]
+    assert decode(Party, base64.b64decode(party)).nonce > 0
+    assert decode(Clock, base64.b64decode(clock)).phase > 0
+    assert nobody is None
+
+
+def test_programs_do_not_read_what_members_own(guest):
+    answer = guest.post("/api/ledger/values", json={"keys": ["clock", "bill/home-1/2024-03-09"]})
+    assert answer.status_code == 422
+    (problem,) = answer.json()["problems"]
+    assert problem["where"] == "keys[1]"
+
+
+def test_what_is_no_transaction_is_refused_by_name(guest):
+    sent = {"transactions": [{"envelope": base64.b64encode(b"hello").decode()}]}
+    (outcome,) = guest.post("/api/ledger/transactions", json=sent).json()["outcomes"]
+    assert outcome["verdict"] == "malformed_envelope"

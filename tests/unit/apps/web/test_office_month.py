@@ -1,0 +1,60 @@
+"""A month by clicks: the same ledger and documents as by commands."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+from shutil import copytree
+
+from tests.support.community_folder import (
+    DAYS,
+    FIRST,
+    KEY,
+    TODAY,
+    bill,
+    day_file,
+    month,
+    new_office,
+    unlock,
+)
+from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
+
+from gridpact.community.invoicing import Document
+from gridpact.community.office import Office
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import DOCUMENTS, plan_of
+
+
+def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
+    typed = new_office(tmp_path)
+    clicked = Office.open(Path(copytree(typed.folder, tmp_path / "clicked")))
+    month(typed)
+    close(typed, "2026-11", unlock(typed.folder / KEY), TODAY)
+    files = [day_file(tmp_path, FIRST + timedelta(days=n)) for n in range(DAYS)]
+    with clicking(clicked.folder) as office:
+        assert "There are no readings yet" in words_of(office.get("/office"))
+        page = send_files(office, "/office/readings", *files)
+        assert "New readings for 30 days: November 2026" in words_of(page)
+        assert "Fill gaps" not in words_of(page)
+        assert not clicked.open_days()
+        press(office, page, "Apply")
+        page = office.get("/office")
+        assert "November 2026 is complete and can be closed" in words_of(page)
+        page = office.get("/office/closing/2026-11/preview")
+        assert "2 documents: members pay €28.80 and get €24.00" in words_of(page)
+        assert office.get("/office/closing/2026-11/preview/1").content.startswith(b"%PDF")
+        assert office.get("/office/closing/2026-11/preview/2").status_code == 404
+        assert not (clicked.folder / DOCUMENTS).exists()
+        assert "Done: 2 documents" in words_of(press(office, page, "Close"))
+        assert office.get("/documents/2026-0002.pdf").content.startswith(b"%PDF")
+    clicked.read()
+    for member in ("m1", "m2"):
+        assert bill(clicked, member) == bill(typed, member)
+    assert documents(clicked) == documents(typed)
+
+
+def documents(office: Office) -> list[Document]:
+    """Return November's, without the code, which depends on the time of blocks."""
+    papers = plan_of(office, "2026-11")
+    return [replace(paper, check_code="") for one in papers for paper in one.documents]

@@ -1,0 +1,46 @@
+"""A backup that was made while people used the pages serves them, and the community goes on."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime, timedelta
+
+from litestar.testing import TestClient
+from tests.support.community_folder import KEY, day_file, take, unlock
+from tests.unit.apps.web.conftest import NAMES, sign_in
+
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.sites import community_site
+from gridpact.community import backup
+from gridpact.community.backup import back_up
+from gridpact.community.office import Office
+from gridpact.community.periods.close import close
+
+
+def test_members_sign_in_after_a_restore_and_the_next_month_closes(
+    ada, folder, tmp_path, monkeypatch
+):
+    copied = backup.copy_ledger
+
+    def copy_ledger(ledger, target):
+        """Copy it while somebody signs in, which writes to the folder."""
+        height = copied(ledger, target)
+        assert sign_in(ada, NAMES["m2"]).status_code == 303
+        return height
+
+    monkeypatch.setattr(backup, "copy_ledger", copy_ledger)
+    monkeypatch.setattr(backup, "TRIES", 1)
+    monkeypatch.setattr(backup, "PAUSE_S", 0.0)
+    copy, _ = back_up(folder, tmp_path / "usb", datetime(2026, 12, 3, tzinfo=UTC))
+    restored = copy.rename(tmp_path / "sonnfeld")
+
+    site = community_site(restored)
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        assert sign_in(client, NAMES["m1"]).headers["location"] == "/me"
+        assert "2026-0001.pdf" in client.get("/me").text
+        assert client.get("/documents/2026-0001.pdf").content.startswith(b"%PDF")
+        office = Office.open(restored)
+        days = (date(2026, 12, 2) + timedelta(days=n) for n in range(30))
+        take(office, *(day_file(tmp_path, day) for day in days))
+        close(office, "2026-12", unlock(restored / KEY), date(2027, 1, 3))
+        assert client.get("/documents/2027-0003.pdf").content.startswith(b"%PDF")
+    site.accounts.close()

@@ -1,0 +1,221 @@
+"""A page says what a member needs, in its language, and takes every text as text."""
+
+from __future__ import annotations
+
+import io
+from dataclasses import replace
+from datetime import date
+
+import pytest
+import segno
+from pypdf import PdfReader
+from tests.support.document_cases import (
+    COMMUNITY,
+    INVOICE,
+    MANDATE,
+    MEMBER,
+    SELF_BILLED,
+    SMALL,
+    days,
+    lines,
+    taxed,
+)
+
+from gridpact.community.invoicing import Document, Vat
+from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.pdf import page_of, write_pdf
+from gridpact.community.invoicing.vat import vat_of
+from gridpact.core.errors import InputError
+
+
+def text_of(pdf: bytes) -> str:
+    """All text of a PDF, with single spaces."""
+    pages = [page.extract_text() for page in PdfReader(io.BytesIO(pdf)).pages]
+    return " ".join(" ".join(pages).split())
+
+
+def test_pdf_holds_page_xml_and_attachments() -> None:
+    pdf = write_pdf(INVOICE, {"proof.json": b"{}"})
+    reader = PdfReader(io.BytesIO(pdf))
+    assert len(reader.pages) == 1
+    assert dict(reader.attachments) == {
+        "factur-x.xml": [write_xml(INVOICE)],
+        "proof.json": [b"{}"],
+    }
+    text = text_of(pdf)
+    for expected in (
+        "Rechnung R-2026-0017",
+        "Zu zahlen bis 24. Dezember 2026 27,22 €",
+        "17,14 € mehr gekostet",
+        "214,312 kWh 12,00 ct/kWh 25,72 €",
+        "Kleinunternehmer, § 6 Abs. 1 Z 27 UStG 1994",
+        "AT61 1904 3002 3457 3201",
+        "7K4M-QX2P",
+    ):
+        assert expected in text
+
+
+def test_pdf_is_pdf_a_3_with_its_fonts() -> None:
+    reader = PdfReader(io.BytesIO(write_pdf(INVOICE)))
+    metadata = reader.trailer["/Root"]["/Metadata"].get_data()
+    assert b"<pdfaid:part>3<" in metadata
+    assert b"<fx:ConformanceLevel>EN 16931<" in metadata
+    fonts = reader.pages[0]["/Resources"]["/Font"].values()
+    assert {font.get_object()["/BaseFont"].partition("+")[2] for font in fonts} == {
+        "OpenSans",
+        "OpenSans-Semibold",
+    }
+
+
+def test_markup_stays_text() -> None:
+    name, what = "#strong[Ann] *b* $x$ <i>&amp;", "= 100% \\ // @all"
+    document = replace(
+        INVOICE,
+        buyer=replace(MEMBER, name=name),
+        lines=lines((what, 1000, "kWh", 120_000, SMALL)),
+        notes=("_so_ #eval(1)",),
+    )
+    text = text_of(write_pdf(document))
+    assert name in text
+    assert what in text
+    assert "_so_ #eval(1)" in text
+
+
+def test_long_document_goes_on_with_its_header() -> None:
+    rows = [(f"Tag {i}", -1000, "kWh", 120_000, SMALL) for i in range(1, 31)]
+    pages = PdfReader(io.BytesIO(write_pdf(replace(INVOICE, lines=lines(*rows))))).pages
+    assert len(pages) == 2
+    for number, page in enumerate(pages, 1):
+        assert "Menge" in page.extract_text()
+        assert f"Seite {number} von 2" in " ".join(page.extract_text().split())
+    assert "Auszahlung" in pages[1].extract_text()  # 30 corrections: the member gets money
+
+
+def test_code_is_what_banks_apps_read() -> None:
+    """The eleven lines of EPC069-12, version 002, in ISO 8859-1."""
+    content = (
+        "BCD\n002\n2\nSCT\nBKAUATWW\nEnergiegemeinschaft Sonnental\nAT611904300234573201\n"
+        "EUR27.22\n\n\nR-2026-0017"
+    )
+    expected = io.BytesIO()
+    code = segno.make_qr(content.encode("latin-1"), error="m", boost_error=False)
+    code.save(expected, kind="svg", border=0)
+    assert page_of(INVOICE)["payment"]["code"] == expected.getvalue().decode()
+
+
+@pytest.mark.parametrize(
+    ("document", "due", "payment"),
+    [
+        (INVOICE, "Zu zahlen bis 24. Dezember 2026", "So zahlen Sie"),
+        (replace(INVOICE, mandate=MANDATE), "Wir buchen am 24. Dezember 2026 ab", "Lastschrift"),
+        (SELF_BILLED, "Sie bekommen bis 24. Dezember 2026", "Auszahlung"),
+        (replace(INVOICE, cancels="R-1"), "Aufgehobener Betrag", None),
+        (replace(SELF_BILLED, cancels="G-1"), "Aufgehobener Betrag", None),
+        (replace(INVOICE, number=""), "Voraussichtlich zu zahlen", None),
+        (replace(SELF_BILLED, number=""), "Voraussichtlich bekommen Sie", None),
+        (
+            replace(INVOICE, lines=lines(("Strom", 0, "kWh", 120_000, SMALL))),
+            "Nichts zu zahlen",
+            None,
+        ),
+        (
+            replace(SELF_BILLED, lines=lines(("Korrektur", -1000, "kWh", 120_000, SMALL))),
+            "Zu zahlen bis 24. Dezember 2026",
+            "So zahlen Sie",
+        ),
+    ],
+)
+def test_page_says_who_pays(document: Document, due: str, payment: str | None) -> None:
+    page = page_of(document)
+    assert page["due"].replace("\N{NO-BREAK SPACE}", " ") == due
+    assert (page["payment"] or {}).get("title") == payment
+
+
+def test_post_abroad_names_the_country() -> None:
+    german = replace(MEMBER, post_code="83395", town="Freilassing", country="DE")
+    assert page_of(replace(INVOICE, buyer=german))["member_lines"][-1] == "DE-83395 Freilassing"
+    assert page_of(INVOICE)["member_lines"][-1] == "4020 Linz"
+
+
+def test_totals_show_each_rate() -> None:
+    reduced = Vat("S", 100)
+    rows = lines(
+        ("Strom", 1000, "kWh", 10_000_000, vat_of("AT", "standard")),
+        ("Buch", 1000, "piece", 5_000_000, reduced),
+    )
+    totals = page_of(replace(INVOICE, language="en", lines=rows))["totals"]
+    assert totals == [
+        ["Total without VAT", "€15.00"],
+        ["20% VAT on €10.00", "€2.00"],
+        ["10% VAT on €5.00", "€0.50"],
+        ["Total", "€17.50"],
+    ]
+
+
+def test_totals_show_what_was_paid_before() -> None:
+    """The old invoice's money is on its way back to the member, who pays the new one whole."""
+    page = page_of(replace(INVOICE, language="en", paid_cents=1665, sent_cents=-1665))
+    assert page["totals"] == [
+        ["Total", "€27.22"],
+        ["Already paid", "\N{MINUS SIGN}€16.65"],
+        ["Transfer to you under way", "€16.65"],
+        ["Open", "€27.22"],
+    ]
+    credit = page_of(replace(SELF_BILLED, paid_cents=6000))
+    assert credit["due"].startswith("Schon an Sie überwiesen 60,00\N{NO-BREAK SPACE}€ · Zu zahlen")
+
+
+def test_chart_of_a_year_has_twelve_bars() -> None:
+    year = replace(INVOICE, days=tuple(days(date(2025, 1, 1), 365)))
+    assert [bar[0] for bar in page_of(year)["chart"]["bars"]][:3] == ["Jän", "Feb", "Mär"]
+    assert len(page_of(year)["chart"]["bars"]) == 12
+    assert len(page_of(INVOICE)["chart"]["bars"]) == 30
+
+
+def test_preview_has_no_xml_and_needs_no_account() -> None:
+    pdf = write_pdf(replace(INVOICE, number="", seller=replace(COMMUNITY, iban="")))
+    assert not PdfReader(io.BytesIO(pdf)).attachments
+    assert "Vorschau: Rechnung" in text_of(pdf)
+
+
+@pytest.mark.parametrize(
+    ("document", "words"),
+    [
+        (replace(INVOICE, lines=()), "lines: none"),
+        (replace(INVOICE, due=date(2026, 1, 1)), "2026-01-01 is before the day of issue"),
+        (replace(INVOICE, last_day=date(2026, 1, 1)), "is before the first day"),
+        (replace(INVOICE, reference="x" * 141), "141 characters; 1 to 140"),
+        (replace(INVOICE, seller=replace(COMMUNITY, iban="")), "seller.iban: empty"),
+        (replace(INVOICE, buyer=replace(MEMBER, iban="AT00")), "buyer.iban: 'AT00' is no IBAN"),
+        (replace(INVOICE, buyer=replace(MEMBER, iban="AT48 3200 0000 1234 5864")), "written as"),
+        (replace(SELF_BILLED, mandate=MANDATE), "direct debits are for invoices"),
+        (replace(INVOICE, buyer=replace(MEMBER, name=" ")), "buyer.name: empty"),
+        (replace(INVOICE, buyer=replace(MEMBER, country="at")), "two capital letters"),
+        (replace(INVOICE, buyer=replace(MEMBER, town="Li\x00nz")), "buyer.town: 'Li\\x00nz'"),
+        (replace(INVOICE, buyer=replace(MEMBER, name="\U0010fffd")), "install a font"),
+        (replace(INVOICE, mandate=MANDATE, buyer=replace(MEMBER, iban="")), "to collect from"),
+        (replace(SELF_BILLED, seller=replace(MEMBER, tax_number="")), "seller.tax_number"),
+        (taxed(INVOICE, vat_of("AT", "reverse_charge")), "buyer.vat_id"),
+        (taxed(INVOICE, Vat("E")), "needs rate 0 and a reason"),
+        (
+            replace(
+                INVOICE, lines=(*taxed(INVOICE, vat_of("AT", "private")).lines, *INVOICE.lines)
+            ),
+            "make two documents",
+        ),
+        (
+            replace(INVOICE, lines=lines(("Strom", 1000, "kWh", -1, SMALL))),
+            "make the quantity negative",
+        ),
+    ],
+)
+def test_bad_input_is_named(document: Document, words: str) -> None:
+    with pytest.raises(InputError) as caught:
+        write_pdf(document)
+    assert words in str(caught.value)
+    assert "document R-2026-0017" in str(caught.value) or "G-2026-0004" in str(caught.value)
+
+
+def test_unknown_status_names_the_known_ones() -> None:
+    with pytest.raises(InputError, match="flat_rate_farmer in DE; known: private in AT"):
+        vat_of("DE", "flat_rate_farmer")

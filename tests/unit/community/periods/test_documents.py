@@ -1,0 +1,105 @@
+"""What a community writes to its members keeps the rules of EN 16931, whatever their VAT is."""
+
+from __future__ import annotations
+
+import dataclasses
+from datetime import date
+from itertools import product
+from typing import get_args
+
+import msgspec
+import pytest
+from tests.support.community_folder import ADA, TODAY, join
+from tests.support.document_rules import broken_rules
+
+from gridpact.community.invoicing import Document
+from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.vat import RULES, Status
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import Office
+from gridpact.community.periods.documents import documents_of
+from gridpact.core.errors import InputError
+from gridpact.core.model import BillLine, LineKind
+from gridpact.markets.sharing.days.types import midnight_s
+
+IBAN = "AT483200000012345864"
+
+
+def lines() -> list[BillLine]:
+    """A month at two prices, and a day of the month before that was corrected."""
+    rows = [("2026-11-01", 0, 41_234, 12), ("2026-11-16", 0, 20_001, 14)]
+    rows += [("2026-10-09", -1, 8_000, 12), ("2026-10-09", 1, 2_000, 12)]
+    return [
+        BillLine(midnight_s(day), kind, correction, "", wh, 20_000 * cents, 0)
+        for kind in (LineKind.PURCHASE, LineKind.SALE)
+        for day, correction, wh, cents in rows
+    ]
+
+
+@pytest.mark.parametrize("vat", ["small_business", "standard"])
+@pytest.mark.parametrize("country", ["AT", "DE"])
+def test_documents_of_every_vat_status_keep_the_rules(
+    office: Office, country: str, vat: str
+) -> None:
+    """Invoice with fee and correction, credit note, and both taken back and replaced."""
+    rows = f"Name;Zählpunkt;IBAN;Mandat-Dat.\nAda Moser;{ADA};{IBAN};01.10.2026\n"
+    join(office, rows + "Sun GmbH;AT2;;\n")
+    prices = msgspec.structs.replace(office.settings.prices, fee_per_month=1.5)
+    sender = msgspec.structs.replace(
+        office.settings.sender, creditor_id="AT61ZZZ01234567890", vat_id="ATU12345675"
+    )
+    office.settings = msgspec.structs.replace(
+        office.settings, country=country, vat=vat, prices=prices, sender=sender
+    )
+    ada = read_people(office.folder)[0]
+    written = []
+    for status in get_args(Status):
+        if (country, status) not in RULES:
+            continue
+        party = dataclasses.replace(
+            ada.member.party, tax_number="12 345/6789", street="Weg 1", town="Linz", country=country
+        )
+        member = dataclasses.replace(ada.member, vat=status, party=party)
+        person = msgspec.structs.replace(ada, member=member)
+        written += documents_of(office, person, "2026-11", lines(), TODAY)
+    kinds = product(written, ({"replaces": "1"}, {"cancels": "1", "issued": date(2026, 12, 9)}))
+    found: dict[str, list[str]] = {}
+    for n, (document, fields) in enumerate([*((one, {}) for one in written), *kinds], start=1):
+        paper: Document = dataclasses.replace(document, number=f"{n}", reference="1", **fields)
+        if broken := broken_rules(write_xml(paper)):
+            found[f"{paper.kind} {paper.lines[0].vat.category} {fields}"] = broken
+    assert found == {}
+    assert {one.kind for one in written} == {"invoice", "self_billed"}
+
+
+def test_whoever_has_to_mend_something_is_told_where(office: Office) -> None:
+    """The community has no address, and Ada is a business without a tax number."""
+    sender = msgspec.structs.replace(office.settings.sender, street="", town="")
+    office.settings = msgspec.structs.replace(office.settings, sender=sender)
+    ada = read_people(office.folder)[0]
+    with pytest.raises(InputError) as invoice:
+        documents_of(office, ada, "2026-11", lines()[:1], TODAY)
+    business = msgspec.structs.replace(ada, member=dataclasses.replace(ada.member, vat="standard"))
+    with pytest.raises(InputError) as credit_note:
+        documents_of(office, business, "2026-11", lines()[-1:], TODAY)
+    assert [[one.where for one in each.value.problems] for each in (invoice, credit_note)] == [
+        ["community.toml, [sender] street"],
+        ["document Ada Moser, seller.tax_number", "document Ada Moser, seller.street"],
+    ]
+
+
+def test_the_grid_pays_a_farmer_the_same_vat(office: Office) -> None:
+    """41.234 kWh at 12 cents, and at 8 from the grid, both with 13 %."""
+    ada = read_people(office.folder)[0]
+    party = dataclasses.replace(ada.member.party, tax_number="1", street="Weg 1", town="Linz")
+    member = dataclasses.replace(ada.member, vat="flat_rate_farmer", party=party)
+    person = msgspec.structs.replace(ada, member=member)
+    (paper,) = documents_of(office, person, "2026-11", lines()[4:5], TODAY)
+    assert (paper.total_cents, paper.elsewhere_cents) == (559, 373)
+
+
+def test_energy_that_is_taken_back_is_compared_with_nothing(office: Office) -> None:
+    """A month has only a correction: Ada took 6 kWh less."""
+    (paper,) = documents_of(office, read_people(office.folder)[0], "2026-11", lines()[2:4], TODAY)
+    assert (paper.total_cents, paper.elsewhere_cents) == (-72, None)
+    assert not any("Verglichen" in note for note in paper.notes)

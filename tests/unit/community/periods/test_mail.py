@@ -1,0 +1,308 @@
+"""Each document goes out once, by a mail server that the test runs on this machine."""
+
+from __future__ import annotations
+
+import base64
+import ssl
+import threading
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from email import message_from_bytes, policy
+from ipaddress import ip_address
+from pathlib import Path
+from socketserver import StreamRequestHandler, ThreadingTCPServer
+
+import msgspec
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from tests.support.community_folder import ADA, SUN, TODAY, join, month
+from tests.support.document_cases import INVOICE
+from typer.testing import CliRunner
+
+from gridpact.apps.cli import app
+from gridpact.community.office import KEY, SETTINGS, Office
+from gridpact.community.periods import mail as sending
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import DOCUMENTS, Papers, plan_of, save_plan
+from gridpact.community.periods.mail import letters_of, send_letters
+from gridpact.community.settings import Mail
+from gridpact.core.errors import InputError
+from gridpact.node.signer.keyfile import unlock
+
+NOW = datetime(2026, 12, 4, 9, tzinfo=UTC)
+PERIOD = "2026-11"
+USER, PASSWORD = "kasse", "geheim"
+DENIED = "554 5.7.1 Relay access denied"
+
+
+class MailServer(ThreadingTCPServer):
+    """Takes messages from whoever greets it; it knows neither `nobody` nor `stranger`."""
+
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
+        super().__init__(("127.0.0.1", 0), Session)
+        self.tls = tls
+        self.taken: list[bytes] = []
+        self.relays = True
+        """Whether it takes messages for other servers."""
+        self.answers_left = 1000
+        """To messages; after them it takes one and hangs up."""
+
+    def handle_error(self, request: object, client_address: object) -> None:
+        """A client that hangs up is the test's business."""
+
+
+class Session(StreamRequestHandler):
+    server: MailServer
+
+    def say(self, text: str) -> None:
+        self.wfile.write(text.encode() + b"\r\n")
+
+    def finish(self) -> None:
+        super().finish()
+        self.request.close()
+
+    def handle(self) -> None:
+        self.say("220 here")
+        greeted = False
+        while line := self.rfile.readline().decode().strip():
+            word = line.split()[0].upper()
+            if word in {"AUTH", "MAIL", "RCPT", "DATA"} and not greeted:
+                self.say("503 Error: send HELO first")
+            elif word == "EHLO":
+                greeted = True
+                encrypted = isinstance(self.request, ssl.SSLSocket)
+                offer = self.server.tls is not None and not encrypted
+                self.say("250-here\r\n" + "250-STARTTLS\r\n" * offer + "250 AUTH PLAIN")
+            elif word == "STARTTLS" and self.server.tls is not None:
+                self.say("220 go on")
+                greeted = False
+                self.request = self.server.tls.wrap_socket(
+                    self.request, server_side=True, do_handshake_on_connect=False
+                )
+                self.request.do_handshake()
+                self.setup()
+            elif word == "AUTH":
+                right = base64.b64encode(f"\0{USER}\0{PASSWORD}".encode()).decode()
+                self.say("235 welcome" if line.endswith(right) else "535 wrong")
+            elif word == "MAIL" and "stranger" in line:
+                self.say("530 log in first")
+            elif word == "RCPT" and not self.server.relays:
+                self.say(DENIED.replace("Relay", f"{line.partition(':')[2]}: Relay"))
+            elif word == "RCPT" and "nobody" in line:
+                self.say("550 no such person")
+            elif word == "DATA":
+                self.say("354 go on")
+                data = b""
+                while (row := self.rfile.readline()) != b".\r\n":
+                    data += row
+                self.server.taken.append(data)
+                self.server.answers_left -= 1
+                if self.server.answers_left < 0:
+                    return
+                self.say("250 taken")
+            else:
+                self.say("221 bye" if word == "QUIT" else "250 fine")
+
+
+Start = Callable[..., MailServer]
+
+
+@pytest.fixture
+def start() -> Iterator[Start]:
+    servers = []
+
+    def run(tls: ssl.SSLContext | None = None) -> MailServer:
+        server = MailServer(tls)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        servers.append(server)
+        return server
+
+    yield run
+    for server in servers:
+        server.shutdown()
+        server.server_close()
+
+
+@pytest.fixture
+def issued(office: Office, monkeypatch: pytest.MonkeyPatch) -> Office:
+    """Ada, Ben and Cem have an invoice each, Sun has no address."""
+    names = ("Ada", "Ben", "Cem", "Sun")
+    rows = [f"{name};AT{n};{name.lower()}@a.example" for n, name in enumerate(names, start=10)]
+    rows[-1] = "Sun;AT13;sun at home"
+    before = f"Ada Moser;{ADA};\nSun GmbH;{SUN};\n"
+    join(office, f"Name;Zählpunkt;E-Mail\n{before}" + "\n".join(rows) + "\n")
+    papers = [
+        Papers(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}")], b"") for n in (3, 4, 5, 6)
+    ]
+    save_plan(office, PERIOD, papers)
+    for one in papers:
+        page = office.folder / DOCUMENTS / PERIOD / f"{one.documents[0].number}.pdf"
+        page.write_bytes(b"%PDF")
+    monkeypatch.setattr(sending, "require_issued", lambda _: None)
+    return office
+
+
+def settle(office: Office, server: MailServer, user: str = "") -> None:
+    """Write the server into the settings."""
+    mail = Mail("127.0.0.1", server.server_address[1], user, "kasse@a.example")
+    office.settings = msgspec.structs.replace(office.settings, mail=mail)
+
+
+def write_settings(office: Office, server: MailServer) -> None:
+    """The same for commands, which read them from the folder."""
+    path = office.folder / SETTINGS
+    text = path.read_text().replace('server = ""', 'server = "localhost"')
+    text = text.replace("port = 587", f"port = {server.server_address[1]}")
+    path.write_text(text.replace('email = ""', 'email = "kasse@a.example"'))
+
+
+def send(office: Office, *again: str, password: str = "") -> dict[str, str]:
+    """Send what is left; return what was said about each member."""
+    letters = [one for one in letters_of(office, PERIOD, again) if one.address and one.documents]
+    return {one.name: wrong for one, wrong in send_letters(office, PERIOD, letters, password, NOW)}
+
+
+def numbers(server: MailServer) -> list[str]:
+    """Of the documents that the server has."""
+    messages = [message_from_bytes(data, policy=policy.default) for data in server.taken]
+    return [part.get_filename()[:-4] for one in messages for part in one.iter_attachments()]
+
+
+def test_a_refused_address_is_named_and_tried_again(issued: Office, start: Start) -> None:
+    """Ben's address is wrong, and is corrected; the others get nothing twice."""
+    server = start()
+    settle(issued, server)
+    people = issued.folder / "members.json"
+    people.write_text(people.read_text().replace("ben@", "nobody@"))
+    assert send(issued) == {"Ada": "", "Ben": "refused: 550 no such person", "Cem": ""}
+    people.write_text(people.read_text().replace("nobody@", "ben@"))
+    assert (send(issued), send(issued)) == ({"Ben": ""}, {})
+    assert numbers(server) == ["2026-0003", "2026-0005", "2026-0004"]
+
+
+def test_a_server_that_refuses_everybody_is_told_once(issued: Office, start: Start) -> None:
+    server = start()
+    write_settings(issued, server)
+    server.relays = False
+    said = CliRunner().invoke(app, ["community", "send", str(issued.folder), PERIOD])
+    _, *told = said.output.splitlines()
+    assert (said.exit_code, told) == (
+        1,
+        [f"! not sent to anybody, refused: {DENIED}; see [mail] in {SETTINGS}", "0 messages sent"],
+    )
+
+
+def test_what_was_cancelled_before_it_went_out_stays(issued: Office) -> None:
+    """Sun has no address, and may have had the cancelled invoice on paper."""
+    papers = plan_of(issued, PERIOD)
+    for number, old in ((7, papers[0]), (8, papers[3])):
+        cancels = old.documents[0].number
+        new = replace(INVOICE, number=f"2026-000{number}", cancels=cancels)
+        papers.append(Papers(old.member, number, [new], b""))
+        (issued.folder / DOCUMENTS / PERIOD / f"{new.number}.pdf").write_bytes(b"%PDF")
+    save_plan(issued, PERIOD, papers)
+    assert [one.numbers for one in letters_of(issued, PERIOD)] == [
+        "2026-0004",
+        "2026-0005",
+        "2026-0008",
+    ]
+
+
+def test_who_may_have_a_message_gets_no_second_one(issued: Office, start: Start) -> None:
+    """The server takes Ben's message and hangs up without an answer."""
+    server = start()
+    settle(issued, server)
+    server.answers_left = 1
+    with pytest.raises(InputError, match="hung up; run the command again"):
+        send(issued)
+    server.answers_left = 9
+    assert {one.name: one.unanswered for one in letters_of(issued, PERIOD)} == {
+        "Ben": ["2026-0004"],
+        "Cem": [],
+        "Sun": [],
+    }
+    assert send(issued) == {"Cem": ""}
+    assert numbers(server) == ["2026-0003", "2026-0004", "2026-0005"]
+    assert send(issued, "2026-0004") == {"Ben": ""}
+    assert send(issued) == {}
+
+
+def test_a_wrong_password_and_a_server_that_is_away_are_named(issued: Office, start: Start) -> None:
+    server = start()
+    settle(issued, server, USER)
+    with pytest.raises(InputError, match=r"535[\s\S]*and the password"):
+        send(issued, password=PASSWORD[1:])
+    assert len(send(issued, password=PASSWORD)) == 3
+    sender = msgspec.structs.replace(issued.settings.mail, sender="stranger@a.example")
+    issued.settings = msgspec.structs.replace(issued.settings, mail=sender)
+    with pytest.raises(InputError, match=r"127.0.0.1:\d+: 530 log in first; see \[mail\]"):
+        send(issued, "2026-0003", password=PASSWORD)
+    server.server_close()
+    with pytest.raises(InputError, match=r"127.0.0.1:\d+: [\s\S]*refused"):
+        send(issued, "2026-0003")
+
+
+def tls_for(folder: Path) -> ssl.SSLContext:
+    """A certificate of this machine, in `cert.pem`."""
+    key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name([])
+    now, here = datetime.now(UTC), x509.IPAddress(ip_address("127.0.0.1"))
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1)
+    builder = builder.not_valid_before(now - timedelta(1)).not_valid_after(now + timedelta(1))
+    builder = builder.add_extension(x509.SubjectAlternativeName([here]), critical=True)
+    pem = serialization.Encoding.PEM
+    secret = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    path = folder / "cert.pem"
+    path.write_bytes(secret + builder.sign(key, hashes.SHA256()).public_bytes(pem))
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(path)
+    return context
+
+
+def test_other_machines_get_nothing_unless_it_is_encrypted(
+    issued: Office, start: Start, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    """The server of the test is taken for another machine."""
+    monkeypatch.setattr(sending, "HERE", set())
+    open_server, server = start(), start(tls_for(tmp_path))
+    settle(issued, open_server, USER)
+    with pytest.raises(InputError, match="STARTTLS"):
+        send(issued, password=PASSWORD)
+    settle(issued, server, USER)
+    with pytest.raises(InputError, match="CERTIFICATE_VERIFY_FAILED"):
+        send(issued, password=PASSWORD)
+    assert open_server.taken == server.taken == []
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "cert.pem"))
+    assert len(send(issued, password=PASSWORD)) == len(server.taken) == 3
+
+
+def test_the_command_says_who_gets_what(
+    office: Office, start: Start, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    server = start()
+    write_settings(office, server)
+    rows = f"Ada Moser;{ADA};Verbrauch;ada@a.example\nSun GmbH;{SUN};Erzeugung;\n"
+    join(office, "Name;Zählpunkt;Richtung;E-Mail\n" + rows)
+    month(office)
+    close(office, PERIOD, unlock(office.folder / KEY), TODAY)
+    said = [
+        CliRunner().invoke(app, ["community", "send", str(office.folder), PERIOD, *more]).output
+        for more in (["--dry-run"], [], [])
+    ]
+    printed = "print for Sun GmbH, who has no valid e-mail address: 2026-0002\n"
+    assert said == [
+        printed + "would go to Ada Moser, ada@a.example: 2026-0001\n",
+        printed + "sent to Ada Moser: 2026-0001\n1 message sent\n",
+        printed + "0 messages sent\n",
+    ]
+    message = message_from_bytes(server.taken[0], policy=policy.default)
+    body = message.get_body()
+    assert body is not None
+    assert (
+        "Rechnung 2026-0001: Zu zahlen bis 17.\xa0Dezember 2026, 28,80\xa0€" in body.get_content()
+    )
+    assert str(message["to"]) == "Ada Moser <ada@a.example>"

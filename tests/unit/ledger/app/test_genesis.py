@@ -1,0 +1,197 @@
+"""Goal: the genesis file says the same as what is hashed, and a wrong one says what to mend."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from tests.support.ledger_harness import Bench
+
+from gridpact.core.errors import InputError
+from gridpact.core.model import CarbonRules
+from gridpact.ledger.app.genesis_files import (
+    genesis_from_bytes,
+    genesis_from_json,
+    genesis_hash,
+    genesis_to_bytes,
+    genesis_to_json,
+)
+from gridpact.ledger.rules.interfaces import RELEASED_RULES
+from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
+
+GENESIS = Bench().genesis
+FILE: dict[str, Any] = json.loads(genesis_to_json(GENESIS))
+
+
+def test_the_file_reads_back_as_it_was_written() -> None:
+    assert genesis_from_json(genesis_to_json(GENESIS), "g") == GENESIS
+
+
+def test_spaces_and_the_order_of_keys_do_not_matter() -> None:
+    shuffled = json.dumps(dict(reversed(FILE.items())), indent=7).encode()
+    assert genesis_hash(genesis_from_json(shuffled, "g")) == genesis_hash(GENESIS)
+
+
+def test_bytes_are_hexadecimal_and_keys_are_named() -> None:
+    party = FILE["parties"][0]
+    assert party == {
+        "party": "operator",
+        "public_key": GENESIS.parties[0].public_key.hex(),
+        "roles": 1,
+    }
+    assert FILE["previous"] == ""
+    assert genesis_to_json(GENESIS).endswith(b"}\n")
+
+
+def changed(path: str, value: object) -> bytes:
+    """The file with one value replaced; `None` removes it."""
+    file = json.loads(json.dumps(FILE))
+    *way, last = path.split(".")
+    inner: Any = file
+    for step in way:
+        inner = inner[int(step) if step.isdigit() else step]
+    if value is None:
+        del inner[last]
+    else:
+        inner[last] = value
+    return json.dumps(file).encode()
+
+
+ANN = {"party": "ann", "weight": 2}
+CARBON = {"generation_mg_per_kwh": 40_000, "supplier_mg_per_kwh": 527_000}
+BARGAIN = {
+    "gap_ppb": 1,
+    "price_max_micro_per_kwh": 1,
+    "end_micro_per_kwh": 0,
+    "weights": [ANN],
+}
+RELEASED = Path(__file__).parents[3] / "released/6c60bda/every-kind/ledger/genesis.json"
+
+
+def with_carbon(**rules: object) -> bytes:
+    """The file with carbon in its first market."""
+    return changed("markets.0.registers", [{"name": "carbon", "rules": CARBON | rules}])
+
+
+def bargaining(**rules: object) -> bytes:
+    """The file with a first market of microgrids."""
+    return changed("markets.0.mechanism", {"name": "microgrid", "rules": BARGAIN | rules})
+
+
+def test_a_register_is_read_and_written_again() -> None:
+    genesis = genesis_from_json(with_carbon(), "g")
+    assert [market.carbon for market in genesis.markets] == [CarbonRules(40_000, 527_000), None]
+    assert genesis_from_json(genesis_to_json(genesis), "g") == genesis
+    assert genesis_hash(genesis) != genesis_hash(GENESIS)
+
+
+def test_a_market_names_its_mechanism_and_nests_its_rules() -> None:
+    genesis = genesis_from_json(bargaining(), "g")
+    assert genesis.markets[0].mechanism == "microgrid"
+    assert genesis.markets[0].rules == BargainRules(1, 1, 0, [BargainWeight("ann", 2)])
+    assert genesis.markets[1].mechanism == "auction"
+    assert genesis_from_json(genesis_to_json(genesis), "g") == genesis
+    assert genesis_from_bytes(genesis_to_bytes(genesis)) == genesis
+
+
+def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
+    """Copies of it are the same file, and the hash that names the chain is still its own."""
+    data = RELEASED.read_bytes()
+    genesis = genesis_from_json(data, "g")
+    assert (genesis.version, genesis.app_version) == (3, RELEASED_RULES)
+    assert genesis_to_json(genesis) == data
+    again = genesis_from_bytes(genesis_to_bytes(genesis))
+    assert again == genesis
+    assert genesis_hash(again) == genesis_hash(genesis)
+
+
+@pytest.mark.parametrize(
+    ("market", "said"),
+    [
+        ({"colour": 1}, "Market has the keys"),
+        ({"tie": 3}, "not a genesis file"),
+        ({"sealed_deposit_nano": 1, "bargain": BARGAIN}, "sealed_deposit_nano is 1 where microgr"),
+        ({"carbon": CARBON, "bargain": BARGAIN}, "carbon rules where microgrids bargain, .* null"),
+        ({"bargain": BARGAIN | {"weights": [ANN, ANN]}}, "each party once"),
+    ],
+)
+def test_a_wrong_file_of_a_released_version_says_what_is_wrong(
+    market: dict[str, object], said: str
+) -> None:
+    file = json.loads(RELEASED.read_bytes())
+    file["markets"][1] |= {"sealed_deposit_nano": 0, "carbon": None, "bargain": None} | market
+    with pytest.raises(InputError, match=said):
+        genesis_from_json(json.dumps(file).encode(), "g")
+
+
+@pytest.mark.parametrize(
+    ("data", "said"),
+    [
+        (lambda: b"", "not a genesis file"),
+        (lambda: b"[]", "not a genesis file"),
+        (lambda: b"[" * 100_000, "not a genesis file"),
+        (lambda: genesis_to_json(GENESIS)[:-3], "not a genesis file"),
+        (lambda: changed("chain", None), "has the keys"),
+        (lambda: changed("colour", "red"), "has the keys"),
+        (lambda: changed("limits.colour", "red"), "Limits has the keys"),
+        (lambda: changed("markets", {}), "has the keys"),
+        (lambda: changed("markets.0.slot_length_s", 0), "not a genesis file"),
+        (lambda: changed("markets.0.slot_length_s", 900.0), "not a genesis file"),
+        (lambda: changed("markets.0.mechanism.rules.tie", 3), "not a genesis file"),
+        (lambda: changed("markets.0.mechanism.rules.sealed_deposit_nano", -1), "not a genesis fil"),
+        (lambda: changed("markets.0.mechanism.rules.tie", None), "OrderBookRules has the keys"),
+        (lambda: changed("markets.0.mechanism.name", "haggling"), "'haggling' is no mechanism"),
+        (lambda: changed("markets.0.mechanism", None), "Market has the keys"),
+        (lambda: changed("chain", "Bench"), "not a genesis file"),
+        (lambda: changed("currency", "euro"), "not a genesis file"),
+        (lambda: changed("parties.0.public_key", "00"), "not a genesis file"),
+        (lambda: changed("parties.0.public_key", "zz" * 32), "not a genesis file"),
+        (lambda: changed("parties.0.roles", 2**63), "not a genesis file"),
+        (lambda: changed("parties", [FILE["parties"][0]] * 2), "parties: at least one, each id"),
+        (lambda: changed("markets", []), "markets: at least one"),
+        (lambda: changed("validators", []), "validators: at least one"),
+        (
+            lambda: changed("validators.0.party", "zoe"),
+            "validators: 'zoe' is not among parties; add",
+        ),
+        (lambda: changed("validators.0.party", "prices"), "roles of 'prices' are 2048, .*; add 4"),
+        (lambda: changed("validators.0.weight", 0), "not a genesis file"),
+        (lambda: changed("validators.0.weight", 10**6 + 1), "is 1000001, allowed are 1 to 1000000"),
+        (lambda: changed("validators.0.weight", 2), "a minority that fails could stop the others"),
+        (lambda: changed("voting", "by-hand"), "voting is 'by-hand'; known are fixed, turns"),
+        (lambda: bargaining(gap_ppb=0), "not a genesis file"),
+        (lambda: bargaining(gap_ppb=10**6 + 1), "not a genesis file"),
+        (lambda: bargaining(weights=[{"party": "ann"}]), "BargainWeight has the keys"),
+        (lambda: bargaining(weights=[ANN, ANN]), "weights of market lv1: each party once"),
+        (lambda: with_carbon(colour=1), "CarbonRules has the keys"),
+        (lambda: with_carbon(generation_mg_per_kwh=-1), "not a genesis file"),
+        (lambda: with_carbon(supplier_mg_per_kwh=2**31), "not a genesis file"),
+        (lambda: with_carbon(supplier_mg_per_kwh=0.5), "not a genesis file"),
+        (lambda: changed("version", 9), "version 9 is of a newer gridpact, this one reads 3 to 4"),
+        (lambda: changed("version", 1), "install gridpact 0.1.0, the last that reads it"),
+        (lambda: changed("version", 2), "genesis version 2 is of no released gridpact"),
+        (lambda: changed("app_version", 99), "app_version 99 is of a newer gridpact"),
+        (lambda: changed("app_version", 4), "app_version is 4; a file of version 4 may have 5"),
+    ],
+)
+def test_a_wrong_file_says_what_is_wrong(data: Callable[[], bytes], said: str) -> None:
+    with pytest.raises(InputError, match=said) as caught:
+        genesis_from_json(data(), "folder/genesis.json")
+    assert {problem.where for problem in caught.value.problems} == {"folder/genesis.json"}
+
+
+def test_newer_rules_are_named_before_what_they_bring() -> None:
+    """A later release's mechanism is in a file whose shape has not changed."""
+    file = json.loads(changed("markets.0.mechanism.name", "haggling")) | {"app_version": 99}
+    with pytest.raises(InputError, match=r"reads 4 to .*; install gridpact 9\.1 or newer"):
+        genesis_from_json(json.dumps(file).encode(), "g", "9.1")
+
+
+def test_all_problems_are_told_at_once() -> None:
+    file = {**FILE, "validators": [], "markets": [], "parties": []}
+    with pytest.raises(InputError) as caught:
+        genesis_from_json(json.dumps(file).encode(), "g")
+    assert len(caught.value.problems) == 3

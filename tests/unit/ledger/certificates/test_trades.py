@@ -1,0 +1,134 @@
+"""Goal: where a scheme says so, certificates go with the energy that members sold."""
+
+from __future__ import annotations
+
+import msgspec
+from tests.support.certificate_harness import CertificateBench
+from tests.support.ledger_harness import DAY, MARKET, SLOT
+
+from gridpact.core.codec import decode
+from gridpact.core.model import AccountMode, BillLine, LineKind, Phase
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import Holding
+from gridpact.ledger.certificates.balance import certificate_residuals
+from gridpact.ledger.certificates.keys import holding_key
+from gridpact.ledger.settlement import trade_id
+
+
+def traded(bench: CertificateBench) -> None:
+    """Sun sells 500 Wh to Ann and 200 to Bob, and feeds 900 in."""
+    bench.open()
+    bench.accept(
+        bench.offer("sun", 100_000, 700),
+        bench.bid("ann", 200_000, 500),
+        bench.bid("bob", 200_000, 200),
+    )
+    bench.walk(Phase.DELIVERED)
+    for member, net_wh in (("sun", 900), ("ann", -600), ("bob", -200)):
+        bench.accept(bench.batch(member, [net_wh], sender=f"{member}.meter", first_s=SLOT))
+    bench.walk(Phase.FINAL)
+
+
+def test_buyers_of_energy_get_its_certificates() -> None:
+    bench = CertificateBench(SCHEMES["granular"])
+    traded(bench)
+    bench.accept(bench.issue(900))
+    bench.barrier()
+    assert [bench.held(name) for name in ("sun", "ann", "bob")] == [[200], [500], [200]]
+
+
+def went_with(bench: CertificateBench, owner: str) -> list[tuple[list[int], list[int]]]:
+    """(certificates, trades) in each slot of each bundle that a member holds."""
+    bundles = bench.value(holding_key(owner, DAY), Holding).bundles
+    return [(one.counts, one.trades) for one in bundles]
+
+
+def test_certificates_name_the_trade_that_sold_their_energy() -> None:
+    """Bob sells 300 Wh without certificates. By the order of ids Ann would get those of the sun."""
+    bench = CertificateBench(SCHEMES["granular"])
+    bench.join("cem", mode=AccountMode.POSTPAID)
+    bench.barrier()
+    bench.open()
+    bench.accept(
+        bench.offer("bob", 90_000, 300),
+        bench.offer("sun", 100_000, 300),
+        bench.bid("ann", 250_000, 300),
+        bench.bid("cem", 200_000, 300),
+    )
+    bench.walk(Phase.DELIVERED)
+    for member, net_wh in (("sun", 300), ("ann", -300), ("bob", 300), ("cem", -300)):
+        bench.accept(bench.batch(member, [net_wh], sender=f"{member}.meter", first_s=SLOT))
+    bench.walk(Phase.SETTLED)
+    billed = {
+        (document.owner, line.kind): line.reference
+        for document in bench.result.documents
+        if (line := decode(BillLine, document.data)).kind in (LineKind.SALE, LineKind.PURCHASE)
+    }
+    assert billed["sun", LineKind.SALE] == billed["cem", LineKind.PURCHASE]
+    assert billed["sun", LineKind.SALE] == trade_id(MARKET, SLOT, 1)
+    bench.walk(Phase.FINAL)
+    bench.accept(bench.issue(300))
+    bench.barrier()
+    assert went_with(bench, "cem") == [([300], [1])]
+    assert bench.held("ann") == []
+
+
+def test_two_trades_of_a_slot_are_told_apart() -> None:
+    """Ann buys 200 and 300 Wh of the sun; what she retires still says which is which."""
+    bench = CertificateBench(SCHEMES["granular"])
+    bench.open()
+    bench.accept(
+        bench.offer("sun", 100_000, 500),
+        bench.bid("ann", 200_000, 200),
+        bench.bid("ann", 190_000, 300),
+    )
+    bench.walk(Phase.DELIVERED)
+    for member, net_wh in (("sun", 900), ("ann", -500), ("bob", 0)):
+        bench.accept(bench.batch(member, [net_wh], sender=f"{member}.meter", first_s=SLOT))
+    bench.walk(Phase.FINAL)
+    bench.accept(bench.issue(900))
+    bench.barrier()
+    assert went_with(bench, "ann") == [([200], [0]), ([300], [1])]
+    assert went_with(bench, "sun") == [([400], [])]
+    bench.accept(bench.transfer("ann", "bob", [250]))
+    bench.barrier()
+    assert went_with(bench, "ann") == [([250], [1])]
+    assert went_with(bench, "bob") == [([200], [0]), ([50], [1])]
+
+
+def test_an_audit_finds_more_certificates_than_a_trade_had_energy() -> None:
+    """Broken twin: all certificates of the sun claim to have come with the trade of 200 Wh."""
+    bench = CertificateBench(SCHEMES["granular"])
+    traded(bench)
+    bench.accept(bench.issue(900))
+    bench.barrier()
+    state = bench.application.state
+    entry = state.entries[holding_key("ann", DAY)]
+    (bundle,) = bench.value(holding_key("ann", DAY), Holding).bundles
+    wrong = Holding([msgspec.structs.replace(bundle, trades=[1])])
+    assert bundle.trades == [0]
+    assert certificate_residuals(state, [DAY]) == []
+    state.put(holding_key("ann", DAY), msgspec.structs.replace(entry, value=wrong))
+    assert certificate_residuals(state, [DAY]) == [
+        f"certificates of sun, {DAY}, slot 0: more went with trade 1 than was sold"
+    ]
+
+
+def test_otherwise_the_producer_gets_all() -> None:
+    bench = CertificateBench(msgspec.structs.replace(SCHEMES["granular"], with_trades=0))
+    traded(bench)
+    bench.accept(bench.issue(900))
+    bench.barrier()
+    assert [bench.held(name) for name in ("sun", "ann", "bob")] == [[900], [], []]
+
+
+def test_a_correction_settles_with_the_grid_what_was_sold_and_not_delivered() -> None:
+    """Of 900 fed in 700 were sold. It was 400: the grid took 200 less and replaced 300."""
+    bench = CertificateBench(SCHEMES["granular"])
+    traded(bench)
+    tariff = bench.slot().tariff
+    bench.accept(bench.correct("sun", 0, 400))
+    bench.barrier()
+    assert bench.credit("sun").change.total_nano == (
+        -200 * tariff.feed_in_micro_per_kwh - 300 * tariff.retail_micro_per_kwh
+    )

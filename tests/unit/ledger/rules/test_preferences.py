@@ -1,0 +1,62 @@
+"""Members state from whom they would rather buy, and the operator who are neighbours."""
+
+from __future__ import annotations
+
+import pytest
+from tests.support.ledger_harness import OPERATOR, UNIT, Bench, Signed
+
+from gridpact.core.model import Phase, Verdict
+from gridpact.core.model.preferences import Preference
+from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.transactions import Kind
+
+ELM, OAK = Preference("elm", 0, 0), Preference("oak", 0, 0)
+
+
+def wish(bench: Bench, sender: str, of: str, preference: Preference) -> Signed:
+    return bench.write(sender, Kind.PREFERENCE, StatePreference(of, 0), preference)
+
+
+@pytest.fixture
+def bench() -> Bench:
+    """Two sellers and two buyers, one of each in each street."""
+    bench = Bench()
+    bench.join("ann", "bob", "cem", "dia", deposit_nano=UNIT)
+    streets = {"ann": ELM, "bob": OAK, "cem": OAK, "dia": ELM}
+    bench.accept(*(wish(bench, OPERATOR, name, street) for name, street in streets.items()))
+    return bench
+
+
+def partners(bench: Bench) -> set[tuple[str, str]]:
+    """Who sells to whom when all quote the same: by rank, ann to cem and bob to dia."""
+    bench.open()
+    bench.accept(*(bench.offer(name, 100_000, 500) for name in ("ann", "bob")))
+    bench.accept(*(bench.bid(name, 200_000, 500) for name in ("cem", "dia")))
+    bench.walk(Phase.CLEARED)
+    return {(name, one.counterparty) for name in ("ann", "bob") for one in bench.contracts(name)}
+
+
+def test_without_wishes_orders_decide(bench: Bench) -> None:
+    assert partners(bench) == {("ann", "cem"), ("bob", "dia")}
+
+
+def test_who_wants_it_buys_from_its_street(bench: Bench) -> None:
+    bench.open(first_s=10**6 * 900)  # a barrier: areas are in force
+    bench.accept(wish(bench, "dia", "dia", Preference("elm", 1, 0)))
+    assert partners(bench) == {("ann", "dia"), ("bob", "cem")}
+
+
+def test_only_the_operator_moves_a_member(bench: Bench) -> None:
+    bench.open()
+    bench.refuse(wish(bench, "ann", "bob", ELM), Verdict.PREFERENCE_FOREIGN)
+    bench.accept(wish(bench, "ann", "ann", Preference("oak", 1, 0)))
+    bench.move(Phase.CLOSED)
+    assert Verdict.AREA_FOREIGN in bench.events.values()
+    assert bench.value("preference/ann", Preference) == ELM
+
+
+def test_a_preference_is_taken_back(bench: Bench) -> None:
+    bench.open()
+    bench.accept(wish(bench, OPERATOR, "ann", Preference("", 0, 0)))
+    bench.move(Phase.CLOSED)
+    assert bench.entry("preference/ann") is None

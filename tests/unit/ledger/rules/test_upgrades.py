@@ -1,0 +1,108 @@
+"""Goal: a chain gets newer rules when its operator raises them, and never some it cannot run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from tests.support.ledger_harness import (
+    LENGTH_S,
+    MARKET,
+    OPERATOR,
+    PRICES,
+    SLOT,
+    TARIFF,
+    Bench,
+    Signed,
+)
+
+from gridpact.core.errors import StoreError
+from gridpact.core.model import Verdict
+from gridpact.ledger.app import application, decoder
+from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.keys import RULES, RulesInForce
+from gridpact.ledger.rules.transactions import Kind, RaiseRules, SetDayTariff
+
+NEXT = RULES_VERSION + 1
+
+
+def raised(bench: Bench, version: int) -> Signed:
+    return bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(version, 0))
+
+
+@pytest.fixture
+def newer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A later release, whose next version of the rules brings the prices of a day."""
+    kinds = {**KINDS, Kind.DAY_TARIFF: replace(KINDS[Kind.DAY_TARIFF], since=NEXT)}
+    monkeypatch.setattr(application, "RULES_VERSION", NEXT)
+    monkeypatch.setattr(application, "KINDS", kinds)
+    monkeypatch.setattr(decoder, "KINDS", kinds)
+
+
+@pytest.mark.usefixtures("newer")
+def test_a_kind_exists_from_the_barrier_on_that_puts_its_rules_in_force() -> None:
+    bench = Bench()
+
+    def priced() -> Signed:
+        body = SetDayTariff(MARKET, SLOT, 1, LENGTH_S, TARIFF, 0)
+        return bench.sign(PRICES, Kind.DAY_TARIFF, body, nonce=bench.party(PRICES).nonce + 1)
+
+    bench.accept(raised(bench, NEXT))
+    assert bench.application.readable(priced()[0]) == Verdict.UNKNOWN_KIND
+    bench.open(first_s=SLOT + 1_000 * LENGTH_S)
+    assert bench.value(RULES, RulesInForce).version == NEXT
+    assert bench.told(priced()) == [Verdict.ACCEPTED]
+
+
+@pytest.mark.usefixtures("newer")
+def test_versions_are_raised_one_by_one() -> None:
+    bench = Bench()
+    bench.refuse(raised(bench, RULES_VERSION), Verdict.RULES_VERSION_WRONG)
+
+
+def test_newer_rules_are_not_voted_for_and_stop_who_has_to_run_them() -> None:
+    bench = Bench()
+    signed = raised(bench, NEXT)
+    (candidate,) = bench.candidates([signed])
+    assert isinstance(candidate, application.Candidate)
+    assert bench.application.check_tx(candidate) == Verdict.UNKNOWN_VERSION
+    root = bench.application.state_map.root
+    with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
+        bench.decide(signed)
+    assert bench.application.state_map.root == root
+    assert bench.application.height == 0
+
+
+@pytest.mark.parametrize(
+    ("sender", "signer", "verdict"),
+    [
+        ("nobody", "nobody", Verdict.UNKNOWN_SENDER),
+        (OPERATOR, PRICES, Verdict.BAD_SIGNATURE),
+        (PRICES, PRICES, Verdict.ROLE_MISSING),
+    ],
+)
+def test_newer_rules_stop_nobody_when_they_are_refused(
+    sender: str, signer: str, verdict: Verdict
+) -> None:
+    bench = Bench()
+    body = RaiseRules(NEXT, 0)
+    signed = bench.sign(sender, Kind.RAISE_RULES, body, nonce=1, key_of=signer)
+    voted_for = bench.application.process_proposal(
+        bench.proposal([signed]), bench.candidates([signed])
+    )
+    assert voted_for == (verdict == Verdict.ROLE_MISSING)
+    assert bench.decide(signed).receipts[0].verdict == verdict
+
+
+def test_a_barrier_does_not_bring_rules_that_only_a_newer_release_knows(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The claim was let in by a later release; then an older one took over."""
+    bench = Bench()
+    with monkeypatch.context() as later:
+        later.setattr(application, "RULES_VERSION", NEXT)
+        bench.accept(raised(bench, NEXT))
+    with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
+        bench.open()
+    assert RULES not in bench.application.state.entries

@@ -1,0 +1,153 @@
+"""Damages, fines and who gets them, by hand: [XIONG23], (32)-(34)."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import msgspec
+import pytest
+from tests.support.bilateral_harness import (
+    PAPER,
+    PRICE,
+    DealBench,
+    deal,
+    genesis_of_deals,
+    terms_of,
+)
+from tests.support.ledger_harness import LENGTH_S, SLOT, UNIT
+
+from gridpact.core.model import LineKind
+from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.settlement import Registers
+from gridpact.markets.bilateral.io.contracts import FileContract
+from gridpact.markets.bilateral.io.settlement import Round, Settled
+from gridpact.markets.bilateral.penalties import fine_nano
+from gridpact.markets.bilateral.rules import (
+    DEFAULT_RULES,
+    PAPER_PENALTIES,
+    PENALTIES,
+    BilateralRules,
+    market_problems,
+)
+from gridpact.node import SimulatedKeys
+
+MEMBERS = ("ann", "bea", "cem", "sol")
+PAIRS = (("sol", "bea"), ("ann", "cem"))
+KEPT = {"sol": 10_000, "bea": -10_000, "ann": 10_000, "cem": -10_000}
+LITERAL = msgspec.structs.replace(DEFAULT_RULES, penalties=PAPER_PENALTIES)
+
+
+def two_days(second: dict[str, int], rules: BilateralRules = DEFAULT_RULES) -> DealBench:
+    """All keep two contracts over 10 kWh on the first day, then meters see something else."""
+    bench = DealBench(*MEMBERS, rules=rules)
+    for number, metered_wh in enumerate((KEPT, KEPT | second)):
+        start_s = SLOT + number * LENGTH_S
+        if number:
+            prices = msgspec.structs.replace(PAPER, billing_day="2023-11-15")
+            bench.open(first_s=start_s, prices=prices)
+        for seller, buyer in PAIRS:
+            bench.accept(deal(bench, seller, terms_of(seller, buyer, 10_000), first_s=start_s))
+        bench.settle(metered_wh, first_s=start_s)
+    return bench
+
+
+def paid(bench: DealBench, kind: LineKind) -> dict[str, int]:
+    return {name: nano for name in MEMBERS if (nano := bench.sum_nano(name, kind))}
+
+
+def credit(bench: DealBench) -> dict[str, int]:
+    scores = {name: bench.score(name) for name in MEMBERS}
+    return {name: one.credit_micro // 10**6 for name, one in scores.items() if one is not None}
+
+
+def test_a_fine_grows_with_the_credit_lost_and_goes_to_those_who_kept_their_contracts() -> None:
+    bench = two_days({"sol": 7_000})
+    assert credit(bench) == {"ann": 75, "bea": 75, "cem": 75, "sol": 35}
+    # 3 kWh at .75 - .55 - .04, and 15 points: 15 % of that.
+    assert paid(bench, LineKind.DAMAGES) == {"sol": -480_000_000, "bea": 480_000_000}
+    assert paid(bench, LineKind.FINE) == {"sol": -72_000_000}
+    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 36_000_000, "cem": 36_000_000}
+
+
+def test_a_buyer_pays_what_its_seller_lost_against_the_feed_in_tariff() -> None:
+    bench = two_days({"bea": -4_000})
+    assert paid(bench, LineKind.DAMAGES) == {"bea": -900_000_000, "sol": 900_000_000}
+    assert bench.sum_nano("sol") == 2 * 5_500_000_000
+
+
+def test_two_who_both_default_pay_both_losses_to_others() -> None:
+    bench = two_days({"sol": 5_000, "bea": -6_000})
+    assert paid(bench, LineKind.DAMAGES) == {}
+    # Sol: 5 kWh at .16, 25 points; Bea: 4 kWh at .15, 20 points.
+    assert paid(bench, LineKind.FINE) == {"sol": -1_000_000_000, "bea": -720_000_000}
+    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 860_000_000, "cem": 860_000_000}
+
+
+def test_the_papers_rules_take_one_unit_a_point_and_no_loss_of_a_joint_default() -> None:
+    bench = two_days({"sol": 5_000, "bea": -6_000}, LITERAL)
+    assert paid(bench, LineKind.DAMAGES) == {}
+    assert paid(bench, LineKind.FINE) == {"sol": -25 * UNIT, "bea": -20 * UNIT}
+    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 45 * UNIT // 2, "cem": 45 * UNIT // 2}
+
+
+def test_what_a_fine_by_points_may_cost_is_held_once_a_round() -> None:
+    bench = DealBench(*MEMBERS, rules=LITERAL, slots=2)
+    for number in range(2):
+        bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000, number=number)))
+    bench.settle({})
+    assert bench.account("sol")[1] == 100 * UNIT + 2 * 1_600_000_000
+    bench.settle({}, first_s=SLOT + LENGTH_S)
+    assert bench.account("sol")[1] == 0
+
+
+def test_where_nobody_with_credit_is_left_the_fund_gets_the_fine() -> None:
+    bench = DealBench()
+    bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000)))
+    bench.settle({"bea": -10_000})
+    assert bench.system("fund") == 160_000_000
+    assert bench.sum_nano("bea", LineKind.DAMAGES) == 1_600_000_000
+
+
+def test_who_has_no_credit_to_lose_pays_the_floor() -> None:
+    assert fine_nano(PENALTIES, 1_001, 0) == 101
+    assert fine_nano(PAPER_PENALTIES, 1_001, 0) == 0
+    assert fine_nano(PENALTIES, 10**9, 100_000_000) == 10**9
+
+
+@pytest.mark.parametrize("missing_wh", [499, 501])
+def test_a_shortfall_within_the_tolerance_costs_damages_and_no_fine(missing_wh: int) -> None:
+    keys = SimulatedKeys(7)
+    market = genesis_of_deals(keys).markets[0]
+    assert market.scores is not None
+    scores = msgspec.structs.replace(market.scores, tolerance_permille=50)
+    bench = DealBench(*MEMBERS, scores=scores)
+    bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000)))
+    bench.settle(KEPT | {"sol": 10_000 - missing_wh})
+    assert paid(bench, LineKind.DAMAGES)["bea"] == missing_wh * 160_000
+    excused = missing_wh <= 500
+    assert (LineKind.FINE in {line.kind for line in bench.lines["sol"]}) is not excused
+    assert credit(bench)["sol"] == (100 if excused else 0)
+
+
+def test_a_greater_shortfall_never_costs_less() -> None:
+    """The whole of damages and fine, for a seller with 60 points of credit."""
+    paid_nano = []
+    for missing_wh in range(0, 1_001, 50):
+        parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=60_000_000)
+        found = Settled(scores={"sol": parts, "bea": parts})
+        day = Round(found, PAPER, DEFAULT_RULES)
+        contract = FileContract("", "", 0, "sol", "bea", 1_000, PRICE, 0)
+        day.slot(
+            0, [contract], {"sol": Registers(1_000 - missing_wh, 0), "bea": Registers(0, 1_000)}
+        )
+        day.end(1)
+        paid_nano.append(-found.sum_nano("sol", LineKind.DAMAGES, LineKind.FINE))
+    assert paid_nano[0] == 0
+    assert all(less < more for less, more in pairwise(paid_nano))
+
+
+def test_a_genesis_file_without_scores_is_refused() -> None:
+    market = msgspec.structs.replace(genesis_of_deals(SimulatedKeys(7)).markets[0], scores=None)
+    assert market_problems(market) == [
+        "market lv1: penalties follow scores; add the register scores"
+    ]

@@ -1,0 +1,46 @@
+"""The best choice of blocks against all choices, on random days that are small enough for that."""
+
+from __future__ import annotations
+
+from itertools import product
+
+import pytest
+from tests.support.block_harness import BAND, random_day
+
+from gridpact.core.model import Side
+from gridpact.markets.blocks.clearing import Block, Cleared, Day, clear_day, regretted
+from gridpact.markets.blocks.ladder import Ladder
+from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
+from gridpact.markets.blocks.terms import Accepted
+
+
+def best_nano(day: Day) -> int:
+    """Try every choice."""
+    ways = [[None, *range(block.later_slots + 1)] for block in day.blocks]
+    gains = []
+    for way in product(*ways):
+        accepted = [Accepted(place, later) for place, later in enumerate(way) if later is not None]
+        cleared = clear_day(day, accepted)
+        if isinstance(cleared, Cleared):
+            gains.append(cleared.gain_nano)
+    return max(gains)
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_no_choice_gains_more(seed: int) -> None:
+    day = random_day(seed)
+    choice = choose_blocks(day)
+    assert clear_day(day, choice.accepted) == choice.cleared
+    assert (choice.cleared.gain_nano, choice.gap_nano) == (best_nano(day), 0)
+
+
+def test_a_block_is_missed_only_where_members_could_serve_it() -> None:
+    """500 Wh are offered at 0.10. With the block a bid of 0.25 would give way and set the price."""
+    offer, bid = (Side.OFFER, 100_000, 500), (Side.BID, 250_000, 200)
+    some, none = Ladder([offer, bid], BAND), Ladder([bid], BAND)
+    wanted = Block(Side.BID, 240_000, 0, [400])
+    for ladder, missed in ((some, [0]), (none, [])):
+        day = Day([ladder], [wanted])
+        choice = choose_blocks(day)
+        assert choice.accepted == []
+        assert regretted(day, choice) == missed

@@ -1,0 +1,49 @@
+"""Trades of markets from other packages count only when they keep what orders say."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from gridpact.core.errors import InputError
+from gridpact.core.model import TieRule
+from gridpact.ledger.orderbook.matching import match_quotes
+from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.plugin import matching
+
+BIDS = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000])
+OFFERS = Orders.of(price_micro_per_kwh=[500_000], energy_wh=[1_500])
+
+
+@pytest.mark.parametrize(
+    ("name", "price_sum", "energy_wh", "words"),
+    [
+        ("at-the-bid", 1_200_000, 1_500, ""),
+        ("at-the-offer", 1_000_000, 1_500, ""),
+        ("above-the-bid", 1_200_001, 1_500, "not between the two quotes"),
+        ("below-the-offer", 999_999, 1_500, "not between the two quotes"),
+        ("too-much", 1_100_000, 1_501, "another energy than the orders have"),
+        ("nothing", 1_100_000, 0, "without energy"),
+    ],
+)
+def test_what_breaks_a_promise_to_members_is_refused(
+    monkeypatch, name, price_sum, energy_wh, words
+):
+    def match(bids, offers, tie):
+        found = match_quotes(bids, offers, tie)
+        trades = replace(
+            found.trades,
+            price_sum_micro_per_kwh=found.trades.price_sum_micro_per_kwh * 0 + price_sum,
+            energy_wh=found.trades.energy_wh * 0 + energy_wh,
+        )
+        return replace(found, trades=trades)
+
+    monkeypatch.setattr(matching, "added", lambda _: {name: "theirs:match"})
+    monkeypatch.setattr(matching, "load", lambda _: match)
+    checked = getattr(matching, name)
+    if words:
+        with pytest.raises(InputError, match=f"market {name}: theirs:match .*{words}"):
+            checked(BIDS, OFFERS, TieRule.PRO_RATA)
+    else:
+        assert checked(BIDS, OFFERS, TieRule.PRO_RATA).trades.energy_wh.tolist() == [1_500]

@@ -1,0 +1,27 @@
+"""The embedded engine under load."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+from gridpact.core.model import Verdict
+from gridpact.lab.workload import Workload, send
+from gridpact.node import EmbeddedEngine
+
+
+def test_what_is_sent_together_is_one_block(tmp_path: Path) -> None:
+    """Though its signatures are checked in many parts: runs of a scenario have the same blocks."""
+
+    async def run() -> int:
+        load = Workload(1, 10)
+        engine = await EmbeddedEngine.create(tmp_path / "ledger", load.genesis)
+        try:
+            await load.open_market(engine, 20)
+            height = engine.application.height
+            assert set(await send(engine, load.orders(600))) == {Verdict.ACCEPTED}
+            return engine.application.height - height
+        finally:
+            await engine.close()
+
+    assert asyncio.run(run()) == 1

@@ -1,0 +1,346 @@
+"""What honest validators have of their links: frames in order, back-pressure, and coming back."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from pathlib import Path
+from typing import Any
+
+import pytest
+from structlog.typing import EventDict
+from tests.unit.node.p2p.stations import (
+    PATIENT,
+    Place,
+    Station,
+    exchange,
+    from_peer,
+    hello,
+    left,
+    place,
+    stranger,
+)
+
+from gridpact.core.errors import InputError, InvariantError
+from gridpact.node.p2p import UNKNOWN, Limits, LinkError, Member, Reason
+from gridpact.node.p2p.connection import frame_on
+
+PIECE = bytes(2**16)
+
+
+def test_three_exchange_frames_of_all_sizes(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b, c = [await here.station(name) for name in "abc"]
+            await exchange(a, b, c)
+            sizes = [0, 1, 16 * 1024, 2**20, PATIENT.frame_bytes_max - 1]
+            for number, size in enumerate(sizes, 1):
+                assert a.mesh.send("b", number, bytes([number]) * size)
+            await b.until(lambda: len(from_peer(b, "a")) == 1 + len(sizes))
+            assert [(n, data) for _, n, data in b.got[-len(sizes) :]] == [
+                (number, bytes([number]) * size) for number, size in enumerate(sizes, 1)
+            ]
+            assert a.mesh.counts.frames_out == 2 + len(sizes)
+            assert b.mesh.counts.frames_in == 2 + len(sizes)
+            assert a.mesh.counts.bytes_out - sum(sizes) < 100
+            assert a.mesh.counts.connected == 2
+            assert not a.mesh.counts.refusals
+            assert set(a.mesh.peers) == {"b", "c"}
+
+    asyncio.run(run())
+
+
+def test_who_is_away_is_sent_nothing_and_nobody_waits(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b = await here.station("a"), await here.station("b")
+            await exchange(a, b)
+            assert not a.is_up("c")
+            assert not a.mesh.send("c", 1, b"lost")
+            assert not a.mesh.send("nobody", 1, b"lost")
+            assert a.mesh.counts.away == 2
+            await b.mesh.close()
+            await a.until(lambda: not a.is_up("b"))
+            assert not a.mesh.send("b", 1, b"lost")
+
+    asyncio.run(run())
+
+
+def test_who_comes_back_is_found_again(tmp_path: Path) -> None:
+    """Long before it would be tried again: its own connection tells that it is there."""
+    slow = Limits(retry_first_s=3600.0, retry_most_s=3600.0)
+
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a", knows="ab", limits=slow)
+            for _ in range(2):
+                b = await here.station("b", knows="ab")
+                await exchange(a, b)
+                await b.mesh.close()
+                await a.until(lambda: not a.is_up("b"))
+            assert a.mesh.counts.connected == 2
+
+    asyncio.run(run())
+
+
+def test_who_is_not_there_is_named_once_with_the_reason(
+    tmp_path: Path, logged: list[EventDict]
+) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            here.listeners.pop("b").close()
+            a = await here.station("a", knows="ab")
+            missing = a.mesh.counts.missing
+            while a.mesh.counts.unreached < 8:  # noqa: ASYNC110 - it tells nobody
+                await asyncio.sleep(0)
+            assert missing == {"b": f"127.0.0.1:{here.ports['b']}: Connection refused"}
+            events = [one for one in logged if one["event"] == "peer is not reached"]
+            assert [(one["peer"], one["reason"]) for one in events] == list(missing.items())
+            await here.station("b", knows="ab")
+            await a.up("b")
+            assert missing == {}
+            assert logged[-1]["event"] == "peer is reached again"
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize(
+    ("host", "reason"), [("b.invalid", "Name or service not known"), ("b..invalid", "label empty")]
+)
+def test_a_name_that_does_not_resolve_is_the_reason(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, host: str, reason: str
+) -> None:
+    def unknown(name: str, *_: object, **__: object) -> None:
+        """A resolver of our own: no name leaves the machine."""
+        name.encode("idna")
+        raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            monkeypatch.setattr(Place, "member", lambda _, name: member(here, name))
+            a = await here.station("a", knows="ab")
+            while not a.mesh.counts.missing:  # noqa: ASYNC110 - it tells nobody
+                await asyncio.sleep(0)
+            assert a.mesh.counts.missing["b"].startswith(f"{host}:{here.ports['b']}: ")
+            assert reason in a.mesh.counts.missing["b"]
+
+    def member(here: Place, name: str) -> Member:
+        return Member(name, host, here.ports[name], here.certificates[name])
+
+    monkeypatch.setattr(socket, "getaddrinfo", unknown)
+    asyncio.run(run())
+
+
+def test_a_frame_cut_at_every_byte_arrives_whole(tmp_path: Path) -> None:
+    data = hello("c") + frame_on(3, b"cut") + frame_on(4, b"")
+
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a", limits=PATIENT)
+            pieces = [data[at : at + 1] for at in range(len(data))]
+            async with stranger(a.port, here.dials_as("c"), *pieces):
+                await a.until(lambda: len(a.got) == 2)
+            assert a.got == [("c", 3, b"cut"), ("c", 4, b"")]
+            for at in range(1, len(data)):
+                async with stranger(a.port, here.dials_as("c"), data[:at], data[at:]):
+                    await a.until(lambda n=at: len(a.got) == 2 + 2 * n)
+            assert set(a.got) == {("c", 3, b"cut"), ("c", 4, b"")}
+
+    asyncio.run(run())
+
+
+def test_a_second_connection_takes_the_place_of_the_first(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b = await here.station("a"), await here.station("b")
+            context = here.dials_as("c")
+            async with stranger(a.port, context, hello("c"), frame_on(1, b"first")) as (reader, _):
+                await a.until(lambda: from_peer(a, "c") == [b"first"])
+                async with stranger(a.port, context, hello("c"), frame_on(1, b"second")) as (
+                    _,
+                    writer,
+                ):
+                    assert await left(reader) == hello("a")
+                    await a.until(lambda: from_peer(a, "c") == [b"first", b"second"])
+                    writer.write(frame_on(1, b"third"))
+                    await a.until(lambda: len(from_peer(a, "c")) == 3)
+            await exchange(a, b)
+            assert not a.mesh.counts.refusals
+
+    asyncio.run(run())
+
+
+async def flood(sender: Station, peer: str) -> int:
+    """Send until nothing more is taken for a while; how many frames were taken."""
+    taken = refused = 0
+    while refused < 1000:
+        if sender.mesh.send(peer, 1, taken.to_bytes(4, "big") + PIECE):
+            taken, refused = taken + 1, 0
+        else:
+            refused += 1
+        await asyncio.sleep(0)
+    return taken
+
+
+def test_a_flood_waits_at_who_sends_it(tmp_path: Path) -> None:
+    limits = Limits(unsent_bytes_max=2**20)
+
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b, c = [await here.station(name, limits=limits) for name in "abc"]
+            await exchange(a, b, c)
+            a.on_frame = lambda peer, *_: a.mesh._inbound[peer].pause() if peer == "b" else None
+            before = len(a.got)
+            taken = await flood(b, "a")
+            assert len(a.got) == before + 1, "the pause holds from the very next frame"
+            assert b.mesh.counts.behind
+            assert kept(a, "b") < 2**20, "what is here, besides what the system holds"
+            await exchange(a, c)
+            a.on_frame = lambda *_: None
+            a.mesh._inbound["b"].resume()
+            await a.until(lambda: len(from_peer(a, "b")) == 1 + taken)
+            numbers = [data[:4] for data in from_peer(a, "b")[1:]]
+            assert numbers == [number.to_bytes(4, "big") for number in range(taken)]
+            await exchange(a, b, c)
+
+    asyncio.run(run())
+
+
+def kept(station: Station, peer: str) -> int:
+    """Bytes that a connection keeps: cut or not, decrypted or not."""
+    connection = station.mesh._inbound[peer]
+    transport: Any = connection._transport
+    incoming = transport._ssl_protocol._get_read_buffer_size()
+    return len(connection._reader._buffer) + incoming
+
+
+def test_closing_sends_what_is_unsent(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b = [await here.station(name, knows="ab", limits=PATIENT) for name in "ab"]
+            await exchange(a, b)
+            for number in range(32):
+                assert a.mesh.send("b", 2, bytes([number]) + PIECE)
+            await a.mesh.close()
+            await b.until(lambda: len(b.got) == 1 + 32)
+            assert [data[0] for data in from_peer(b, "a")[1:]] == list(range(32))
+
+    asyncio.run(run())
+
+
+def test_closing_does_not_wait_for_who_takes_nothing(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a", limits=Limits(unsent_bytes_max=2**20, close_s=0.2))
+            b = await here.station("b")
+            await exchange(a, b)
+            b.mesh._inbound["a"].pause()
+            await flood(a, "b")
+            async with asyncio.timeout(2.0):
+                await a.mesh.close()
+            await a.mesh.close()
+            b.mesh._inbound["a"].resume()
+
+    asyncio.run(run())
+
+
+def test_who_takes_frames_may_refuse_one(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b, c = [await here.station(name) for name in "abc"]
+            await exchange(a, b, c)
+
+            def refuse(peer: str, channel: int, data: bytes) -> None:
+                if channel == 5:
+                    raise LinkError(Reason.MALFORMED, "no such message")
+
+            a.on_frame = refuse
+            assert b.mesh.send("a", 5, b"?")
+            await a.refused("b", Reason.MALFORMED)
+            await b.until(lambda: b.mesh.counts.connected == 3)
+            await exchange(a, b, c)
+
+    asyncio.run(run())
+
+
+def test_a_bug_of_who_takes_frames_is_told_and_ends_that_connection(tmp_path: Path) -> None:
+    """Also for a frame that waited while its peer was paused."""
+    told: list[BaseException | None] = []
+
+    async def run() -> None:
+        asyncio.get_running_loop().set_exception_handler(
+            lambda _, context: told.append(context.get("exception"))
+        )
+        async with place(tmp_path) as here:
+            a, b = await here.station("a"), await here.station("b")
+            await exchange(a, b)
+
+            def fail(peer: str, channel: int, data: bytes) -> None:
+                if channel == 4:
+                    a.mesh._inbound[peer].pause()
+                elif channel == 5:
+                    raise InvariantError("a bug")
+
+            a.on_frame = fail
+            assert b.mesh.send("a", 5, b"!")
+            await b.until(lambda: b.mesh.counts.connected == 2)
+            says = hello("c"), frame_on(4, b"") + frame_on(5, b"!")
+            async with stranger(a.port, here.dials_as("c"), *says) as (reader, _):
+                await a.until(lambda: from_peer(a, "c"))
+                await exchange(a, b)
+                a.mesh._inbound["c"].resume()
+                assert await left(reader) == hello("a")
+            await exchange(a, b)
+
+    asyncio.run(run())
+    assert [type(error) for error in told] == [InvariantError] * 2
+
+
+def test_our_own_frames_keep_to_the_limits(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a")
+            for channel, data in ((0, b""), (256, b""), (1, bytes(2**20 + 2**16))):
+                with pytest.raises(InvariantError):
+                    a.mesh.send("b", channel, data)
+            with pytest.raises(InvariantError, match="16 MiB"):
+                await here.station("b", limits=Limits(frame_bytes_max=2**24 + 1))
+
+    asyncio.run(run())
+
+
+def test_a_mesh_listens_where_its_member_says(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            here.listeners.pop("a").close()
+            a = Station(here, "a", PATIENT, "ab")
+            here.stations.append(a)
+            await a.mesh.start()
+            twin = Station(here, "a", PATIENT, "ab")
+            with pytest.raises(OSError, match="in use"):
+                await twin.mesh.start()
+            async with stranger(a.port, here.dials_as("b"), hello("b"), frame_on(1, b"x")):
+                await a.until(lambda: a.got == [("b", 1, b"x")])
+
+    asyncio.run(run())
+
+
+def test_a_member_is_met_while_others_talk(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a", knows="ab")
+            b = await here.station("b", knows="ab")
+            c = await here.station("c")
+            await a.up("b")
+            await a.refused(UNKNOWN, Reason.CERTIFICATE)
+            for known in (a, b):
+                known.mesh.meet(here.member("c"))
+                with pytest.raises(InputError, match="there is a member of this name"):
+                    known.mesh.meet(here.member("c"))
+            await c.up("a", "b")
+            await a.up("c")
+            a.mesh.send("c", 1, b"welcome")
+            await c.until(lambda: ("a", 1, b"welcome") in c.got)
+            assert a.is_up("b")
+
+    asyncio.run(run())

@@ -1,0 +1,263 @@
+"""Folders of Raft validators: what is written, and what is refused when it is read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import msgspec
+import pytest
+from tests.support.ledger_harness import VALIDATORS, decided_by, genesis_with
+
+from gridpact.core.errors import InputError
+from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, Genesis, Validator
+from gridpact.node import SimulatedKeys
+from gridpact.node.devnet import Devnet
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.replica import (
+    ReplicaValidator,
+    read_settings,
+    write_homes,
+    write_settings,
+)
+from gridpact.node.replica.folders import GENESIS, LEDGER, read_genesis
+from gridpact.node.replica.settings import NODE
+from gridpact.node.signer.folder import show
+
+
+@pytest.fixture(scope="module")
+def genesis() -> Genesis:
+    return genesis_with(SimulatedKeys(7))
+
+
+@pytest.fixture(scope="module")
+def homes(tmp_path_factory: pytest.TempPathFactory, genesis: Genesis) -> list[Path]:
+    return write_homes(tmp_path_factory.mktemp("net") / "net", genesis, engine="raft")
+
+
+def test_each_validator_gets_a_folder_that_knows_the_others(
+    homes: list[Path], genesis: Genesis
+) -> None:
+    assert [home.name for home in homes] == list(VALIDATORS)
+    settings = [read_settings(home) for home in homes]
+    for home, found in zip(homes, settings, strict=True):
+        assert (found.name, found.engine) == (home.name, "raft")
+        assert found.members == settings[0].members
+        assert found.own.name == home.name
+        assert {one.name for one in found.others} == set(VALIDATORS) - {home.name}
+        assert read_genesis(home / GENESIS) == genesis
+        shown = show(home / "signer")
+        assert shown.public.hex() == found.own.public_key
+        assert (home / "link.key").stat().st_mode & 0o077 == 0
+    assert len({(one.host, one.port) for one in settings[0].members}) == 3
+    assert len({one.public_key for one in settings[0].members}) == 3
+
+
+@pytest.mark.parametrize("engine", [EMBEDDED, "", "Raft", "flexible-raft"])
+def test_an_engine_that_is_no_raft_is_refused(
+    tmp_path: Path, genesis: Genesis, engine: str
+) -> None:
+    with pytest.raises(InputError, match="is not one of: raft, weighted-raft"):
+        write_homes(tmp_path / "net", genesis, engine=engine)
+    assert not (tmp_path / "net").exists()
+
+
+def test_a_network_of_an_unknown_engine_is_refused(tmp_path: Path, genesis: Genesis) -> None:
+    with pytest.raises(
+        InputError,
+        match="is not one of: raft, weighted-raft, sdbft, pbft, improved-pbft, score-dpos",
+    ):
+        Devnet.create(tmp_path / "net", genesis, EMBEDDED)
+    assert not (tmp_path / "net").exists()
+
+
+@pytest.mark.parametrize("make", [write_homes, Devnet.create])
+def test_a_folder_with_something_in_it_is_refused(
+    tmp_path: Path, genesis: Genesis, make: Callable[..., object]
+) -> None:
+    (tmp_path / "mine").touch()
+    with pytest.raises(InputError, match="is not empty"):
+        make(tmp_path, genesis, engine="weighted-raft")
+    assert [path.name for path in tmp_path.iterdir()] == ["mine"]
+
+
+@pytest.mark.parametrize("limit", ["envelope_bytes", "payload_bytes"])
+def test_transactions_that_fit_no_entry_of_the_log_are_refused(
+    tmp_path: Path, limit: str, homes: list[Path]
+) -> None:
+    """Such a one would wait at the head of the pool for ever, and all others behind it."""
+    limits = msgspec.structs.replace(DEFAULT_LIMITS, **{limit: 2**18})
+    genesis = genesis_with(SimulatedKeys(7), limits=limits)
+    with pytest.raises(InputError, match="one entry of the log takes"):
+        write_homes(tmp_path / "net", genesis, engine="raft")
+    assert not (tmp_path / "net").exists()
+
+
+def test_weights_are_refused_where_all_count_alike(tmp_path: Path, genesis: Genesis) -> None:
+    weights = [Validator(name, 5 if name == "val-1" else 4) for name in VALIDATORS]
+    weighted = msgspec.structs.replace(genesis, validators=weights)
+    with pytest.raises(InputError, match=r"improved-pbft counts all alike, and .*equal"):
+        write_homes(tmp_path / "net", weighted, engine="improved-pbft")
+    assert not (tmp_path / "net").exists()
+    assert len(write_homes(tmp_path / "net", weighted, engine="raft")) == 3
+
+
+def test_weights_of_the_settings_are_refused_where_the_ledger_has_them(homes: list[Path]) -> None:
+    data = msgspec.json.decode((homes[0] / NODE).read_bytes())
+    data["changes"] = [{"height": 1, "weights": dict.fromkeys(VALIDATORS, 1)}]
+    (homes[0] / NODE).write_bytes(msgspec.json.encode(data))
+    with pytest.raises(InputError, match="changes: this chain's ledger gives the voting weights"):
+        ReplicaValidator(homes[0])
+    assert not (homes[0] / LEDGER).exists()
+
+
+def test_a_devnet_knows_its_doors(tmp_path: Path, genesis: Genesis) -> None:
+    net = Devnet.create(tmp_path / "net", genesis, "weighted-raft")
+    assert list(net.homes) == list(VALIDATORS)
+    assert len(set(net.doors)) == 3
+    assert net.running == []
+    assert net.ledger() == net.ledger("val-1") == tmp_path / "net" / "val-1" / "ledger"
+    net.stop()
+    net.kill()
+
+
+Change = Callable[[dict[str, object]], object]
+
+
+def member(data: dict[str, object], at: int) -> dict[str, object]:
+    members = data["members"]
+    assert isinstance(members, list)
+    found = members[at]
+    assert isinstance(found, dict)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        (lambda data: data.update(engine="embedded"), "engine 'embedded'"),
+        (lambda data: data.update(name="val-9"), "name 'val-9'"),
+        (lambda data: data.pop("one_way_ms"), "one_way_ms"),
+        (lambda data: data.update(one_way_ms="5"), "one_way_ms"),
+        (lambda data: data.update(members=[]), "name 'val-1'"),
+        (lambda data: member(data, 1).update(name="val-1"), "each name once"),
+        (lambda data: member(data, 1).update(public_key="00" * 31), "64 hexadecimal digits"),
+        (lambda data: member(data, 1).update(public_key="x" * 64), "hexadecimal"),
+        (lambda data: member(data, 1).update(port="x"), "port"),
+        (lambda data: member(data, 1).update(port=0), r"members\[1\].port 0 is not in 1..65535"),
+        (lambda data: member(data, 1).update(host="a..b"), r"members\[1\].host 'a..b' is no name"),
+        (lambda data: member(data, 1).update(adress="a"), r"members\[1\].adress is 'a', but there"),
+        (lambda data: data.update(listen_port=2**16), "listen_port 65536 is not in 0..65535"),
+        (lambda data: data.update(metrics_host="x" * 64), "metrics_host 'x+' is no name"),
+        (lambda data: data.update(one_way_ms=-5), "one_way_ms -5 is not in 0..10000; 5 suits"),
+        (lambda data: data.update(one_way=5), "one_way is 5, but there is no such key.*one_way_ms"),
+        (lambda data: member(data, 1).pop("certificate"), "certificate"),
+    ],
+)
+def test_settings_that_make_no_sense_are_refused(
+    homes: list[Path], tmp_path: Path, change: Change, words: str
+) -> None:
+    data = msgspec.json.decode((homes[0] / NODE).read_bytes())
+    change(data)
+    (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
+    with pytest.raises(InputError, match=words) as refused:
+        read_settings(tmp_path)
+    assert refused.value.problems[0].where == str(tmp_path / NODE)
+
+
+def test_all_that_is_wrong_in_the_settings_is_named_together(
+    homes: list[Path], tmp_path: Path
+) -> None:
+    data = msgspec.json.decode((homes[0] / NODE).read_bytes())
+    data.update(one_way_ms=-5, metrics_port=-1, extra=None)
+    (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
+    with pytest.raises(InputError) as refused:
+        read_settings(tmp_path)
+    assert [problem.message.split()[0] for problem in refused.value.problems] == [
+        "extra",
+        "one_way_ms",
+        "metrics_port",
+    ]
+
+
+def test_a_misspelt_key_is_named_beside_the_one_that_is_missing(
+    homes: list[Path], tmp_path: Path
+) -> None:
+    data = msgspec.json.decode((homes[0] / NODE).read_bytes())
+    data["one_way"] = data.pop("one_way_ms")
+    member(data, 1)["prot"] = member(data, 1).pop("port")
+    (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
+    with pytest.raises(InputError) as refused:
+        read_settings(tmp_path)
+    first, second, third = (problem.message for problem in refused.value.problems)
+    assert first.startswith("one_way is 5")
+    assert second.startswith("members[1].prot is")
+    assert "missing required field" in third
+
+
+def test_a_validator_listens_where_the_others_reach_it_unless_told(homes: list[Path]) -> None:
+    settings = read_settings(homes[1])
+    assert settings.listening == settings.own
+    behind_nat = msgspec.structs.replace(settings, listen_host="192.0.2.1")
+    found = behind_nat.listening
+    assert (found.host, found.port) == ("192.0.2.1", settings.own.port)
+    assert behind_nat.own == settings.own
+
+
+def test_settings_from_before_there_were_listening_addresses_go_on(
+    homes: list[Path], tmp_path: Path
+) -> None:
+    data = msgspec.json.decode((homes[1] / NODE).read_bytes())
+    del data["listen_host"], data["listen_port"]
+    (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
+    assert read_settings(tmp_path) == read_settings(homes[1])
+
+
+@pytest.mark.parametrize("data", [b"", b"{", b"[]", b"\xff\xfe", b"null"])
+def test_what_is_no_json_of_ours_is_refused(tmp_path: Path, data: bytes) -> None:
+    (tmp_path / NODE).write_bytes(data)
+    (tmp_path / GENESIS).write_bytes(data)
+    with pytest.raises(InputError, match="no settings of a validator"):
+        read_settings(tmp_path)
+    with pytest.raises(InputError):
+        read_genesis(tmp_path / GENESIS)
+
+
+def test_a_folder_without_settings_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="no settings of a validator"):
+        read_settings(tmp_path)
+    with pytest.raises(InputError, match="cannot be read"):
+        read_genesis(tmp_path / GENESIS)
+
+
+def test_one_validator_alone_is_a_network(tmp_path: Path, genesis: Genesis) -> None:
+    one = msgspec.structs.replace(genesis, validators=[Validator("val-1", 1)])
+    (home,) = write_homes(tmp_path / "net", one, engine="raft")
+    assert read_settings(home).others == []
+
+
+@pytest.mark.parametrize(
+    ("engine", "reason"),
+    [
+        ("raft", "tells validators without a vote nothing"),
+        ("weighted-raft", "tells validators without a vote nothing"),
+        ("improved-pbft", "finds out by itself who decides"),
+        ("ea-dpos", "finds out by itself who decides"),
+    ],
+)
+def test_elections_are_refused_where_they_cannot_count(
+    tmp_path: Path, engine: str, reason: str
+) -> None:
+    """By who makes the folders, and by a validator whose files were put together by hand."""
+    names = [f"v{number}" for number in range(5)]
+    genesis = msgspec.structs.replace(decided_by(names, SimulatedKeys(7)), voting="elected")
+    remedy = "take one of sdbft, pbft, score-dpos, cometbft, or make voting 'fixed'"
+    with pytest.raises(InputError, match=f"voting: .* {reason}; {remedy}"):
+        write_homes(tmp_path / "net", genesis, engine=engine)
+    assert not (tmp_path / "net").exists()
+
+    (home, *_) = write_homes(tmp_path / "net", genesis, engine="pbft")
+    write_settings(home, msgspec.structs.replace(read_settings(home), engine=engine))
+    with pytest.raises(InputError, match=f"{GENESIS}: .* {reason}"):
+        ReplicaValidator(home)
+    assert not (home / LEDGER).exists()

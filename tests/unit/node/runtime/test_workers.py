@@ -1,0 +1,32 @@
+"""Work that is shared by processes ends when it is interrupted."""
+
+from __future__ import annotations
+
+from concurrent.futures import Future
+
+import pytest
+
+from gridpact.node.runtime.workers import worker_pool
+
+TASKS = 200
+WORK = range(200_000)
+"""So much to add up that tasks are left when the last one was handed in."""
+
+
+def test_what_has_not_begun_is_left_when_somebody_interrupts() -> None:
+    tasks: list[Future[int]] = []
+
+    def work() -> None:
+        with worker_pool(1) as pool:
+            tasks.extend(pool.submit(sum, WORK) for _ in range(TASKS))
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        work()
+    assert any(task.cancelled() for task in tasks)
+
+
+def test_all_is_done_otherwise() -> None:
+    with worker_pool(2) as pool:
+        tasks = [pool.submit(sum, range(number)) for number in range(5)]
+        assert [task.result() for task in tasks] == [0, 0, 1, 3, 6]

@@ -1,0 +1,87 @@
+"""A signer on its own: a folder, and what a replica would give it to sign."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import msgspec
+from nacl.pwhash import argon2id
+
+from gridpact.consensus.raft.messages import (
+    Append,
+    AppendReply,
+    RaftMessage,
+    VoteReply,
+    VoteRequest,
+)
+from gridpact.consensus.raft.sign_state import RaftPosition, RaftPromises
+from gridpact.node.signer.client import SignerClient
+from gridpact.node.signer.folder import POSITION, make_key
+from gridpact.node.signer.keyfile import Effort, key_path, unlock
+from gridpact.node.signer.recovery import Recovery
+from gridpact.node.signer.replica_signer import FRAME_TAG, Begun, ReplicaSigner
+from gridpact.node.signer.sign_state import PositionFile
+
+CHAIN = bytes(range(32))
+NAME = "a"
+PROMISES = RaftPromises()
+LITTLE = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
+"""Enough for tests."""
+NOW_MS = 1_800_000_000_000
+
+
+def make(folder: Path) -> Path:
+    """The folder of a Raft signer whose key is not protected."""
+    make_key(folder, kind="raft", chain=CHAIN, name=NAME, passphrase=None)
+    return folder
+
+
+def begin(
+    signer: ReplicaSigner | SignerClient, term: int, voted_for: str, last: int, index: int = 0
+) -> Begun:
+    """A host states what its whole log promises, which ends at `last`."""
+    return signer.begin(RaftPosition(term, voted_for, index, last))
+
+
+def advance(signer: ReplicaSigner | SignerClient, term: int, voted_for: str, index: int) -> None:
+    """More of a host's log is durable."""
+    signer.advance(RaftPosition(term, voted_for, index, index))
+
+
+class Opened:
+    """The signer of a folder in this process."""
+
+    def __init__(self, folder: Path, promises: RaftPromises = PROMISES) -> None:
+        self.file = PositionFile(folder / POSITION, RaftPosition)
+        self.recovery = Recovery(folder, lambda: NOW_MS)
+        key = unlock(key_path(folder, 1))
+        self.public = key.public
+        self.signer = ReplicaSigner(key, promises, CHAIN, NAME, self.file, self.recovery)
+
+    def __enter__(self) -> ReplicaSigner:
+        return self.signer
+
+    def __exit__(self, *_: object) -> None:
+        self.file.close()
+
+
+def signed(message: RaftMessage, to: str = "b", sender: str = NAME, chain: bytes = CHAIN) -> bytes:
+    """What the signature of a frame covers."""
+    names = sender.encode() + b"\x00" + to.encode() + b"\x00"
+    return FRAME_TAG + chain + names + msgspec.msgpack.encode(message)
+
+
+def vote(term: int) -> VoteReply:
+    return VoteReply(term, granted=True, trial=False)
+
+
+def candidacy(term: int) -> VoteRequest:
+    return VoteRequest(term, 0, 0, trial=False, asked_to=False)
+
+
+def confirmation(term: int, index: int) -> AppendReply:
+    return AppendReply(term, accepted=True, index=index, question=0)
+
+
+def heartbeat(term: int) -> Append:
+    return Append(term, 0, 0, [], 0, 0)

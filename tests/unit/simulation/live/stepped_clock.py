@@ -1,0 +1,71 @@
+"""A market clock that a test moves by hand: no test waits for real seconds."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+
+from gridpact.core.model import Scenario
+from gridpact.simulation.live import LiveMarket
+
+
+class SteppedClock:
+    """Stands still until `go_to`."""
+
+    speed = 0
+
+    def __init__(self, start_s: int) -> None:
+        self.now_s = start_s
+        self._awaited_s = start_s
+        self._changed = asyncio.Condition()
+
+    async def until(self, time_s: int) -> None:
+        """See `MarketClock`."""
+        async with self._changed:
+            self._awaited_s = time_s
+            self._changed.notify_all()
+            await self._changed.wait_for(lambda: self.now_s >= time_s)
+
+    async def go_to(self, time_s: int) -> None:
+        """Let the market do all that is due by then."""
+        async with self._changed:
+            self.now_s = time_s
+            self._changed.notify_all()
+            await self._changed.wait_for(lambda: self._awaited_s > time_s)
+
+    async def end(self) -> None:
+        """Let the market wait for nothing any more."""
+        async with self._changed:
+            self.now_s = 2**40
+            self._changed.notify_all()
+
+
+Clocks = asyncio.Queue[SteppedClock]
+"""Of a market, each from the moment at which it is made."""
+
+
+def live(
+    folder: Path,
+    scenario: Scenario,
+    watch: Callable[[LiveMarket, Clocks], Awaitable[None]],
+    *,
+    begins_s: int = 0,
+) -> None:
+    """Start a market, let a test watch it, and stop it."""
+
+    async def main() -> None:
+        clocks: Clocks = asyncio.Queue()
+
+        def clock_at(start_s: int) -> SteppedClock:
+            clock = SteppedClock(start_s)
+            clocks.put_nowait(clock)
+            return clock
+
+        market = await LiveMarket.start(folder, scenario, clock_at, begins_s=begins_s)
+        try:
+            await watch(market, clocks)
+        finally:
+            await market.stop()
+
+    asyncio.run(asyncio.wait_for(main(), 60))

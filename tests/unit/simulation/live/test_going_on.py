@@ -1,0 +1,175 @@
+"""A market that was stopped, or killed, goes on as if nothing had happened.
+
+Method: the market root after the last day is that of the batch run, which was never interrupted.
+Quotes follow what earlier slots traded, so a trader that forgot something ends elsewhere; a broken
+twin that reads today's state instead of that of then shows it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import subprocess
+import sys
+from dataclasses import replace
+from datetime import date
+from pathlib import Path
+
+import pytest
+from tests.unit.simulation.live.stepped_clock import Clocks, live
+from tests.unit.simulation.runner.small_day import run, scenario_in
+
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.model import AgentPolicy, Quoting, Scenario
+from gridpact.node import audit_ledger
+from gridpact.simulation.live import LiveMarket, StandingLimits, put_aside
+from gridpact.simulation.live.journal import Journal, Limited
+from gridpact.simulation.live.recovery import ResumedEngine
+
+HOUR_S = 3600
+STOPPED_AFTER_S = 36 * HOUR_S
+"""At noon of the second day."""
+
+
+def two_days(folder: Path) -> Scenario:
+    """Two days of members whose quotes follow what they traded before."""
+    scenario = scenario_in(folder, first_day=date(2024, 3, 8), days=2)
+    agent = AgentPolicy(season_days=2, quoting=Quoting.ADAPTIVE, shade_max_percent=60)
+    return replace(scenario, members=tuple(replace(one, agent=agent) for one in scenario.members))
+
+
+async def until_stopped(market: LiveMarket, clocks: Clocks) -> None:
+    clock = await clocks.get()
+    await clock.go_to(clock.now_s + STOPPED_AFTER_S)
+
+
+async def until_over(market: LiveMarket, clocks: Clocks) -> None:
+    clock = await clocks.get()
+    assert market.now().day == "2024-03-09"
+    assert len(market.now().slots) == 13
+    await clock.end()
+    await clocks.get()
+
+
+def root_after(folder: Path) -> str:
+    report = audit_ledger(folder / "before")
+    assert report.ok, report.violations
+    return report.market_state_root
+
+
+def test_a_stopped_market_ends_where_the_batch_run_does(tmp_path: Path) -> None:
+    scenario = two_days(tmp_path)
+    expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
+    live(tmp_path / "live", scenario, until_stopped)
+    live(tmp_path / "live", scenario, until_over)
+    assert root_after(tmp_path / "live") == expected
+
+
+def test_broken_twin_that_reads_the_present_ends_elsewhere(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scenario = two_days(tmp_path)
+    expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
+    live(tmp_path / "live", scenario, until_stopped)
+
+    async def values(self: ResumedEngine, keys: list[str]) -> object:
+        return await self._engine.values(keys)
+
+    monkeypatch.setattr(ResumedEngine, "values", values)
+
+    async def until_it_ends(market: LiveMarket, clocks: Clocks) -> None:
+        stopped = asyncio.ensure_future(market.until_stopped())
+        for _ in range(2):  # clocks of what is left of this run, and of the next one
+            clock = asyncio.ensure_future(clocks.get())
+            await asyncio.wait([clock, stopped], return_when=asyncio.FIRST_COMPLETED)
+            if stopped.done():
+                return
+            await clock.result().end()
+
+    live(tmp_path / "live", scenario, until_it_ends)
+    ended = tmp_path / "live" / "before"
+    assert not ended.exists() or root_after(tmp_path / "live") != expected
+
+
+KILLED = """\
+import asyncio, os, signal, sys
+from pathlib import Path
+from tests.unit.simulation.live.stepped_clock import live
+from tests.unit.simulation.live.test_going_on import two_days, until_stopped
+async def watch(market, clocks):
+    await until_stopped(market, clocks)
+    os.kill(os.getpid(), signal.SIGKILL)
+folder = Path(sys.argv[1])
+live(folder / "live", two_days(folder), watch)
+"""
+
+
+def test_a_killed_market_leaves_a_good_ledger_and_goes_on(tmp_path: Path) -> None:
+    done = subprocess.run([sys.executable, "-c", KILLED, str(tmp_path)], check=False, timeout=300)
+    assert done.returncode == -signal.SIGKILL
+    assert audit_ledger(tmp_path / "live" / "ledger").ok
+    scenario = two_days(tmp_path)
+    live(tmp_path / "live", scenario, until_over)
+    expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
+    assert root_after(tmp_path / "live") == expected
+
+
+def test_a_damaged_journal_is_named(tmp_path: Path) -> None:
+    (tmp_path / "live").mkdir()
+    (tmp_path / "live" / "journal.jsonl").write_text('{"type":"limits"}\n', encoding="utf-8")
+    with pytest.raises(StoreError, match=r"journal\.jsonl:1: is damaged"):
+        live(tmp_path / "live", two_days(tmp_path), until_stopped)
+
+
+def test_an_unfinished_note_gives_way_to_the_next(tmp_path: Path) -> None:
+    journal = Journal(tmp_path / "journal.jsonl")
+    first, second = (Limited(from_s, "ada", (None, 90_000)) for from_s in (900, 1800))
+    journal.write(first)
+    with (tmp_path / "journal.jsonl").open("ab") as file:
+        file.write(b'{"type":"limits","from_s":12')
+    assert list(journal.read()) == [first]
+    journal.write(second)
+    assert list(journal.read()) == [first, second]
+
+
+def test_limits_outlast_a_crash_between_two_runs(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The old ledger is put aside, and the process ends before the new run's journal is there."""
+    limits = StandingLimits(None, 90_000)
+
+    async def crash(market: LiveMarket, clocks: Clocks) -> None:
+        clock = await clocks.get()
+        market.set_limits(market.members[0], limits)
+        await clock.end()
+        await market.until_stopped()
+
+    def begin(self: Journal, notes: object) -> None:
+        raise StoreError("no room")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Journal, "begin", begin)
+        live(tmp_path / "live", two_days(tmp_path), crash)
+    assert not (tmp_path / "live" / "ledger").exists()
+
+    async def look(market: LiveMarket, clocks: Clocks) -> None:
+        await clocks.get()
+        assert market.member(market.members[0]).limits == limits
+
+    live(tmp_path / "live", two_days(tmp_path), look)
+
+
+def test_a_folder_begins_anew_when_asked_and_never_for_another_market(tmp_path: Path) -> None:
+    scenario = two_days(tmp_path)
+    live(tmp_path / "live", scenario, until_stopped)
+    with pytest.raises(InputError, match="holds the ledger of another market"):
+        live(tmp_path / "live", replace(scenario, seed=8), until_stopped)
+    put_aside(tmp_path / "live")
+
+    async def from_the_beginning(market: LiveMarket, clocks: Clocks) -> None:
+        clock = await clocks.get()
+        await clock.go_to(clock.now_s)
+        assert (market.now().day, len(market.now().slots)) == ("2024-03-08", 1)
+
+    live(tmp_path / "live", replace(scenario, seed=8), from_the_beginning)
+    assert audit_ledger(tmp_path / "live" / "before").ok

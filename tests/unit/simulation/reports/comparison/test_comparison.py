@@ -1,0 +1,132 @@
+"""The comparison on paper: every figure at every width, and no markup by chance."""
+
+from __future__ import annotations
+
+import io
+from dataclasses import replace
+
+import pytest
+from rich.console import Console
+from tests.unit.simulation.reports.pages import Page, figures_of, plain
+
+from gridpact.core.model import RunResult
+from gridpact.simulation.reports.comparison.metrics import (
+    TARIFFS,
+    Comparison,
+    differences,
+    gini_permille,
+    market_day,
+)
+from gridpact.simulation.reports.comparison.page import comparison_page
+from gridpact.simulation.reports.comparison.plots import gains_figure
+from gridpact.simulation.reports.comparison.rows import measures_of
+from gridpact.simulation.reports.comparison.sentences import lead_of
+from gridpact.simulation.reports.comparison.terminal import ComparisonTable
+
+NAME = '<b>&"x'
+
+
+@pytest.fixture
+def comparison(full_run: RunResult, trading_run: RunResult) -> Comparison:
+    alone = market_day(trading_run, TARIFFS)
+    other = market_day(full_run, "auction")
+    moved = replace(
+        other, net_wh=(alone.net_wh[0] + 70, alone.net_wh[1]), shading_gain_nano=-(10**9)
+    )
+    return Comparison(
+        scenario=NAME,
+        day="Thu 9 June 2016",
+        begins="Thu 2 June 2016",
+        seed=7,
+        currency="EUR",
+        members=2,
+        slots=2,
+        days=(alone, moved, replace(other, market="uniform")),
+        refused=dict.fromkeys(("microgrid", "blocks"), ("slots are <short>",)),
+        shading="ann",
+        settled_for="sharing",
+    )
+
+
+def printed(comparison: Comparison, width: int, encoding: str = "utf-8") -> str:
+    raw = io.BytesIO()
+    file = io.TextIOWrapper(raw, encoding)
+    Console(file=file, width=width, color_system=None).print(ComparisonTable(comparison))
+    file.flush()
+    return plain(raw.getvalue().decode(encoding))
+
+
+@pytest.mark.parametrize("width", [22, 80, 200])
+def test_terminal_has_each_figure_at_each_width(comparison: Comparison, width: int) -> None:
+    text = printed(comparison, width)
+    lines = text.splitlines()
+    assert max(map(len, lines)) <= width
+    for measure in measures_of(comparison):
+        for day in comparison.days:
+            assert plain(measure.text(day)) in text
+    rows = [line for line in lines if line.split()[:2] == ["no", "market"]]
+    groups = {22: len(measures_of(comparison)), 80: 3, 200: 1}[width]
+    assert len(rows) == groups + 1  # the last says what holds without a market
+
+
+def test_terminal_that_knows_ascii_only(comparison: Comparison) -> None:
+    assert "-1.00" in printed(comparison, 80, "ascii")
+
+
+def test_page_has_the_figures_and_says_what_they_mean(comparison: Comparison) -> None:
+    text = comparison_page(comparison)
+    assert NAME not in text
+    assert "<short>" not in text
+    page = Page()
+    page.feed(text)
+    page.close()
+    assert page.open == []
+    cells = [element.text for element in page.all("td")]
+    measures = measures_of(comparison)
+    assert cells == [measure.text(day) for measure in measures for day in comparison.days]
+    assert len(page.all("th")) == len(cells)
+    meanings = [element.text for element in page.all("small")]
+    assert meanings == [measure.meaning for measure in measures]
+    assert set(figures_of(page)) == {"gains", "traded", "import"}
+
+
+def test_what_else_differs_is_said(comparison: Comparison) -> None:
+    text = " ".join(printed(comparison, 400).split())
+    assert "meters saw 0.070 kWh more or less than without a market" in text
+    assert "left out microgrid, blocks: slots are <short>" in text
+    assert "the scenario begins on Thu 2 June 2016; Thu 9 June 2016 is the first day" in text
+    assert "settings that the scenario has for sharing mean nothing to them" in text
+
+
+def test_says_that_it_is_one_day_and_who_loses(comparison: Comparison) -> None:
+    alone, auction, uniform = comparison.days
+    auction = replace(auction, gains_nano={"ann": 9 * 10**9, "ben": -640_000_000})
+    uniform = replace(uniform, gains_nano={"ann": 10**9, "ben": -4_999_999})
+    lost = replace(comparison, days=(alone, auction, uniform))
+    for text in (printed(lost, 200), plain(comparison_page(lost))):
+        assert "with auction: 8.36 EUR together, of one day, Thu 9 June 2016." in text
+        assert "With auction 1 member loses 0.64 EUR. Members, their" in text
+    both = replace(uniform, gains_nano={"ann": -(10**9), "ben": -(10**10)})
+    lost = replace(comparison, days=(alone, auction, both))
+    said = "loses 0.64 EUR, with uniform 2 members lose up to 10.00 EUR. "
+    assert said in plain(lead_of(lost))
+    nobody = replace(comparison, days=(alone, both))
+    assert "gained by no market on the one day compared, Thu 9 June" in printed(nobody, 200)
+
+
+def test_gains_that_are_not_due_to_the_rule_are_said_at_the_top(comparison: Comparison) -> None:
+    days = [tuple(replace(day, shared_later_wh=wh) for day in comparison.days) for wh in (0, 70)]
+    said = ['settlement = "firm"' in lead_of(replace(comparison, days=each)) for each in days]
+    assert said == [False, True]
+
+
+def test_plots_keep_every_market_where_there_is_no_day_without_one(comparison: Comparison) -> None:
+    markets = replace(comparison, days=comparison.days[1:])
+    assert [each["name"] for each in gains_figure(markets).data] == ["auction", "uniform"]
+    assert "without a market" not in " ".join(words for _, words in differences(markets))
+
+
+def test_gini_of_one_who_has_everything_grows_with_the_others() -> None:
+    assert gini_permille([7]) == 0
+    assert gini_permille([0] * 99 + [1]) == 990
+    assert gini_permille([3, -5]) == gini_permille([3, 0]) == 500

@@ -1,0 +1,338 @@
+"""The page: it loads nothing, escapes everything, and its numbers are those of the run.
+
+Method: pages of small runs are parsed with the standard library's parser, as a browser would
+read them, and compared with numbers worked out by hand.
+"""
+
+from __future__ import annotations
+
+import base64
+import copy
+import dataclasses
+import hashlib
+import re
+from pathlib import Path
+
+import msgspec
+from tests.unit.simulation.reports.pages import Page, figures_of, parsed, plain, saved, trace, words
+
+from gridpact.core.model import AccountMode, AccountPolicy, Estimated, LineKind, RunResult
+from gridpact.simulation.reports.erasure import _page_without
+from gridpact.simulation.reports.estimates import MARK
+from gridpact.simulation.reports.export.bill_columns import BILLS
+from gridpact.simulation.reports.export.tables import table_csv
+from gridpact.simulation.reports.facts import facts_of
+from gridpact.simulation.reports.member.page import MemberPages
+from gridpact.simulation.reports.page.report import report_page, write_report
+from gridpact.simulation.reports.timeline import SLOTS_DRAWN_MAX, timeline_of
+
+MINUS = "\N{MINUS SIGN}"
+
+
+def test_page_loads_nothing(trading_run: RunResult) -> None:
+    page = parsed(trading_run)
+    for element in page.elements:
+        assert element.name not in {"link", "iframe", "object", "embed", "img", "base"}
+        for name, value in element.attributes.items():
+            assert name != "src"
+            assert not name.startswith("on")
+            if name == "href":
+                assert value.startswith(("#", "data:text/csv"))
+    (style,) = page.all("style")
+    assert "url(" not in style.text
+    assert "@import" not in style.text
+
+
+def test_policy_names_exactly_the_scripts_of_the_page(trading_run: RunResult) -> None:
+    page = parsed(trading_run)
+    (policy,) = (meta for meta in page.all("meta") if "http-equiv" in meta.attributes)
+    allowed = re.findall(r"'sha256-([^']+)'", policy.attributes["content"])
+    scripts = [script for script in page.all("script") if "type" not in script.attributes]
+    hashes = [hashlib.sha256(script.text.encode()).digest() for script in scripts]
+    assert [base64.b64encode(digest).decode() for digest in hashes] == allowed
+    assert policy.attributes["content"].startswith("default-src 'none';")
+
+
+def test_name_is_escaped_everywhere(trading_run: RunResult) -> None:
+    name = trading_run.scenario.name
+    assert name not in report_page(trading_run)
+    page = parsed(trading_run)
+    assert page.all("title")[0].text.startswith(name)
+    assert f"{name}-bills.csv" in {link.attributes.get("download") for link in page.all("a")}
+    assert any(name in each.text for each in page.all("div", **{"class": "masthead"}))
+
+
+def test_page_begins_with_who_gained_and_who_lost(trading_run: RunResult) -> None:
+    page = parsed(trading_run)
+    (headline,) = page.all("h1")
+    assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 as before."
+    (named,) = page.all("div", **{"class": "winners"})
+    assert named.text == "Gained mostann+0.0150Gained leastben0.0000"
+    assert plain(page.all("p", **{"class": "lead brought"})[0].text) == (
+        "Sellers earned 90.0 % more, buyers paid 25.0 % less, "
+        "and 0.5 kWh were traded locally: 25.0 % of consumption."
+    )
+
+
+def test_bills_add_up_to_the_totals_row(trading_run: RunResult) -> None:
+    cells = [cell for cell in parsed(trading_run).all("td") if "data-value" in cell.attributes]
+    width = 9
+    rows = [cells[start : start + width] for start in range(0, len(cells), width)]
+    assert [row[0].text for row in rows] == ["ann", "ben", "All members"]
+    for column in range(1, width):
+        ann, ben, both = (int(row[column].attributes["data-value"]) for row in rows)
+        assert ann + ben == both
+    assert rows[2][0].parents[-2:] == ("tfoot", "tr")
+    assert [cell.text for cell in rows[1]] == [
+        "ben",
+        *(f"{MINUS}0.0050", f"{MINUS}0.1950", f"{MINUS}0.1900", f"{MINUS}0.0100"),
+        *("0.50", "0.00", "0.30", "0.00"),
+    ]
+    assert rows[0][1].text == "+0.0150"
+    assert rows[1][1].attributes["title"] == f"{MINUS}0.004999999"
+
+
+def test_each_row_of_the_bills_adds_up_as_it_is_shown(trading_run: RunResult) -> None:
+    """0.0151 less 0.0050 is 0.0101, although both sides would round to something else."""
+    ann, ben = trading_run.bills
+    total = msgspec.structs.replace(ann.bill, total_nano=15_060_000)
+    odd = dataclasses.replace(ann, bill=total, baseline_nano=10_030_000)
+    page = parsed(dataclasses.replace(trading_run, bills=(odd, ben)))
+    cells = [cell.text for cell in page.all("td") if "data-value" in cell.attributes]
+    assert cells[:4] == ["ann", "+0.0050", "0.0151", "0.0101"]
+
+
+def test_bills_that_rest_on_estimates_are_marked(trading_run: RunResult) -> None:
+    estimated = {("ben", "2016-06-09"): Estimated(own_wh={LineKind.GRID_IMPORT: 200})}
+    page = parsed(dataclasses.replace(trading_run, estimated=estimated))
+    cells = [plain(cell.text) for cell in page.all("td") if MARK in cell.text]
+    assert cells == [f"{MARK} {MINUS}0.1950", f"{MARK} {MINUS}0.1900"], "of ben and of all"
+
+
+def test_background_is_folded_and_the_rest_is_open(full_run: RunResult) -> None:
+    page = parsed(full_run)
+    parts = [(part.attributes["id"], part.attributes.get("class")) for part in page.all("section")]
+    assert parts[:3] == [("bills", None), ("prices", None), ("energy", None)]
+    assert {kind for _, kind in parts[3:]} == {"folded"}
+    assert "open" not in {name for each in page.all("details") for name in each.attributes}
+
+
+def test_bills_can_be_searched_and_lead_to_the_pages(trading_run: RunResult) -> None:
+    page = Page()
+    page.feed(report_page(trading_run, {"ben": "members/ben.html"}))
+    (field,) = page.all("input", type="search")
+    assert page.all("table", id=field.attributes["aria-controls"])
+    links = page.all("a", href="members/ben.html")
+    assert [link.text for link in links] == ["ben", "ben"]
+    assert not page.all("a", href="members/ann.html")
+
+
+def test_labels_are_shown_found_and_escaped(full_run: RunResult) -> None:
+    """The id stays in every row, so that `forget` finds what is about a member."""
+    ann, ben = full_run.scenario.members
+    label = 'Frau <b>Großmann</b> & "Söhne"'
+    members = (ann, dataclasses.replace(ben, label=label))
+    scenario = dataclasses.replace(full_run.scenario, members=members)
+    run = dataclasses.replace(full_run, scenario=scenario)
+    text = report_page(run, {"ben": "members/ben.html"})
+    assert "<b>Großmann" not in text
+    page = Page()
+    page.feed(text)
+    page.close()
+    assert [link.text for link in page.all("a", href="members/ben.html")] == [label, label]
+    (cell,) = page.all("td", **{"data-value": f"{label} ben"})
+    assert cell.text == f"{label}ben"
+    assert "Großmann" not in _page_without(text, "ben")
+    own = MemberPages(run).page("ben")
+    assert "<b>Großmann" not in own
+    assert "<h1>Frau &lt;b&gt;Großmann" in own
+
+
+def test_difference_says_its_sign_without_colour(trading_run: RunResult) -> None:
+    ann, ben = trading_run.bills
+    worse = dataclasses.replace(ben, baseline_nano=-100_000_000)
+    page = parsed(dataclasses.replace(trading_run, bills=(ann, worse)))
+    assert page.all("td", **{"class": "worse"})
+    assert all(cell.text[0] == "+" for cell in page.all("td", **{"class": "better"}))
+    assert all(cell.text[0] == MINUS for cell in page.all("td", **{"class": "worse"}))
+
+
+def test_plots_show_the_run(trading_run: RunResult) -> None:
+    figures = figures_of(parsed(trading_run))
+    assert list(figures) == ["prices", "energy", "order-book"]
+    prices = figures["prices"]
+    # Lines go one step beyond both ends of the axis.
+    assert trace(prices, "Mean trade price")["y"] == [0.19, 0.19, None, None]
+    assert trace(prices, "Retail tariff")["y"] == [0.3] * 4
+    assert trace(prices, "Traded energy")["y"] == [0.5, 0]
+    assert trace(prices, "Traded energy")["x"] == ["2016-06-09 00:00:00", "2016-06-09 00:15:00"]
+    assert trace(figures["energy"], "From the grid")["y"] == [0.4, 1]
+    book = figures["order-book"]
+    assert trace(book, "Bids, highest first")["x"] == [0, 1]
+    assert trace(book, "Offers, lowest first")["y"] == [0.1, 0.1]
+    assert trace(book, "Clearing point")["x"] == [0.5]
+    assert trace(book, "Clearing point")["y"] == [0.19]
+
+
+def test_second_stage_is_drawn_where_it_traded(second_stage_run: RunResult) -> None:
+    page = parsed(second_stage_run)
+    book = figures_of(page)["order-book"]
+    assert trace(book, "Clearing point")["x"] == [0.3]
+    stage = trace(book, "Second stage, at the reference price")
+    assert (stage["x"], stage["y"]) == ([0.3, 0.5], [0.19, 0.19])
+    text = " ".join(paragraph.text for paragraph in page.all("p"))
+    assert "In a second stage 0.200 kWh more were traded at the reference price, 0.19." in text
+
+
+def test_links_hold_exact_csv(trading_run: RunResult) -> None:
+    links = saved(parsed(trading_run), trading_run.scenario.name)
+    assert set(links) == {"-prices.csv", "-order-book.csv", "-energy.csv", "-bills.csv"}
+    assert links["-bills.csv"] == table_csv(trading_run, BILLS)
+    assert (
+        links["-prices.csv"]
+        .splitlines()[1]
+        .endswith(",300000,100000,20000,2,1,500,0,95000000,0.3,0.1,0.02,0.095")
+    )
+    assert links["-order-book.csv"] == (
+        "side,price_micro_per_kwh,energy_wh,added_up_wh\n"
+        "bid,280000,1000,1000\noffer,100000,800,800\n"
+    )
+
+
+def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
+    commands = [element.text for element in parsed(trading_run).all("pre")]
+    root = trading_run.ledger.record_hash
+    assert commands == [
+        f"gridpact audit 'out/a b/ledger' --root {root}",
+        "gridpact prove 'out/a b/ledger' --bill ann -o ann.proof",
+        f"gridpact verify ann.proof --root {root}",
+    ]
+
+
+def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None:
+    ledger = words(parsed(trading_run), "ledger")
+    assert "bank: the deposits that members' accounts begin with" in ledger
+    assert "nobody paid" not in ledger
+    for deposit_micro, explained in ((50_000_000, True), (0, False)):
+        account = AccountPolicy(AccountMode.POSTPAID, 0, deposit_micro)
+        members = tuple(
+            dataclasses.replace(each, account=account) for each in trading_run.scenario.members
+        )
+        scenario = dataclasses.replace(trading_run.scenario, members=members)
+        run = dataclasses.replace(trading_run, scenario=scenario)
+        assert ("nobody paid or owes them" in words(parsed(run), "ledger")) is explained
+
+
+def test_options_of_commands_stay_whole(trading_run: RunResult) -> None:
+    """A narrow page breaks after a hyphen, but not in a span."""
+    options = {span.text for span in parsed(trading_run).all("span") if "pre" in span.parents}
+    assert options == {"--root", "--bill", "-o"}
+
+
+def test_what_took_no_time_and_had_no_source_is_not_listed(trading_run: RunResult) -> None:
+    timings = {"grid": 0.0, "trading": 3.0}
+    run = dataclasses.replace(trading_run, timings_s=timings, sources=())
+    method = words(parsed(run), "method")
+    assert "Timetrading 3.0 s" in method
+    assert "Sourcesnone" in method
+    assert "power flow" not in facts_of(run)["Time"]
+
+
+def test_same_run_gives_the_same_bytes(trading_run: RunResult) -> None:
+    assert report_page(trading_run) == report_page(copy.deepcopy(trading_run))
+
+
+def test_empty_run_has_a_page(empty_run: RunResult) -> None:
+    page = parsed(empty_run)
+    assert "nothing was traded locally" in page.all("h1")[0].text
+    assert "n/a" in [value.text for value in page.all("dd", **{"class": "value"})]
+    assert list(figures_of(page)) == ["prices", "energy"]
+    assert trace(figures_of(page)["prices"], "Mean trade price")["y"] == [None] * 4
+    text = " ".join(paragraph.text for paragraph in page.all("p"))
+    assert "Nobody placed an order." in text
+    assert "There are no bills." in text
+
+
+def test_orders_without_trades_have_a_book(trading_run: RunResult) -> None:
+    first = trading_run.slots[0]
+    state = msgspec.structs.replace(first.state, trades=0, traded_wh=0, turnover_nano=0)
+    untraded = dataclasses.replace(first, state=state)
+    assert trading_run.fullest_book is not None
+    book = dataclasses.replace(trading_run.fullest_book, orders=trading_run.fullest_book.orders[:1])
+    run = dataclasses.replace(trading_run, slots=(untraded,), own=book)
+    page = parsed(run)
+    names = [each["name"] for each in figures_of(page)["order-book"]["data"]]
+    assert names == ["Bids, highest first", "Offers, lowest first"]
+    text = " ".join(paragraph.text for paragraph in page.all("p"))
+    assert "0 bids and 1 offer, so nobody could trade." in text
+
+
+def test_energy_speaks_of_what_there_was(trading_run: RunResult, empty_run: RunResult) -> None:
+    assert words(parsed(trading_run), "energy").startswith(
+        "EnergyMembers consumed 2.0 kWh; their PV gave 0.6 kWh. Beyond their trades they took "
+        "1.4 kWh from the grid."
+    )
+    assert words(parsed(empty_run), "energy").startswith(
+        "EnergyMembers consumed 2.0 kWh. They took 2.0 kWh from the grid."
+    )
+
+
+def test_registers_of_connections_are_not_called_consumption(trading_run: RunResult) -> None:
+    ann, ben = trading_run.scenario.members
+    members = (dataclasses.replace(ann, registers=True), ben)
+    scenario = dataclasses.replace(trading_run.scenario, members=members)
+    run = dataclasses.replace(trading_run, scenario=scenario)
+    page = parsed(run)
+    assert words(page, "energy").startswith(
+        "EnergyMembers took 2.0 kWh from the line and fed in 0.6 kWh. "
+    )
+    whole = plain(page.all("header")[0].text + page.all("main")[0].text)
+    assert "onsum" not in whole
+    assert "PV" not in words(page, "energy")
+    assert "Energy taken" in facts_of(run)
+
+
+def test_long_run_is_drawn_by_day(trading_run: RunResult) -> None:
+    count = SLOTS_DRAWN_MAX + 96
+    first = trading_run.slots[0]
+    slots = []
+    for index in range(count):
+        tariff = msgspec.structs.replace(first.state.tariff, billing_day=f"day {index // 96:02}")
+        state = msgspec.structs.replace(first.state, tariff=tariff)
+        slots.append(dataclasses.replace(first, state=state))
+    timeline = timeline_of(dataclasses.replace(trading_run, slots=tuple(slots)))
+    assert timeline.by_day
+    assert len(timeline.steps) == count // 96
+    first_day = timeline.steps.row(0, named=True)
+    assert first_day["traded_wh"] == 96 * 500
+    assert first_day["mean_micro"] == 190_000
+    assert first_day["retail_micro"] == 300_000
+
+
+def test_clock_change_keeps_the_axis_even(trading_run: RunResult) -> None:
+    """Three hours around 2016-03-27 01:00 UTC, when clocks in Berlin jump from 02:00 to 03:00."""
+    first = trading_run.slots[0]
+    hours = tuple(
+        dataclasses.replace(
+            first, slot=dataclasses.replace(first.slot, start_s=start_s, length_s=3600)
+        )
+        for start_s in range(1_459_036_800, 1_459_036_800 + 3 * 3600, 3600)
+    )
+    scenario = dataclasses.replace(trading_run.scenario, slot_length_s=3600)
+    timeline = timeline_of(dataclasses.replace(trading_run, slots=hours, scenario=scenario))
+    assert [start[11:16] for start in timeline.starts] == ["01:00", "02:00", "03:00"]
+    assert timeline.axis_title == "Time in UTC+01:00"
+    assert "Clocks in Europe/Berlin change" in timeline.note
+
+
+def test_zone_may_be_an_offset(trading_run: RunResult) -> None:
+    scenario = dataclasses.replace(trading_run.scenario, time_zone="-03:30")
+    timeline = timeline_of(dataclasses.replace(trading_run, scenario=scenario))
+    assert timeline.starts[0] == "2016-06-08 18:30:00"
+
+
+def test_report_is_one_file(trading_run: RunResult, tmp_path: Path) -> None:
+    path = tmp_path / "report.html"
+    write_report(trading_run, path)
+    assert list(tmp_path.iterdir()) == [path]
+    assert path.read_bytes() == report_page(trading_run).encode()

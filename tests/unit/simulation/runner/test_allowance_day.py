@@ -1,0 +1,175 @@
+"""Carbon cycles of two whole days: in the run, on the ledger, in a proof that needs neither."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from datetime import date
+from pathlib import Path
+
+import pytest
+from tests.unit.apps.cli.small_run import Outcome, call
+from tests.unit.simulation.runner.small_day import Village, run, traced
+
+from gridpact.core.model import AllowancePolicy, AllowanceRule, LaterAllocation
+from gridpact.core.text.amounts import money_with_code
+from gridpact.ledger.allowances import cycle_close
+from gridpact.node import audit_ledger, export_participant
+from gridpact.simulation.reports.export.table_files import table
+from gridpact.simulation.reports.export.tables import frame_of
+from gridpact.simulation.reports.facts import facts_of
+from gridpact.simulation.reports.member.page import MemberPages
+from gridpact.simulation.reports.page.allowance_section import (
+    allowances_section,
+    allowances_sentence,
+)
+from gridpact.simulation.reports.summary import run_json
+
+TRADING = AllowancePolicy(
+    rule=AllowanceRule.TRADING,
+    unit_g=1,
+    per_member_day=3_200,
+    cycle_days=1,
+    later=LaterAllocation.HISTORY,
+    rate=900,
+    fine_micro=100,
+)
+PERSONAL = replace(TRADING, rule=AllowanceRule.PERSONAL, later=LaterAllocation.EQUAL, rate=0)
+
+
+def two_days(folder: Path, policy: AllowancePolicy) -> Village:
+    scenario = traced(folder)
+    scenario = replace(scenario, first_day=date(2024, 3, 8), days=2, allowances=policy)
+    return run(scenario, folder)
+
+
+@pytest.fixture(scope="module")
+def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
+    return two_days(tmp_path_factory.mktemp("trading"), TRADING)
+
+
+def test_members_trade_and_surrender_what_was_traced(village: Village) -> None:
+    result = village.result
+    assert result.carbon is not None
+    first, second = result.allowances
+    used_g = [0, 0]
+    for statement in result.carbon.statements:
+        used_g[statement.day == second.first_day] += statement.statement.load_ug / 10**6
+    for cycle, grams in zip((first, second), used_g, strict=True):
+        came = cycle.allocated + cycle.carried
+        assert came == cycle.surrendered + cycle.cancelled + cycle.lapsed + cycle.banked
+        # Each member's rest of less than a gram counts later.
+        assert abs(cycle.surrendered + cycle.missing - grams) <= 2 * cycle.members
+    assert (first.allocated, first.carried, second.carried) == (12_800, 0, first.banked)
+    assert first.traded > 0
+    assert 0.9 * used_g[0] - first.members <= second.allocated <= 0.9 * used_g[0]
+    assert result.money_residual_nano == 0
+    report = audit_ledger(village.ledger)
+    assert report.ok, report.violations
+    assert json.loads(json.dumps(run_json(result, None)))["allowances"][0]["due"] == first.due
+
+
+def test_what_is_owed_from_one_cycle_to_the_next_is_counted_once(tmp_path: Path) -> None:
+    scarce = replace(TRADING, per_member_day=1_000, later=LaterAllocation.EQUAL, rate=0)
+    result = two_days(tmp_path, scarce).result
+    first, second = result.allowances
+    assert second.owed == first.missing > 0 == first.owed
+    emitted_g = sum(each.emitted_ug for each in result.allowance_statements) // 10**6
+    due = first.due + second.due - second.owed
+    assert emitted_g - 8 <= due <= emitted_g
+    words = allowances_sentence(result)
+    assert words.startswith(f"{due:,} due in 2 carbon cycles, {second.missing:,} missing")
+
+
+def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: Path) -> None:
+    def verified(file: Path) -> Outcome:
+        return call("verify", file, "--root", village.result.ledger.record_hash, "--json")
+
+    file = tmp_path / "ada.proof"
+    written = call("allowances", village.folder, "--member", "home-0", "--cycle", 1, "-o", file)
+    assert written.code == 0
+    proved = verified(file).json
+    assert proved["key"] == "allowance-statement/home-0/trading/1"
+    shown = call("allowances", village.folder, "--member", "home-0", "--json").json["entries"]
+    assert proved["value"] == shown[proved["key"]]
+    words = call("verify", file, "--root", village.result.ledger.record_hash).out
+    assert "allowances of home-0, scheme trading, cycle 1:" in words
+
+    other = tmp_path / "other.proof"
+    call("allowances", village.folder, "--member", "home-0", "--cycle", 2, "-o", other)
+    mixed = json.loads(file.read_text())
+    mixed["state"]["value"] = json.loads(other.read_text())["state"]["value"]
+    other.write_text(json.dumps(mixed))
+    assert (verified(other).code, verified(other).json["ok"]) == (1, False)
+
+
+def test_the_command_lists_cycles_and_refuses_what_is_not_there(village: Village) -> None:
+    listed = call("allowances", village.folder)
+    assert listed.code == 0
+    assert [line.split()[:2] for line in listed.out.splitlines()[1:]] == [
+        ["trading", "1"],
+        ["trading", "2"],
+    ]
+    assert (
+        "no allowance of 'nobody'" in call("allowances", village.folder, "--member", "nobody").err
+    )
+    assert "name its --member" in call("allowances", village.folder, "-o", "x").err
+
+
+def test_the_command_says_what_a_member_owes_now(village: Village) -> None:
+    """In the second cycle all have a tenth less than they emitted in the first."""
+    last = village.result.allowances[-1].cycle
+    short = next(
+        each for each in village.result.allowance_statements if each.cycle == last and each.missing
+    )
+    shown = call("allowances", village.folder, "--member", short.participant_id).out
+    assert shown.splitlines()[-1].split() == ["owed", "from", "before", str(short.missing)]
+
+
+def test_a_member_gets_its_allowances_with_its_data(village: Village) -> None:
+    exported = export_participant(village.ledger, "home-0")["allowances"]
+    assert isinstance(exported, list)
+    kinds = [entry["key"].partition("/")[0] for entry in exported]
+    assert kinds.count("allowance-statement") == 2
+
+
+def test_an_audit_finds_allowances_that_vanished(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A broken twin: what was banked is in no cycle. The last barriers move no slot."""
+    monkeypatch.setattr(cycle_close, "_carry_over", lambda *_: None)
+    scenario = replace(traced(tmp_path), allowances=TRADING)
+    violations = audit_ledger(run(scenario, tmp_path).ledger).violations
+    assert violations
+    assert all("allowances of trading" in text for text in violations)
+
+
+def test_personal_accounts_move_money_between_members_alone(tmp_path: Path) -> None:
+    village = two_days(tmp_path, PERSONAL)
+    for cycle in village.result.allowances:
+        assert cycle.traded == cycle.banked == 0
+        assert cycle.fines_nano == cycle.shared_nano > 0
+    assert village.result.money_residual_nano == 0
+
+
+def test_reports_say_what_allowances_cost(village: Village) -> None:
+    result = village.result
+    section = allowances_section(result)
+    assert section is not None
+    assert allowances_sentence(result) in section.html
+    assert facts_of(result)["Allowances"] == allowances_sentence(result)
+    statements = result.allowance_statements
+    assert sum(each.paid_nano for each in statements) == 0
+    assert sum(each.surrendered for each in statements) == sum(
+        cycle.surrendered for cycle in result.allowances
+    )
+    rows = frame_of(result, table("allowance_statements")).to_dicts()
+    buyer = next(each for each in statements if each.paid_nano > 0)
+    assert {"cycle": buyer.cycle, "participant": buyer.participant_id} in [
+        {name: row[name] for name in ("cycle", "participant")} for row in rows
+    ]
+    cost_nano = sum(
+        each.cost_nano for each in statements if each.participant_id == buyer.participant_id
+    )
+    page = MemberPages(result).page(buyer.participant_id)
+    assert f"Carbon allowances cost you {money_with_code(cost_nano, 'EUR')} besides" in page

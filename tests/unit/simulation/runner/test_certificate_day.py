@@ -1,0 +1,97 @@
+"""Certificates of a whole day in each market: each names the trade that is on both bills."""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections import Counter
+from datetime import datetime
+from pathlib import Path
+
+import pytest
+from tests.unit.apps.cli.small_run import call, write_scenario
+
+from gridpact.core.codec import decode
+from gridpact.core.model import BillLine, LineKind
+from gridpact.core.registry import MARKETS
+from gridpact.node import LedgerStore
+from gridpact.simulation.runner import certificates
+
+HOMES = [f"home-{number}" for number in range(4)]
+PREMIUMS = """
+[certificates]
+scheme = "granular"
+official_every = 2
+premium = 0.02
+"""
+Exchanged = Counter[tuple[str, int, str]]
+"""(member, start of the slot, trade) -> Wh."""
+
+
+def exchanged(ledger: Path, kind: LineKind, papers: str = "bill/") -> Exchanged:
+    """What bills say that members bought or sold."""
+    store, found = LedgerStore.open(ledger, writable=False), Exchanged()
+    try:
+        for key, _ in store.entries():
+            if key.startswith(papers):
+                for document in store.documents(key):
+                    line = decode(BillLine, document.data)
+                    if line.kind == kind:
+                        is_trade = line.reference.count(".") == 2 and line.reference[-1].isdecimal()
+                        trade = line.reference if is_trade else "shared"
+                        found[key.split("/")[1], line.slot_start_s, trade] += line.energy_wh
+    finally:
+        store.close()
+    return found
+
+
+@pytest.mark.parametrize("market", MARKETS)
+def test_each_certificate_names_the_trade_on_both_bills(
+    market: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Nobody sells certificates apart, so who has them bought their energy."""
+    monkeypatch.setattr(certificates, "orders_of", lambda *_, **__: [])
+    run = tmp_path / "run"
+    options = ("--market", market, "--certificates", "granular", "--out", run)
+    ran = call("run", write_scenario(tmp_path), *options, "--json")
+    assert ran.code == 0, ran.err
+    taken, given, own = Exchanged(), Exchanged(), 0
+    for home in HOMES:
+        file = tmp_path / f"{home}.csv"
+        assert call("certificates", "export", home, run, "-o", file).code == 0
+        for row in csv.DictReader(file.read_text().splitlines()):
+            start_s = int(datetime.fromisoformat(row["production_starting_interval"]).timestamp())
+            producer = f"home-{row['device_id'].partition('.')[2]}"
+            count = int(row["bundle_quantity"])
+            if row["trade"]:
+                taken[home, start_s, row["trade"]] += count
+                given[producer, start_s, row["trade"]] += count
+            else:
+                assert producer == home
+                own += count
+    assert own > 0 < taken.total() == given.total()
+    for certified, kind in ((taken, LineKind.PURCHASE), (given, LineKind.SALE)):
+        billed = exchanged(run / "ledger", kind)
+        assert all(count <= billed[key] for key, count in certified.items())
+
+
+def test_a_run_shows_what_premiums_were_paid(tmp_path: Path) -> None:
+    """Half of the plants have no certificates, and the first home pays for others'."""
+    scenario = write_scenario(tmp_path)
+    with scenario.open("a") as file:
+        file.write(PREMIUMS)
+    ran = call("run", scenario, "--out", tmp_path / "run", "--json")
+    assert ran.code == 0, ran.err
+    paid_nano = ran.json["certificates"]["premiums_nano"]
+    assert paid_nano > 0
+    premiums = exchanged(tmp_path / "run" / "ledger", LineKind.PREMIUM, "credit/")
+    paid_wh = sum(energy_wh for (home, *_), energy_wh in premiums.items() if home == "home-0")
+    assert paid_nano == 20_000 * paid_wh
+    assert call("audit", tmp_path / "run").code == 0
+    proof, root = tmp_path / "use.proof", ran.json["ledger"]["record_hash"]
+    assert call("prove", tmp_path / "run", "--use", "home-0", "-o", proof).code == 0
+    said = call("verify", proof, "--root", root).out
+    assert re.search(r"\d+ Wh of pv\.3 \(pv-rooftop\), certificates 0-\d+, trade \d+", said), said
+    report = tmp_path / "run" / "report"
+    assert "paid by members for certificates" in report.with_suffix(".md").read_text()
+    assert "premiums for certificates were paid" in report.with_suffix(".html").read_text()

@@ -1,0 +1,76 @@
+"""The engine `memory` comes to what a ledger comes to, and says that it proves nothing."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+import polars as pl
+import pytest
+from tests.unit.apps.cli.small_run import call, write_scenario
+from tests.unit.simulation.runner.small_day import traced
+from tests.unit.simulation.runner.test_allowance_day import TRADING
+
+import gridpact
+from gridpact.core.errors import InputError
+from gridpact.core.model import RunResult, Scenario
+from gridpact.core.registry import MARKETS
+from gridpact.simulation.reports.export.table_files import TABLES
+from gridpact.simulation.reports.export.tables import frame_of
+from gridpact.simulation.reports.summary import run_json
+
+OF_THE_LEDGER = ("engine", "ledger", "market_state_root", "timings_s")
+
+
+def outcome(result: RunResult) -> dict[str, Any]:
+    """Everything of a run but its ledger and the time it took."""
+    found = run_json(result, None)
+    for name in OF_THE_LEDGER:
+        del found[name]
+    del found["bytes"]["store"]  # type: ignore[attr-defined]
+    return found | {table.name: frame_of(result, table) for table in TABLES}
+
+
+def assert_same(scenario: Scenario | Path, **options: Any) -> None:
+    """Run on both engines and compare all tables and totals."""
+    with gridpact.run(scenario, **options) as stored:
+        wanted = outcome(stored.result)
+    found = outcome(gridpact.run(scenario, engine="memory", **options).result)
+    assert found.keys() == wanted.keys()
+    for name, value in wanted.items():
+        if isinstance(value, pl.DataFrame):
+            assert found[name].equals(value), name
+        else:
+            assert found[name] == value, name
+
+
+@pytest.mark.parametrize("market", MARKETS)
+def test_every_market_comes_to_the_same(market: str, tmp_path: Path) -> None:
+    assert_same(write_scenario(tmp_path), market=market, certificates="granular")
+
+
+def test_so_do_sealed_orders_carbon_and_allowances_of_two_days(tmp_path: Path) -> None:
+    scenario = replace(traced(tmp_path), first_day=date(2024, 3, 8), days=2, allowances=TRADING)
+    assert_same(replace(scenario, sealed_deposit_micro=1_000_000))
+
+
+def test_what_needs_a_ledger_is_refused_with_the_remedy(tmp_path: Path) -> None:
+    scenario, out = write_scenario(tmp_path), tmp_path / "out"
+    run = gridpact.run(scenario, engine="memory", out=out)
+    for ask in (run.audit, lambda: run.prove_bill("home-1"), lambda: run.ledger):
+        with pytest.raises(InputError, match=r"keeps no ledger.* such as embedded"):
+            ask()
+    assert "no ledger" in repr(run)
+    assert not (out / "ledger").exists()
+    for command in (("audit", out), ("prove", out, "--bill", "home-1", "-o", tmp_path / "proof")):
+        refused = call(*command)
+        assert refused.code == 2
+        assert "holds no ledger" in refused.err
+        assert "embedded" in refused.err
+    for page in (out / "report.html", out / "report.md"):
+        text = page.read_text(encoding="utf-8")
+        assert "keeps no ledger" in text
+        assert "gridpact prove" not in text
+    assert "gridpact prove" not in (out / "members" / "home-1.html").read_text(encoding="utf-8")

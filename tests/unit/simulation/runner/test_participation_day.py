@@ -1,0 +1,104 @@
+"""Days that are traded through the doors of validators, who say whom their leader waited for.
+
+One engine stands behind all doors; what each validator says is the test's.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+import pytest
+from tests.support.participation_day import DAYS, HOMES, credited, scenario_in, took_part
+
+from gridpact.core.errors import InputError
+from gridpact.core.model import Scenario
+from gridpact.node import EmbeddedEngine, SimulatedKeys, Wallet
+from gridpact.node.rpc import LocalApi, NodeStatus, RemoteEngine
+from gridpact.simulation.runner.genesis import genesis_of
+from gridpact.simulation.runner.trader import DayTrader
+from gridpact.simulation.scenario import load_profiles
+
+COUNTED = "participation_permille = 300"
+
+
+async def trade(
+    scenario: Scenario, folder: Path, waited_for: Mapping[str, Sequence[str]]
+) -> dict[str, int]:
+    """Trade all days; returns what became of the transactions.
+
+    Args:
+        scenario: of the run.
+        folder: for the ledger and the doors.
+        waited_for: what each validator says of every round.
+    """
+    keys = SimulatedKeys(scenario.seed)
+    engine = await EmbeddedEngine.create(folder / "ledger", genesis_of(scenario, keys))
+
+    def status(number: int, name: str) -> NodeStatus:
+        at = engine.application.height
+        root = engine.application.state_map.root
+        return NodeStatus(number, name, "raft", engine.genesis_hash, at, root, root, "", 0, 0)
+
+    doors = []
+    for name, names in waited_for.items():
+        door = LocalApi(
+            engine,
+            lambda number, name=name: status(number, name),
+            lambda _market, _round, names=names: names,
+        )
+        await door.start(folder / f"{name}.sock")
+        doors.append(door)
+    remote = await RemoteEngine.connect([folder / f"{name}.sock" for name in waited_for])
+    try:
+        wallet = Wallet(keys, remote.genesis_hash)
+        trader = DayTrader(remote, scenario, load_profiles(scenario), wallet)
+        await trader.trade()
+        return dict(trader.outbox.verdicts)
+    finally:
+        await remote.close()
+        for door in doors:
+            await door.close()
+        await engine.close()
+
+
+def test_who_is_said_to_have_taken_part_is_credited(tmp_path: Path) -> None:
+    said = {"home-0": (), "home-2": ("home-1", "home-3"), "home-1": (), "home-3": ()}
+    verdicts = asyncio.run(trade(scenario_in(tmp_path, COUNTED), tmp_path, said))
+    reports, part_micro = took_part(tmp_path / "ledger")
+    assert verdicts.keys() == {"ACCEPTED"}
+    assert [(one.number, one.leader) for one in reports] == [
+        (number, "home-2") for number in range(1, DAYS + 1)
+    ]
+    assert part_micro == credited(reports)
+    assert part_micro.keys() == {"home-1", "home-3"}
+
+
+@pytest.mark.parametrize(
+    ("market", "said"),
+    [
+        ("scores = true", ("home-1", "home-3")),
+        ('voting = "scores"', ("home-1", "home-3")),
+        (COUNTED, ()),
+    ],
+)
+def test_nothing_is_reported_where_it_does_not_count_or_nobody_says_so(
+    tmp_path: Path, market: str, said: Sequence[str]
+) -> None:
+    asyncio.run(trade(scenario_in(tmp_path, market), tmp_path, {"home-0": said}))
+    assert took_part(tmp_path / "ledger") == ([], {})
+
+
+def test_members_decide_with_equal_weights_where_taking_part_counts(tmp_path: Path) -> None:
+    genesis = genesis_of(scenario_in(tmp_path, COUNTED), SimulatedKeys(7))
+    assert [(one.party, one.weight) for one in genesis.validators] == [(name, 1) for name in HOMES]
+    assert genesis.voting == "fixed"
+    (market,) = genesis.markets
+    assert market.scores is not None
+    assert market.scores.participation_permille == 300
+
+
+def test_four_members_have_no_choice_of_delegates(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match=r"--validators: .* 4 validators 4 decide; take 5 or more"):
+        genesis_of(scenario_in(tmp_path, 'voting = "delegates"'), SimulatedKeys(7))

@@ -1,0 +1,225 @@
+"""A day on which homes request energy and neighbours offer it, from profiles to the report."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from tests.unit.simulation.runner.small_day import (
+    BATTERY,
+    Village,
+    run,
+    scenario_in,
+    traced,
+    with_feeder,
+)
+
+from gridpact.core.model import (
+    DeferrablePattern,
+    HomePattern,
+    MeteringPolicy,
+    Reporting,
+    RunResult,
+    Scenario,
+    SlotPrices,
+)
+from gridpact.core.model.assets import DailyWindow, FlexibleLoad, Planning
+from gridpact.lab.studies.community.homes import neighbourhood, sydney
+from gridpact.markets.requests.agents import price_expectation
+from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.outcome import RequestOutcome
+from gridpact.markets.requests.settings import Requesting
+from gridpact.node.verification.audit import audit_ledger
+from gridpact.simulation.reports.markdown import write_markdown
+from gridpact.simulation.reports.page.report import write_report
+from gridpact.simulation.reports.summary import run_json
+from gridpact.simulation.reports.totals import accounts_of
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import load_profiles
+
+GATES = 4
+
+
+@pytest.fixture(scope="module")
+def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
+    """Four gates in each slot, a feeder that cannot carry everything, and late readings."""
+    folder = tmp_path_factory.mktemp("requests")
+    scenario = scenario_in(
+        folder,
+        mechanism="requests",
+        gates=GATES,
+        metering=MeteringPolicy(Reporting.METER, late_permille=300),
+    )
+    return run(with_feeder(scenario, folder, ampere=1), folder)
+
+
+def outcome(result: RunResult) -> RequestOutcome:
+    assert isinstance(result.own, RequestOutcome)
+    return result.own
+
+
+def test_nobody_loses_and_some_gain(village: Village) -> None:
+    gains = [account.difference_nano for account in accounts_of(village.result)]
+    assert min(gains) >= 0
+    assert max(gains) > 0
+    assert set(village.result.receipts) == {"ACCEPTED"}
+    assert any(slot.grid is not None and slot.grid.cuts for slot in village.result.slots)
+
+
+def test_gates_add_up_to_what_the_ledger_traded(village: Village) -> None:
+    gates = outcome(village.result).gates
+    states = {slot.slot.start_s: slot.state for slot in village.result.slots}
+    for start_s, state in states.items():
+        accepted = [gate.accepted_wh for gate in gates if gate.slot_start_s == start_s]
+        assert sum(accepted) == state.traded_wh
+        assert len(accepted) <= GATES
+    assert all(gate.accepted_wh <= min(gate.requested_wh, gate.offered_wh) for gate in gates)
+
+
+def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path: Path) -> None:
+    assert audit_ledger(village.ledger).ok
+    write_report(village.result, tmp_path / "report.html")
+    write_markdown(village.result, tmp_path / "report.md")
+    assert "Requests and offers" in (tmp_path / "report.html").read_text(encoding="utf-8")
+    assert "neighbours agreed to serve" in (tmp_path / "report.md").read_text(encoding="utf-8")
+    found = run_json(village.result, None)
+    assert found["groups"]["all"]["members"] == 4
+    assert found["grid_peak"]["power_w"] == max(
+        slot.state.grid_import_wh for slot in village.result.slots
+    )
+    assert len(found["gates"]) == len(outcome(village.result).gates)
+
+
+def test_plants_are_turned_down_for_what_nobody_buys(tmp_path: Path) -> None:
+    """Two homes with sun and one without: at noon there is more than one home needs."""
+    spilled_wh, metered_wh = [], []
+    for spill in (False, True):
+        folder = tmp_path / str(spill)
+        scenario = scenario_in(folder, mechanism="requests", settings=Requesting(spill=spill))
+        result = run(replace(scenario, members=scenario.members[1:]), folder).result
+        spilled_wh.append(sum(slot.spilled_wh for slot in result.slots))
+        metered_wh.append(sum(slot.metered_net_wh for slot in result.slots))
+    assert spilled_wh[0] == 0
+    assert spilled_wh[1] == metered_wh[0] - metered_wh[1] > 0
+
+
+def triple_the_sun(path: Path) -> None:
+    header, *rows = [line.split(",") for line in path.read_text(encoding="utf-8").splitlines()]
+    scaled = [
+        [
+            str(3 * int(cell)) if name.startswith("pv") else cell
+            for name, cell in zip(header, row, strict=True)
+        ]
+        for row in rows
+    ]
+    path.write_text("\n".join(map(",".join, [header, *scaled])) + "\n", encoding="utf-8")
+
+
+def test_batteries_sell_at_night_what_their_homes_can_spare(tmp_path: Path) -> None:
+    """Two homes have a battery that is full at midnight, and more sun at noon than fits into it."""
+    sold_wh = {}
+    for planning in (Planning.SELF_CONSUMPTION, Planning.OPTIMISED):
+        full = replace(BATTERY, stored_initial_wh=BATTERY.stored_max_wh)
+        home = HomePattern(planning=planning, battery=full)
+        scenario = scenario_in(tmp_path / planning.name, mechanism="requests")
+        members = tuple(
+            replace(member, home=home) if row % 2 else member
+            for row, member in enumerate(scenario.members)
+        )
+        triple_the_sun(tmp_path / planning.name / "homes.csv")
+        result = run(replace(scenario, members=members), tmp_path / planning.name).result
+        sold_wh[planning] = sum(slot.traded_wh for slot in result.slots[:6])
+        assert min(account.difference_nano for account in accounts_of(result)) >= 0
+    assert sold_wh[Planning.SELF_CONSUMPTION] == 0
+    assert sold_wh[Planning.OPTIMISED] > 500
+
+
+def test_homes_shift_and_bend_loads_in_this_market_too(tmp_path: Path) -> None:
+    """Consumers with a load that bends at a disutility, generators with energy that can wait."""
+    heat = FlexibleLoad("heat", 100, 300, 400, 1_000_000)
+    at_noon = DailyWindow(frozenset(range(7)), 8 * 60, 16 * 60)
+    washer = DeferrablePattern(
+        name="washer", energy_wh=800, power_w=800, interruptible=False, window=at_noon
+    )
+    homes = (
+        HomePattern(planning=Planning.SELF_CONSUMPTION, flexible=(heat,)),
+        HomePattern(planning=Planning.SELF_CONSUMPTION, deferrable=(washer,)),
+    )
+    scenario = scenario_in(tmp_path, mechanism="requests")
+    members = tuple(
+        replace(member, home=homes[row % 2]) for row, member in enumerate(scenario.members)
+    )
+    result = run(replace(scenario, members=members), tmp_path).result
+    used = {home.participant_id: (home.flexible_wh, home.deferrable_wh) for home in result.homes}
+    assert used["home-1"] == used["home-3"] == (0, 800)
+    assert 2_400 <= used["home-0"][0] < 7_200
+    assert min(account.difference_nano for account in accounts_of(result)) >= 0
+
+
+def test_batteries_and_carbon_go_with_requests(tmp_path: Path) -> None:
+    result = run(replace(traced(tmp_path), mechanism="requests"), tmp_path).result
+    assert result.carbon is not None
+    assert (result.carbon.residual_ug, result.energy_residual_wh) == (0, 0)
+
+
+@pytest.mark.parametrize(("gates", "percent"), [(1, 100), (4, 41), (12, 16)])
+def test_members_request_all_they_need_at_gates_of_their_own(gates: int, percent: int) -> None:
+    members = [Turns(7, f"home-{number}", gates) for number in range(200)]
+    together = [0] * gates
+    for slot in range(20):
+        need_wh = 501 + slot
+        for member in members:
+            parts = [member.part_wh(gate, need_wh) for gate in range(gates)]
+            assert sum(parts) == need_wh
+            for gate, part in enumerate(parts):
+                together[gate] += part > 0
+    assert round(100 * max(together) / (20 * len(members))) == percent
+
+
+def street_with_boilers(*, trading: bool) -> Scenario:
+    """Thirty homes, half of them with sun and a battery, that heat water at any time of the day."""
+    street = neighbourhood(sydney(), 30, 15, 1, trading=trading)
+    boiler = DeferrablePattern(
+        name="boiler",
+        energy_wh=4_000,
+        power_w=2_400,
+        interruptible=True,
+        window=DailyWindow(frozenset(range(7)), 0, 24 * 60),
+    )
+    usual = HomePattern(planning=Planning.SELF_CONSUMPTION)
+    members = tuple(
+        replace(member, home=replace(member.home or usual, deferrable=(boiler,)))
+        for member in street.members
+    )
+    fee = 50_000 if trading else 400_000
+    prices = [
+        SlotPrices(380_000 if hour in range(17, 20) else 320_000, 80_000, fee) for hour in range(24)
+    ]
+    profiles = replace(load_profiles(street), prices=tuple(prices))
+    return replace(street, members=members, profiles=profiles)
+
+
+def test_energy_that_can_wait_is_requested_where_neighbours_have_most_to_spare(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The figures of `docs/requests.md`: what a day costs all homes.
+
+    A request that nobody serves costs the tariff, so no home waits for a slot with a higher one.
+    """
+
+    def paid_nano(*, trading: bool = True) -> list[int]:
+        result = run_scenario(street_with_boilers(trading=trading), Path(), engine="memory")
+        return [-one.total_nano for one in accounts_of(result)]
+
+    alone, waiting = paid_nano(trading=False), paid_nano()
+    monkeypatch.setattr(
+        price_expectation, "PLENTY_PERCENT", 1_000
+    )  # never reached: the tariff decides
+    by_tariff = paid_nano()
+    assert all(pays <= before for pays, before in zip(waiting, alone, strict=True))
+    assert [round(sum(each) / 1e9, 1) for each in (alone, by_tariff, waiting)] == [
+        119.7,
+        101.1,
+        92.4,
+    ]

@@ -1,0 +1,81 @@
+"""Goal: files of other registers are read as people save them; what cannot be read is named."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+import pytest
+from tests.unit.simulation.scenario.test_certificate_files import ROW
+
+from gridpact.core.errors import InputError
+from gridpact.simulation.scenario.certificate_files import FORMS, certificates_csv
+from gridpact.simulation.scenario.external_certificates import CertifiedPeriod, read_certified
+
+VIENNA = ZoneInfo("Europe/Vienna")
+HEAD = "installation,production_start,production_end\n"
+NOON = "2024-03-09T12:00Z,2024-03-09T13:00Z\n"
+
+
+def written(folder: Path, data: str | bytes) -> Path:
+    file = folder / "theirs.csv"
+    file.write_bytes(data.encode() if isinstance(data, str) else data)
+    return file
+
+
+def seconds(text: str) -> int:
+    return int(datetime.fromisoformat(text).replace(tzinfo=UTC).timestamp())
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_what_export_writes_is_read_again(form: str, tmp_path: Path) -> None:
+    file = written(tmp_path, certificates_csv([ROW], form))
+    assert read_certified(file, None) == [CertifiedPeriod("roof", ROW.start_s, ROW.end_s, False)]
+
+
+def test_a_file_as_a_spreadsheet_saves_it(tmp_path: Path) -> None:
+    """Title, empty rows, semicolons, code page 1252, local days: March began at 23:00 UTC."""
+    text = (
+        "Herkunftsnachweise für März;;;\n;;;\n"
+        "Installation;Production start;Production end;Status\n"
+        "ROOF;01.03.2024;31.03.2024;aktiv\n;;;\n"
+        "roof;01.04.2024;30.04.2024;withdrawn\n"
+        "mill;28.03.2024 00:00;28.03.2024 24:00;aktiv\n"
+    )
+    march = seconds("2024-02-29T23:00"), seconds("2024-03-31T22:00")
+    a_day = seconds("2024-03-27T23:00"), seconds("2024-03-28T23:00")
+    assert read_certified(written(tmp_path, text.encode("cp1252")), VIENNA) == [
+        CertifiedPeriod("roof", *march, official=True),
+        CertifiedPeriod("mill", *a_day, official=True),
+    ]
+
+
+def test_an_hour_that_clocks_show_twice_is_all_of_it(tmp_path: Path) -> None:
+    file = written(tmp_path, HEAD + "roof,2024-10-27 02:00,2024-10-27 02:30\n")
+    (found,) = read_certified(file, VIENNA)
+    assert (found.start_s, found.end_s) == (
+        seconds("2024-10-27T00:00"),
+        seconds("2024-10-27T01:30"),
+    )
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("a,b\n1,2\n", r"theirs.csv: its columns are 'a, b'; needed are device_id, .*rename"),
+        (HEAD + "roof," + NOON + "roof,soon,x\n", r"csv:3: production_start 'soon' is no time"),
+        (HEAD + "roof,2024-03-09 12:00,2024-03-09T13:00Z\n", "'2024-03-09 12:00' has no time zone"),
+        (HEAD + "roof,2024-03-09T13:00Z,2024-03-09T12:00Z\n", "not after its start"),
+        (HEAD + "," + NOON, "installation is empty; write the device's id"),
+        (HEAD + "roof\n", "csv:2: has 1 fields, the header has 3"),
+        (
+            HEAD + "roof," + NOON + "roof,5/6/2024,5/6/2024\n",
+            r"csv:3: production_start '5/6/2024' can have the day or",
+        ),
+        ("", "has no header"),
+    ],
+)
+def test_bad_files_are_refused_by_name(text: str, said: str, tmp_path: Path) -> None:
+    with pytest.raises(InputError, match=said):
+        read_certified(written(tmp_path, text), None)

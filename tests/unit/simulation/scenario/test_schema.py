@@ -1,0 +1,131 @@
+"""Goal: the schema that editors use says what the reader of scenarios does, key by key.
+
+Method: the reader is watched while it reads scenarios that give every key; each of its questions
+is held against the schema, and the schema has no key that was not asked for.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import tomllib
+from importlib import resources
+from pathlib import Path
+from typing import Any
+
+import pytest
+from tests.unit.apps.cli.small_run import SCENARIO as SMALL
+from tests.unit.apps.cli.small_run import call
+from tests.unit.simulation.scenario.every_key import SCENARIOS, Ask, asks
+from tests.unit.simulation.scenario.json_schema import violations
+
+from gridpact.energy.tables.toml_table import MICRO, NAME_PATTERN, short_name
+
+ROOT = Path(__file__).resolve().parents[4]
+SCHEMA = json.loads(
+    resources.files("gridpact").joinpath("data", "scenario.schema.json").read_text("utf-8")
+)
+OWN_NAMES = ("market.shares.", "market.participation_percent.", "market.priority.")
+"""Tables whose keys are participants."""
+
+
+def keys_of(schema: dict[str, Any], prefix: str = "") -> dict[str, dict[str, Any]]:
+    """All keys of the schema by their dotted names."""
+    found = {}
+    for key, value in schema.get("properties", {}).items():
+        found[prefix + key] = value
+        found |= keys_of(value.get("items", value), f"{prefix}{key}.")
+    return found
+
+
+KEYS = keys_of(SCHEMA)
+
+
+@pytest.fixture(scope="module")
+def asked(tmp_path_factory: pytest.TempPathFactory) -> list[Ask]:
+    found = asks(tmp_path_factory.mktemp("scenarios"))
+    return [ask for ask in found if not ask.path.startswith(OWN_NAMES)]
+
+
+def test_the_schema_allows_what_the_reader_does(asked: list[Ask]) -> None:
+    for ask in asked:
+        held = KEYS[ask.path]
+        if ask.path == "version":
+            assert held["const"] == 1
+        elif ask.kind == "integer":
+            assert (held["type"], held["minimum"], held["maximum"]) == ("integer", *ask.allowed), (
+                ask
+            )
+            short = short_name(ask.path)
+            if short:
+                money = KEYS[short]
+                micro = [round(MICRO * money[end]) for end in ("minimum", "maximum")]
+                assert (money["type"], *micro) == ("number", *ask.allowed), ask
+        elif ask.kind == "real":
+            assert (held["type"], held["minimum"], held["maximum"]) == ("number", *ask.allowed), ask
+        elif ask.kind == "choice":
+            assert held["enum"] == list(ask.allowed), ask
+        elif ask.kind == "name":
+            assert held["pattern"] == f"^{NAME_PATTERN.pattern}$", ask
+        elif ask.kind == "texts":
+            assert [each["type"] for each in held["anyOf"]] == ["string", "array"], ask
+        elif ask.kind == "day":
+            assert held["format"] == "date", ask
+        elif ask.kind != "text":
+            kinds = {"boolean": "boolean", "table": "object", "tables": "array"}
+            assert held["type"] == kinds[ask.kind], ask
+
+
+def test_the_schema_has_no_key_that_nobody_reads(asked: list[Ask]) -> None:
+    read = {ask.path for ask in asked}
+    assert set(KEYS) == read | {short_name(path) for path in read} - {""}
+
+
+def test_every_key_is_documented() -> None:
+    pages = [
+        (ROOT / "docs" / name).read_text("utf-8")
+        for name in ("scenario.md", "sharing.md", "bilateral.md", "requests.md")
+    ]
+    words = set(re.findall(r"[a-z0-9_]+", " ".join(pages)))
+    short = {short_name(path) for path in KEYS}
+    names = {path.rpartition(".")[2] for path in KEYS if path not in short}
+    assert names <= words
+
+
+def test_examples_are_valid() -> None:
+    files = [
+        *(ROOT / "src" / "gridpact" / "data").rglob("*.toml"),
+        *(ROOT / "examples").rglob("*.toml"),
+    ]
+    scenarios = [path for path in files if path.name not in {"meter.toml", "pyproject.toml"}]
+    texts = (
+        {path.name: path.read_text("utf-8") for path in scenarios} | SCENARIOS | {"small": SMALL}
+    )
+    blocks = re.findall(
+        r"```toml\n(.*?)```", (ROOT / "docs" / "scenario.md").read_text("utf-8"), re.DOTALL
+    )
+    texts |= {f"block {number}": text for number, text in enumerate(blocks) if "version" in text}
+    assert len(texts) >= len(SCENARIOS) + 4
+    for name, text in texts.items():
+        assert list(violations(tomllib.loads(text), SCHEMA)) == [], name
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong", "found"),
+    [
+        ('unit = "wh"', 'units = "wh"', ".profiles: units is not known"),
+        ('unit = "wh"', 'unit = "mwh"', ".profiles.unit: 'mwh'"),
+        ("season_days = 2", "season_days = 2.5", ".agents.season_days: 2.5"),
+        ("seed = 7", "seed = -7", ".seed: -7 is out of range"),
+        ('name = "small"\n', "", ": lacks name"),
+        ('"EUR"', '"euro"', ".currency: 'euro' has another form"),
+    ],
+)
+def test_mistakes_are_found(right: str, wrong: str, found: str) -> None:
+    text = SMALL.replace(right, wrong)
+    assert text != SMALL
+    assert list(violations(tomllib.loads(text), SCHEMA)) == [found]
+
+
+def test_the_command_prints_it() -> None:
+    assert call("schema").json == SCHEMA

@@ -1,0 +1,486 @@
+"""Goal: `init` gives each member its own meter and the right direction, or asks.
+
+Method: the smallest files for each mistake, as portals and meters write them; what a member took
+and fed in is compared with what the file holds.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import pytest
+from tests.support.exchange_report import GIVEN, SURPLUS_PART, TAKEN, TAKEN_PART, write_report
+
+from gridpact.core.errors import InputError
+from gridpact.core.model import LongColumns
+from gridpact.energy.metering.readings import long_readings
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.toml_file import read_toml
+from gridpact.simulation.scenario import load_scenario
+from gridpact.simulation.scenario.survey import Survey, survey
+
+HOURS = 48
+
+
+def home(hour: int) -> float:
+    """A load in kWh that differs from hour to hour."""
+    return 0.2 + hour * 7 % 11 / 10
+
+
+def small(hour: int) -> float:
+    return 0.05 + hour * 5 % 7 / 100
+
+
+def sun(hour: int) -> float:
+    """What a roof feeds in."""
+    return max(0, 6 - abs(hour % 24 - 12)) / 4
+
+
+def nothing(hour: int) -> str:
+    """A register that the meter does not have."""
+    return ""
+
+
+def write(
+    folder: Path,
+    name: str,
+    columns: dict[str, Callable[[int], object]],
+    *,
+    hours: Sequence[int] = range(HOURS),
+    above: str = "",
+) -> Path:
+    """A file with a row for each hour from 1 June 2025 on."""
+    rows = [
+        ";".join(
+            [
+                f"2025-06-{1 + hour // 24:02d} {hour % 24:02d}:00",
+                *(
+                    str(value if isinstance(value := of(hour), str) else f"{value:.3f}")
+                    for of in columns.values()
+                ),
+            ]
+        )
+        for hour in hours
+    ]
+    path = folder / name
+    path.write_text("\n".join([*([above] if above else []), ";".join(["time", *columns]), *rows]))
+    return path
+
+
+def look(folder: Path, *files: Path, **keys: str) -> Survey:
+    return survey(files, folder / "new", "Europe/Vienna", keys)
+
+
+def sums(found: Survey) -> dict[str, tuple[str, str]]:
+    """What each member took and fed in, as it is printed."""
+    lines = [
+        re.fullmatch(r"(\S+): (?:took|used) (.+), (?:fed in|generated) (.+)", line)
+        for line in found.findings
+    ]
+    return {line[1]: (line[2], line[3]) for line in lines if line}
+
+
+def kwh(*curves: Callable[[int], float]) -> str:
+    wh = sum(round(1000 * curve(hour)) for hour in range(HOURS) for curve in curves)
+    return f"{wh / 1000:.1f} kWh"
+
+
+def test_each_home_has_its_own_file(tmp_path: Path) -> None:
+    """Only one home feeds in, so that the files have different columns."""
+    files = [
+        write(tmp_path, "ada.csv", {"import_kwh": home}),
+        write(tmp_path, "maier.csv", {"import_kwh": small, "export_kwh": sun}),
+        write(tmp_path, "wagner.csv", {"import_kwh": lambda hour: 2 * home(hour)}),
+    ]
+    found = look(tmp_path, *files)
+    assert sums(found) == {
+        "ada": (kwh(home), "nothing"),
+        "maier": (kwh(small), kwh(sun)),
+        "wagner": (kwh(home, home), "nothing"),
+    }
+    assert "duplicates" not in found.scenario
+
+
+def test_an_empty_column_does_not_join_homes(tmp_path: Path) -> None:
+    columns = ("Consumo_kWh", "Energia_vertida_kWh")
+    files = [
+        write(tmp_path, "ada.csv", dict(zip(columns, (home, nothing), strict=True))),
+        write(tmp_path, "ben.csv", dict(zip(columns, (small, sun), strict=True))),
+    ]
+    assert sums(look(tmp_path, *files)) == {
+        "ada": (kwh(home), "nothing"),
+        "ben": (kwh(small), kwh(sun)),
+    }
+
+
+@pytest.mark.parametrize("cell", ["", "-", "NaN"])
+@pytest.mark.parametrize("empty", [72, 96, 120])
+def test_a_column_counts_that_is_empty_in_the_first_rows(
+    tmp_path: Path, empty: int, cell: str
+) -> None:
+    """A file has a row for each hour of six days; Lea joins on one of them."""
+
+    def late(hour: int) -> str:
+        return f"{small(hour):.3f}" if hour >= empty else cell
+
+    columns = {"Ada kWh": home, "Lea kWh": late, "Ben kWh": nothing}
+    found = look(tmp_path, write(tmp_path, "all.csv", columns, hours=range(144)), gaps="leave")
+    wh = sum(round(1000 * small(hour)) for hour in range(empty, 144))
+    assert sums(found)["lea"] == (f"{wh / 1000:.1f} kWh", "nothing")
+    assert sorted(sums(found)) == ["ada", "lea"]
+
+
+@pytest.mark.parametrize("days", [1, 6])
+def test_a_file_without_the_time_of_day_is_refused(tmp_path: Path, days: int) -> None:
+    path = write(tmp_path, "all.csv", {"Ada kWh": home, "Ben kWh": small}, hours=range(24 * days))
+    path.write_text(re.sub(r" \d\d:00;", ";", path.read_text()))
+    with pytest.raises(InputError, match="no column tells their time of day; add it"):
+        look(tmp_path, path)
+
+
+@pytest.mark.parametrize(
+    ("taken", "given"),
+    [
+        ("1-0:1.8.0 kWh", "1-0:2.8.0 kWh"),
+        ("1.29.0", "2.29.0"),
+        ("A+", "A-"),
+        ("Bezug", "Abgabe"),
+        ("Entnahme", "Einspeisung"),
+        ("Afname", "Teruglevering"),
+        ("prelievo", "immissione"),
+        ("taken", "fed in"),
+        ("Consommation", "Production"),
+    ],
+)
+def test_pairs_of_columns_are_one_home(tmp_path: Path, taken: str, given: str) -> None:
+    file = write(tmp_path, "maier.csv", {taken: home, given: sun})
+    assert sums(look(tmp_path, file)) == {"maier": (kwh(home), kwh(sun))}
+
+
+def test_lines_above_the_header_tell_the_direction(tmp_path: Path) -> None:
+    files = [
+        write(tmp_path, f"maier_{end}.csv", {"Valeur kWh": curve}, above=f"Energie active {word}")
+        for end, curve, word in (("conso", home, "soutirée"), ("prod", sun, "injectée"))
+    ]
+    assert sums(look(tmp_path, *files)) == {"maier": (kwh(home), kwh(sun))}
+
+
+def test_only_who_feeds_in_is_asked_what_generates(tmp_path: Path) -> None:
+    files = [
+        write(tmp_path, "ada.csv", {"Bezug": home, "Einspeisung": lambda _: 0}),
+        write(tmp_path, "ben.csv", {"Bezug": small, "Einspeisung": home}),
+    ]
+    ada, ben = look(tmp_path, *files).scenario.split("[[participant]]")[1:]
+    assert "technology" not in ada
+    assert "# technology = " in ben
+
+
+def test_sun_that_nobody_feeds_in_is_asked_about(tmp_path: Path) -> None:
+    files = [
+        write(tmp_path, "maier.csv", {"kWh": home}),
+        write(tmp_path, "maier-b.csv", {"kWh": sun}),
+    ]
+    found = "\n".join(look(tmp_path, *files).findings)
+    assert (
+        'Nobody feeds in. Is maier-b what a plant fed in? Then write export = "maier-b/kWh"'
+        in found
+    )
+
+
+def test_a_file_that_was_saved_twice_counts_once(tmp_path: Path) -> None:
+    write(tmp_path, "huber.csv", {"kWh": home})
+    write(tmp_path, "huber (1).csv", {"kWh": home})
+    write(tmp_path, "wagner.csv", {"kWh": small})
+    found = look(tmp_path, *sorted(tmp_path.glob("*.csv")))
+    assert "huber (1).csv has the same readings as huber.csv: left out" in found.findings
+    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    both = {"huber kWh": home, "wagner kWh": small}
+    files = [write(tmp_path, name, both) for name in ("juni.csv", "juni - Kopie.csv")]
+    assert sums(look(tmp_path, *files)) == sums(found)
+
+
+def test_the_same_readings_under_another_name_are_asked_about(tmp_path: Path) -> None:
+    files = [write(tmp_path, name, {"kWh": home}) for name in ("ada.csv", "ben.csv")]
+    found = look(tmp_path, *files)
+    assert sums(found).keys() == {"ada", "ben"}
+    assert "is it one home twice?" in "\n".join(found.findings)
+
+
+def test_downloads_that_overlap_are_one_table(tmp_path: Path) -> None:
+    columns = {"huber kWh": home, "wagner kWh": small}
+    files = [
+        write(tmp_path, "part1.csv", columns, hours=range(30)),
+        write(tmp_path, "part2.csv", columns, hours=range(20, HOURS)),
+    ]
+    found = look(tmp_path, *files)
+    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+
+
+def register(
+    start: float, *curves: Callable[[int], float], reset: int = -1
+) -> Callable[[int], float]:
+    """What a meter shows that was replaced at an hour."""
+
+    def shown(hour: int) -> float:
+        first = reset if 0 <= reset <= hour else 0
+        counted = sum(curve(past) for past in range(first, hour) for curve in curves)
+        return counted + (0 if first else start)
+
+    return shown
+
+
+def test_tariffs_are_added_up_in_each_of_several_files(tmp_path: Path) -> None:
+    hours = range(HOURS + 1)
+    files = [
+        write(
+            tmp_path,
+            f"{name}.csv",
+            {
+                "Import T1 kWh": register(100, day),
+                "Import T2 kWh": register(900, home),
+                "L1 max W": sun,
+            },
+            hours=hours,
+        )
+        for name, day in (("ada", small), ("ben", home))
+    ]
+    found = look(tmp_path, *files)
+    assert sums(found) == {
+        "ada": (kwh(small, home), "nothing"),
+        "ben": (kwh(home, home), "nothing"),
+    }
+    assert any(line.startswith("I chose: values = total, because") for line in found.findings)
+
+
+def test_a_register_that_was_reset_is_asked_about(tmp_path: Path) -> None:
+    file = write(
+        tmp_path,
+        "huber.csv",
+        {"Import kWh": register(8000, home, reset=30)},
+        hours=range(HOURS + 1),
+    )
+    with pytest.raises(
+        InputError, match=r"reset at 2025-06-02 06:00 \(meter replaced\?\): add --set values=total"
+    ):
+        look(tmp_path, file)
+    found = look(tmp_path, file, values="total")
+    known = sum(round(home(hour), 3) for hour in range(HOURS) if hour != 29)
+    assert sums(found) == {"huber": (f"{known:.1f} kWh", "nothing")}
+    assert "begins anew at 2025-06-02 06:00 (meter replaced?)" in "\n".join(found.findings)
+
+
+def test_registers_of_two_tariffs_are_one_home_also_when_one_stands_still(tmp_path: Path) -> None:
+    def register(hour: int) -> float:
+        return 1000 + sum(home(earlier) for earlier in range(hour))
+
+    def given(hour: int) -> float:
+        return 2000 + sum(sun(earlier) for earlier in range(hour))
+
+    def still(hour: int) -> float:
+        return 700.0 + 0 * hour
+
+    columns = {
+        "electricity_low": still,
+        "electricity_high": register,
+        "returned_low": still,
+        "returned_high": given,
+    }
+    file = write(tmp_path, "huber.csv", columns)
+    ((took, gave),) = sums(look(tmp_path, file, unit="kwh")).values()
+    assert float(took.split()[0]) == pytest.approx(sum(map(home, range(24))), abs=0.1)
+    assert float(gave.split()[0]) == pytest.approx(sum(map(sun, range(24))), abs=0.1)
+
+
+def test_a_row_for_each_register_of_which_one_counts_by_day_and_one_by_night(
+    tmp_path: Path,
+) -> None:
+    """Also the end of each interval is in the file, and is no name of a meter."""
+    rows = ["from;to;ean;register;volume;unit"]
+    for hour in range(HOURS):
+        start, end = (f"0{1 + at // 24}-06-2025 {at % 24:02}:00" for at in (hour, hour + 1))
+        tariff = "Dag" if 7 <= hour % 24 < 22 else "Nacht"
+        for register, energy in (("Afname", home(hour)), ("Injectie", sun(hour))):
+            number = f"{energy:.3f}".replace(".", ",")
+            rows.append(f"{start};{end};541448860012345678;{register} {tariff};{number};kWh")
+    (tmp_path / "huber.csv").write_text("\n".join(rows))
+    found = look(tmp_path, tmp_path / "huber.csv")
+    assert sums(found) == {"huber": (kwh(home), kwh(sun))}
+    assert 'import = ["Afname Dag", "Afname Nacht"]' in found.scenario
+
+
+def test_registers_that_take_turns_are_not_joined_where_one_is_somebody_elses(
+    tmp_path: Path,
+) -> None:
+    rows = [f"2025-06-0{day} {hour:02}:00,{'_ab'[day]},1" for day in (1, 2) for hour in range(24)]
+    (tmp_path / "long.csv").write_text("\n".join(["time,meter,kwh", *rows]))
+    table = open_table(tmp_path / "long.csv")
+    columns = LongColumns(meter="meter", values=(("", "kwh"),), quality="")
+    together, alone = "a + b", "a"
+    for series, meters in (((together,), 1), ((together, alone), 2)):
+        complaints = Complaints("long.csv", table.place)
+        found, _ = long_readings(table, "time", columns, series, complaints)
+        assert len(set(found.meters.tolist())) == meters
+
+
+def test_kwh_under_a_heading_of_wh_are_asked_about(tmp_path: Path) -> None:
+    columns = {"huber Wh": home, "wagner Wh": small, "maier Wh": lambda hour: 4 * home(hour)}
+    file = write(tmp_path, "meters.csv", columns)  # the most in both days is 134 Wh
+    with pytest.raises(InputError) as caught:
+        look(tmp_path, file)
+    assert f"add --set unit=kwh, which makes it: huber: took {kwh(home)}" in str(caught.value)
+    assert sums(look(tmp_path, file, unit="kwh"))["huber"][0] == kwh(home)
+
+
+def test_a_row_for_each_day_is_named(tmp_path: Path) -> None:
+    file = tmp_path / "days.csv"
+    clocks = [f"{hour:02}:00-{hour:02}:59" for hour in range(24)]
+    file.write_text(";".join(["Giorno", *clocks]) + "\n01/06/2025" + ";0,2" * 24 + "\n")
+    with pytest.raises(InputError, match="has a row for each day"):
+        look(tmp_path, file)
+
+
+def test_readings_at_odd_times_are_named(tmp_path: Path) -> None:
+    file = tmp_path / "states.csv"
+    file.write_text(
+        "last_changed,state\n2025-06-01 00:00:07,1\n2025-06-01 00:15:44,2\n2025-06-01 00:31:21,3\n"
+    )
+    with pytest.raises(InputError, match="has readings at odd times, most of them 937 s apart"):
+        look(tmp_path, file)
+
+
+def test_gaps_are_asked_about(tmp_path: Path) -> None:
+    file = write(tmp_path, "a.csv", {"kWh": home}, hours=[h for h in range(HOURS) if h != 30])
+    with pytest.raises(InputError, match="add --set gaps=substitute"):
+        look(tmp_path, file)
+    assert sums(look(tmp_path, file, gaps="substitute"))
+
+
+def test_who_lacks_the_first_hour_did_not_join_later(tmp_path: Path) -> None:
+    files = [
+        write(tmp_path, "ada.csv", {"kWh": home}),
+        write(tmp_path, "ben.csv", {"kWh": small}, hours=range(1, HOURS)),
+    ]
+    with pytest.raises(InputError, match=r"from 2025-06-01 00:00 .*add --set gaps=substitute"):
+        look(tmp_path, *files)
+
+
+def test_every_day_of_the_files_is_billed(tmp_path: Path) -> None:
+    found = look(tmp_path, write(tmp_path, "a.csv", {"kWh": home}, hours=range(24)))
+    (tmp_path / "new").mkdir()
+    path = tmp_path / "new" / "scenario.toml"
+    path.write_text(found.scenario)
+    scenario = load_scenario(path)
+    assert (scenario.mechanism, str(scenario.first_day), scenario.days) == (
+        "sharing",
+        "2025-06-01",
+        1,
+    )
+    assert read_toml(path)["participant"] == [{"id": "a", "load": "kWh"}]
+
+
+def test_files_of_months_and_of_a_new_meter_go_on(tmp_path: Path) -> None:
+    for names in (("huber_mai.csv", "huber_juni.csv"), ("huber-alt.csv", "huber-neu.csv")):
+        files = [
+            write(tmp_path, name, {"kWh": home}, hours=hours)
+            for name, hours in zip(names, (range(24), range(24, HOURS)), strict=True)
+        ]
+        found = look(tmp_path, *files)
+        assert sums(found) == {"huber": (kwh(home), "nothing")}
+        joined = "huber-neu.csv goes on after huber-alt.csv: I took both for one home"
+        assert (joined in found.findings) == (names[0] == "huber-alt.csv")
+
+
+def test_who_begins_where_another_one_ends_is_asked_about(tmp_path: Path) -> None:
+    spans = {"huber": range(144), "steiner-alt": range(72), "steiner-neu": range(72, 144)}
+    rows = [
+        f"{meter};2025-06-{1 + hour // 24:02d} {hour % 24:02d}:00;{home(hour):.3f}"
+        for meter, hours in spans.items()
+        for hour in hours
+    ]
+    (tmp_path / "long.csv").write_text("\n".join(["meter;time;kWh", *rows]))
+    found = look(tmp_path, tmp_path / "long.csv")
+    assert "steiner-neu begins where steiner-alt ends. Same home?" in "\n".join(found.findings)
+    assert "to = 2025-06-03" in found.scenario
+    assert "from = 2025-06-04" in found.scenario
+
+
+def test_the_report_of_the_austrian_portal_is_read(tmp_path: Path) -> None:
+    """Several rows name a column, and each meter has its shares of the community's energy too."""
+    header = [
+        "MeteringpointID;AT1;AT1;AT2;AT2",
+        "Name;ada;ada;ada;ada",
+        "Energy direction;CONSUMPTION;CONSUMPTION;GENERATION;GENERATION",
+        "Period start;" + ";".join(["01.06.2025 00:00:00"] * 4),
+        (
+            "Metercode;Gesamtverbrauch lt. Messung (bei Teilnahme gem. Erzeugung) [KWH];"
+            "Anteil gemeinschaftliche Erzeugung [KWH];Gesamte gemeinschaftliche Erzeugung [KWH];"
+            "Gesamt/Überschusserzeugung, Gemeinschaftsüberschuss [KWH]"
+        ),
+    ]
+    rows = []
+    for hour in range(HOURS):
+        cells = ";".join(f"{value:.3f}" for value in (home(hour), 0.1, sun(hour), 0.2))
+        day, clock = 1 + hour // 24, hour % 24
+        rows.append(f"{day:02d}.06.2025 {clock:02d}:00:00;{cells.replace('.', ',')}")
+    (tmp_path / "report.csv").write_text("\n".join([*header, *rows]))
+    assert sums(look(tmp_path, tmp_path / "report.csv")) == {"ada": (kwh(home), kwh(sun))}
+
+
+def test_the_workbook_of_the_portal_has_more_than_energies(tmp_path: Path) -> None:
+    """An overview with dates comes first; sums, qualities and totals stand around the energies."""
+    columns = {
+        ("AT1", "ada", TAKEN): [home(hour) for hour in range(HOURS)],
+        ("AT1", "ada", TAKEN_PART): [home(hour) for hour in range(HOURS)],
+        ("AT2", "ben", TAKEN): [small(hour) for hour in range(HOURS)],
+        ("AT3", "ada", GIVEN): [sun(hour) for hour in range(HOURS)],
+        ("AT3", "ada", SURPLUS_PART): [sun(hour) / 2 for hour in range(HOURS)],
+    }
+    path = write_report(tmp_path / "report.xlsx", columns, minutes=60)
+    assert sums(look(tmp_path, path)) == {
+        "ada": (kwh(home), kwh(sun)),
+        "ben": (kwh(small), "nothing"),
+    }
+
+
+def test_files_called_by_long_numbers_are_told_apart(tmp_path: Path) -> None:
+    """Portals put a word, dates and the number of the metering point into the name."""
+    names = [f"VIERTELSTUNDENWERTE-20250601-20250602-AT{end:031}" for end in (7, 8)]
+    one, other = (
+        write(tmp_path, f"{name}.csv", {"kWh": of})
+        for name, of in zip(names, (home, small), strict=True)
+    )
+    assert sums(look(tmp_path, one, other)) == {
+        "viertelstundenwerte-a-00000000000007": (kwh(home), "nothing"),
+        "viertelstundenwerte-a-00000000000008": (kwh(small), "nothing"),
+    }
+
+
+def test_energy_that_two_columns_hold_counts_once(tmp_path: Path) -> None:
+    """Portals add a sum of all meters, or the register beside the energy of each interval."""
+    columns = {"huber kWh": home, "wagner kWh": small, "Summe kWh": lambda h: home(h) + small(h)}
+    found = look(tmp_path, write(tmp_path, "juni.csv", columns))
+    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    assert "juni.csv: 'Summe kWh' is the sum of other columns: left out" in found.findings
+    shown = {"Zählerstand kWh": register(8000, home), "Verbrauch kWh": home}
+    found = look(tmp_path, write(tmp_path, "huber.csv", shown))
+    assert sums(found) == {"huber": (kwh(home), "nothing")}
+
+
+def test_a_corrected_file_is_asked_about(tmp_path: Path) -> None:
+    files = [
+        write(tmp_path, "ada.csv", {"kWh": home}),
+        write(tmp_path, "ada-new.csv", {"kWh": lambda hour: 9 if hour == 40 else home(hour)}),
+    ]
+    with pytest.raises(InputError, match=r"other values than in ada.csv at 1 of 48 common times"):
+        look(tmp_path, *files)
+
+
+def test_a_last_day_without_its_last_reading_is_named(tmp_path: Path) -> None:
+    file = write(tmp_path, "huber.csv", {"kWh": register(8000, home)})
+    found = look(tmp_path, file)
+    assert "days = 1" in found.scenario
+    assert "The last day is left out" in "\n".join(found.findings)
+    assert "days = 2" in look(tmp_path, file, gaps="substitute").scenario
