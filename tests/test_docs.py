@@ -103,6 +103,11 @@ def test_sending_a_transaction(
     assert capsys.readouterr().out == "ACCEPTED\n" * 2
 
 
+def test_writing_translatable_code() -> None:
+    (code,) = examples("translating.md", "## Write translatable code")
+    exec(code, {})  # noqa: S102 - the page's own
+
+
 def test_writing_an_invoice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     (code,) = examples("documents.md", "## Write an invoice")

@@ -5,21 +5,20 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.community.invoicing import Party
-from gridpact.community.invoicing.words import Wording
 from gridpact.community.membership.table import key_of, read_members
 from gridpact.community.periods.billing import Billing, Outcome, Prices
 from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day, rules_for
 from gridpact.community.settings import SHARED_CENTS, cents_text
-from gridpact.community.words import say
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
+from gridpact.core.text.translation import Translator, check_language
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.simulation.scenario.profile_table import listed
 
@@ -46,7 +45,7 @@ class Preview:
     outcomes: list[Outcome]
     community: str
     days: Sequence[date]
-    wording: Wording
+    translator: Translator
     prices: Prices
     paid: Sequence[int]
     """Lowest and highest price of shared energy, micro-euro per kWh; one where all pay the same."""
@@ -74,7 +73,7 @@ def preview(
     *,
     key: str = "dynamic",
     community: str = "",
-    language: Literal["de", "en"] | None = None,
+    language: str | None = None,
     time_zone: str = "Europe/Vienna",
     form: Mapping[str, str] | None = None,
 ) -> Preview:
@@ -93,7 +92,8 @@ def preview(
     """
     zone = parse_zone(time_zone)
     members, own_language, unused = read_members(table)
-    wording = Wording(language or own_language, "AT")
+    translator = Translator(language or own_language, "AT")
+    check_language(translator.language, "--language")
     rules = rules_for(members, key, zone)
     paid, got = _shared_prices(members, prices)
     texts = map(cents_text, (prices.retail, prices.feed_in, prices.network_fee))
@@ -130,13 +130,13 @@ def preview(
     first_day, after = energies.days[0], energies.days[-1] + timedelta(days=1)
     if prices.fee_per_month and (first_day.day, after.day) != (1, 1):
         remarks.append("the files have no whole months, while documents have the whole monthly fee")
-    seller = Party(id="0", name=community or say(wording, "community"))
-    billing = Billing(energies, prices, seller, wording)
+    seller = Party(id="0", name=community or translator.gettext("Energy community"))
+    billing = Billing(energies, prices, seller, translator)
     return Preview(
         outcomes=[billing.outcome(member) for member in members],
         community=seller.name,
         days=energies.days,
-        wording=wording,
+        translator=translator,
         prices=prices,
         paid=paid,
         got=got,

@@ -8,28 +8,39 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.invoicing import write_pdf
+from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.readings.operator_report import DIFFERENCES, Difference
-from gridpact.community.words import WORDS, say
 from gridpact.core.files import free_name
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.markup import joined, tag
+from gridpact.core.text.translation import Energy, Message, list_languages
 from gridpact.energy.metering.member_detection import id_of
 from gridpact.simulation.reports.page.document import still_document
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
 
     from gridpact.community.preview import Preview
 
 NAMES_MAX = 5
 """Of members without readings that the page names."""
-NAMES = {*(f"{name}{end}" for name in WORDS["file"] for end in (".html", ".csv")), DIFFERENCES}
+SUMMARY_FILE = Message("who-gained", context="file name")
+COLUMNS = (
+    Message("Member"),
+    Message("gains €"),
+    Message("pays €"),
+    Message("gets €"),
+    Message("took kWh"),
+    Message("delivered kWh"),
+)
 
 
 def is_page(name: str) -> bool:
     """Tell whether `write_pages` may have written a file of this name."""
-    return name in NAMES or name.endswith(".pdf")
+    stems = (id_of(SUMMARY_FILE.translate(language)) for language in list_languages())
+    names = {f"{stem}{suffix}" for stem in stems for suffix in (".html", ".csv")}
+    return name in {*names, DIFFERENCES} or name.endswith(".pdf")
 
 
 def write_pages(found: Preview, folder: Path) -> list[str]:
@@ -42,12 +53,13 @@ def write_pages(found: Preview, folder: Path) -> list[str]:
     links: dict[str, str] = {}
     for one in found.outcomes:
         for document in one.documents:
-            stem = f"{id_of(one.member.name)}-{id_of(found.wording.say(document.kind))}"
+            kind = found.translator.render(name_kind(document))
+            stem = f"{id_of(one.member.name)}-{id_of(kind)}"
             name = free_name(f"{stem}.pdf", files)
             files[name] = write_pdf(document)
             links.setdefault(one.member.name, name)
-    name, rows = say(found.wording, "file"), _rows(found)
-    separator = ";" if found.wording.language == "de" else ","
+    name, rows = id_of(found.translator.render(SUMMARY_FILE)), _rows(found)
+    separator = ";" if found.translator.decimal_symbol == "," else ","
     files = {
         f"{name}.html": _gained_page(found, rows, links).encode(),
         f"{name}.csv": csv_bytes([[cell_text(row[0]), *row[1:]] for row in rows], separator),
@@ -69,7 +81,7 @@ def csv_bytes(rows: Iterable[Iterable[object]], separator: str = ",") -> bytes:
 
 def _rows(found: Preview) -> list[list[str]]:
     """Write a heading, a row for each member, the largest gain first, and one for all."""
-    wording = found.wording
+    translator = found.translator
     ordered = sorted(found.outcomes, key=lambda one: (-one.gain_cents, one.member.name))
     table = [
         (
@@ -79,15 +91,15 @@ def _rows(found: Preview) -> list[list[str]]:
         )
         for one in ordered
     ]
-    names = [*(one.member.name for one in ordered), wording.say("total")]
+    names = [*(one.member.name for one in ordered), translator.gettext("Total")]
     sums = tuple(map(sum, zip(*table, strict=True)))
     return [
-        say(wording, "columns").split("|"),
+        [translator.render(heading) for heading in COLUMNS],
         *(
             [
                 name,
-                *(wording.number(Decimal(cents).scaleb(-2), 2) for cents in row[:3]),
-                *(wording.number(round(Decimal(wh).scaleb(-3), 1), 1) for wh in row[3:]),
+                *(translator.format_fraction(cents, 100, 2) for cents in row[:3]),
+                *(translator.format_fraction(wh, 1000, 1) for wh in row[3:]),
             ]
             for name, row in zip(names, [*table, sums], strict=True)
         ),
@@ -96,41 +108,74 @@ def _rows(found: Preview) -> list[list[str]]:
 
 def _basis(found: Preview) -> str:
     """Say at which prices gains are computed, and of whom readings are missing."""
-    wording, prices = found.wording, found.prices
-    got = found.got if found.got != found.paid else ()
-    ranges = (found.paid, got, [prices.retail], [prices.feed_in], [prices.network_fee])
-    parts = (
-        "\N{EN DASH}".join(wording.number(Decimal(each).scaleb(-4)) for each in range_) + f" {what}"
-        for what, range_ in zip(say(wording, "prices").split("|"), ranges, strict=True)
-        if range_
-    )
-    said = [say(wording, "assumed", ", ".join(parts))]
+    translator, prices = found.translator, found.prices
+
+    def format_range(*prices_micro: int) -> str:
+        cents = (Decimal(price).scaleb(-4) for price in prices_micro)
+        return "\N{EN DASH}".join(map(translator.format_number, cents))
+
+    parts = [translator.gettext("{price} from the community", price=format_range(*found.paid))]
+    if found.got != found.paid:
+        parts.append(
+            translator.gettext("{price} for delivery to it", price=format_range(*found.got))
+        )
+    said = [
+        translator.gettext(
+            "Assumed, in cents per kWh: {shared}, {retail} from own suppliers, "
+            "{feed_in} for feed-in, {network_fee} network fee.",
+            shared=", ".join(parts),
+            retail=format_range(prices.retail),
+            feed_in=format_range(prices.feed_in),
+            network_fee=format_range(prices.network_fee),
+        )
+    ]
     if prices.fee_per_month:
-        fee = wording.euros(Decimal(prices.fee_per_month).scaleb(-6))
-        said.append(say(wording, "monthly", fee))
+        fee = translator.format_price(prices.fee_per_month, "EUR")
+        said.append(translator.gettext("Membership fee: {fee} per month.", fee=fee))
     if found.lacking:
         names, more = ", ".join(found.lacking[:NAMES_MAX]), len(found.lacking) - NAMES_MAX
-        names = say(wording, "more", names, more) if more > 0 else names
-        said.append(say(wording, "lacking", names))
+        if more > 0:
+            names = translator.gettext("{names} and {more} more", names=names, more=more)
+        said.append(
+            translator.gettext("Readings are missing or estimated for: {names}.", names=names)
+        )
     return " ".join(said)
+
+
+def _summarize(found: Preview) -> Iterator[Message]:
+    """Yield the headline of the page, then the sentences that explain it."""
+    outcomes, format_cents = found.outcomes, found.translator.format_cents
+    gain_cents = sum(outcome.gain_cents for outcome in outcomes)
+    if gain_cents < 0:
+        yield Message("Lost {amount} together", amount=format_cents(-gain_cents))
+        yield Message("So much worse off are all members together than without the community.")
+    else:
+        yield Message("Gained {amount} together", amount=format_cents(gain_cents))
+        yield Message("So much better off are all members together than without the community.")
+    taken = [outcome.taken for outcome in outcomes]
+    fed_in = [outcome.fed_in for outcome in outcomes]
+    consumption_percent, feed_in_percent = (
+        100 * sum(side.shared_wh for side in sides) // max(1, sum(side.whole_wh for side in sides))
+        for sides in (taken, fed_in)
+    )
+    yield Message(
+        "They shared {energy}: {consumption}% of their consumption "
+        "and {feed_in}% of their feed-in.",
+        energy=Energy(round(sum(side.shared_wh for side in taken), -2)),
+        consumption=consumption_percent,
+        feed_in=feed_in_percent,
+    )
+    if found.kept_cents > 0:
+        yield Message("The community keeps {amount}.", amount=format_cents(found.kept_cents))
+    elif found.kept_cents < 0:
+        yield Message("The community pays {amount} on top.", amount=format_cents(-found.kept_cents))
 
 
 def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]) -> str:
     """Write the table as a page, with links to the members' documents."""
-    wording, outcomes = found.wording, found.outcomes
-    taken, fed_in = ([one.taken for one in outcomes], [one.fed_in for one in outcomes])
-    shares = [
-        100 * sum(side.shared_wh for side in sides) // max(1, sum(side.whole_wh for side in sides))
-        for sides in (taken, fed_in)
-    ]
-    shared = wording.energy(round(sum(side.shared_wh for side in taken), -2))
-    gain_cents = sum(one.gain_cents for one in outcomes)
-    lost = "_lost" if gain_cents < 0 else ""
-    headline = say(wording, f"headline{lost}", wording.money(abs(gain_cents)))
-    explained = [say(wording, f"explained{lost}"), say(wording, "shared", shared, *shares)]
-    if kept := found.kept_cents:
-        explained.append(say(wording, "keeps" if kept > 0 else "tops_up", wording.money(abs(kept))))
-    period = wording.period(found.days[0], found.days[-1])
+    translator = found.translator
+    headline, *explained = map(translator.render, _summarize(found))
+    period = translator.format_period(found.days[0], found.days[-1])
     head, *members, total = rows
     linked = (
         [tag("a", name, href=links[name]) if name in links else name, *cells]
@@ -142,7 +187,7 @@ def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]
         tag("tbody", *(tag("tr", *(tag("td", cell) for cell in row)) for row in linked)),
         tag("tfoot", tag("tr", *(tag("td", cell) for cell in total))),
     )
-    masthead = tag("span", found.community), tag("span", wording.say("preview"))
+    masthead = tag("span", found.community), tag("span", translator.gettext("Preview"))
     body = joined(
         tag(
             "header",
@@ -154,4 +199,4 @@ def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]
         ),
         tag("main", tag("section", tag("div", table, class_="scroll"), class_="energy")),
     )
-    return still_document(f"{headline}, {period}", body, wording.language)
+    return still_document(f"{headline}, {period}", body, translator.language.replace("_", "-"))

@@ -11,6 +11,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import check_language
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
@@ -100,7 +101,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     mail: Mail = Mail()
     country: Annotated[str, Meta(pattern="^[A-Z]{2}$")] = "AT"
     time_zone: str = "Europe/Vienna"
-    language: Literal["de", "en"] = "de"
+    language: str = "de"
     billing: Literal["month", "two-months", "quarter", "year"] = "month"
     due_days: Annotated[int, Meta(ge=0, le=90)] = 14
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
@@ -197,7 +198,12 @@ def read_settings(path: Path) -> Settings:
         said = str(error).replace("float | object", "float")  # who errs there meant a number
         text = f"{said}; correct it, `gridpact community init` writes an example"
         raise InputError([Problem(path.name, text)]) from error
-    prices, problems = found.prices, []
+    prices = found.prices
+    problems: list[Problem] = []
+    try:
+        check_language(found.language, path.name)
+    except InputError as error:
+        problems += error.problems
     try:
         parse_zone(found.time_zone)
     except ValueError as error:
@@ -220,7 +226,7 @@ TEMPLATE = """\
 name = {name}
 country = "AT"
 time_zone = {time_zone}
-language = {language}          # of documents: "de" or "en"
+language = {language}          # of invoices: "de", "en" or one that you translate
 billing = "month"        # or "two-months", "quarter", "year"
 due_days = 14
 correction_days = 90     # after its end, a day can be corrected for so long

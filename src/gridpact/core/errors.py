@@ -7,23 +7,41 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from difflib import get_close_matches
 from pathlib import Path
+from typing import Protocol
 
 
 class GridpactError(Exception):
     """Root of all expected errors; anything else that escapes is a bug."""
 
 
-@dataclass(frozen=True, slots=True)
+class Translatable(Protocol):
+    """A text that `str` gives in English, such as a `Message` of `core.text.translation`."""
+
+    def translate(self, language: str, country: str, /) -> str:
+        """Return the text in another language."""
+
+
+@dataclass(frozen=True, slots=True, init=False)
 class Problem:
     """One thing that is wrong with an input, in words a person can act on."""
 
     where: str
-    """File and line, table and key, or field."""
+    """File and line, table and key, or field; in English."""
     message: str
-    """Fact, value with unit, what is allowed, what to do."""
+    """Fact, value with unit, what is allowed, what to do; in English."""
+    where_source: str | Translatable = field(compare=False, repr=False)
+    """`where` as it was given."""
+    message_source: str | Translatable = field(compare=False, repr=False)
+    """`message` as it was given. Pass this one on to a new problem, to keep it translatable."""
+
+    def __init__(self, where: str | Translatable, message: str | Translatable) -> None:
+        object.__setattr__(self, "where", str(where))
+        object.__setattr__(self, "message", str(message))
+        object.__setattr__(self, "where_source", where)
+        object.__setattr__(self, "message_source", message)
 
     def __str__(self) -> str:
         return f"{self.where}: {self.message}"

@@ -264,7 +264,7 @@ def test_a_fee_above_all_gains_is_called_a_loss(tmp_path: Path) -> None:
     found = preview(tmp_path / "members.csv", [write_meters(tmp_path)], prices, language="en")
     write_pages(found, tmp_path)
     page = (tmp_path / "who-gained.html").read_text("utf-8")
-    lost = found.wording.money(-sum(one.gain_cents for one in found.outcomes))
+    lost = found.translator.format_cents(-sum(one.gain_cents for one in found.outcomes))
     assert f"<h1>Lost {lost} together</h1>" in page
     assert "So much worse off" in page
     assert "Membership fee: €5.00 per month." in page

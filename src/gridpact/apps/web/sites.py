@@ -29,6 +29,7 @@ from gridpact.apps.web.validator.auditor import auditor_pages as validator_audit
 from gridpact.apps.web.validator.home import visitor_pages as market_state_pages
 from gridpact.apps.web.validator.member import member_pages as bill_pages
 from gridpact.apps.web.validator.source import ValidatorSource
+from gridpact.apps.web.words import language_for
 from gridpact.community.office import Office
 from gridpact.core.files import make_folder
 
@@ -59,7 +60,8 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
     devices = Devices(folder / DEVICES, office.settings.name, office.genesis_hash, now_s)
     return Site(
         name=office.settings.name,
-        language=office.settings.language,
+        # Invoices may have a language that the pages lack.
+        language=language_for(office.settings.language, "en"),
         country=office.settings.country,
         accounts=Accounts(folder / FILE),
         now_s=now_s,

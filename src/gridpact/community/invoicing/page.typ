@@ -16,8 +16,8 @@
   footer: context {
     let last = counter(page).final().first()
     if last > 1 {
-      let (before, between, _) = d.page
-      small[#d.title #h(1fr) #before#counter(page).display()#between#last]
+      let number = d.page.replace("{page}", str(here().page())).replace("{pages}", str(last))
+      small[#d.title #h(1fr) #number]
     }
   },
 )

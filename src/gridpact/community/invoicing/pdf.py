@@ -11,17 +11,18 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
+from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Document, Line, Party
 from gridpact.community.invoicing.validation import check_document
-from gridpact.community.invoicing.words import NO_BREAK, Wording
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.formatting import NO_BREAK
+from gridpact.core.text.translation import Energy, Message, Translator
 
 if TYPE_CHECKING:
     import typst
 
 HOME = Path(__file__).parent
-NUMBERS = ("register_id", "tax_number", "vat_id")
 DAYS_MAX = 62
 """More days than this are shown as months."""
 
@@ -42,7 +43,7 @@ def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None
         return page
     from facturx import generate_from_file
 
-    wording = Wording(document.language, document.community.country)
+    translator = Translator(document.language, document.community.country)
     pdf = io.BytesIO(page)  # `generate_from_binary` reads a file on disk, byte by byte
     generate_from_file(
         pdf,
@@ -50,11 +51,11 @@ def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None
         flavor="factur-x",
         level="en16931",
         check_xsd=False,  # `write_xml` has done it
-        lang=document.language,
+        lang=document.language.replace("_", "-"),
         pdf_metadata={
             "author": document.community.name,
-            "title": _title(document, wording),
-            "subject": wording.period(document.first_day, document.last_day),
+            "title": labels.format_title(document, translator),
+            "subject": translator.format_period(document.first_day, document.last_day),
             "keywords": "Factur-X",
         },
         attachments={
@@ -90,47 +91,48 @@ def _compiler() -> typst.Compiler:
     return typst.Compiler(HOME / "page.typ", font_paths=typst.Fonts(font_paths=[HOME / "fonts"]))
 
 
-def _title(document: Document, wording: Wording) -> str:
-    kind = wording.say("cancellation" if document.cancels else document.kind)
-    return f"{kind} {document.number}" if document.number else f"{wording.say('preview')}: {kind}"
-
-
 def page_of(document: Document) -> dict[str, Any]:
     """Return all texts of the page, as `page.typ` lays them out."""
     community, member = document.community, document.member
-    wording = Wording(document.language, community.country)
-    numbers = _numbers(community, wording, "email", *NUMBERS)
+    translator = Translator(document.language, community.country)
+    contact = [community.email] if community.email else []
+    numbers = labels.list_tax_numbers(community, translator)
     payment = _payment_of(document)
-    returned = payment == "receive" and document.total_cents * document.due_cents < 0
-    due = "back" if returned else payment
-    before = [f"{what} {wording.money(abs(cents))}" for what, cents in _before(document, wording)]
+    prepaid = [
+        f"{label} {translator.format_cents(abs(cents))}"
+        for label, cents in labels.list_prepayments(document, translator)
+    ]
+    check = [
+        translator.gettext("Check code"),
+        document.check_code,
+        translator.gettext("All members have the same code for this period: compare it."),
+    ]
     return {
-        "language": document.language,
-        "title": _title(document, wording),
+        "language": document.language.partition("_")[0],
+        "title": labels.format_title(document, translator),
         "community": community.name,
-        "community_lines": [*_address(community)[1:], *numbers],
+        "community_lines": [*_address(community)[1:], *contact, *numbers.values()],
         "sender": ", ".join(_address(community)),
         "member_lines": _address(member, community.country),
-        "facts": _facts(document, wording),
-        "preview": "" if document.number else wording.say("preview_note"),
-        "due": " · ".join([*before, wording.say(due, wording.day(document.due))]),
-        "sum": wording.money(abs(document.due_cents)),
-        "sentences": [text.split("*") for text in _sentences(document, wording)],
-        "header": [wording.say(key) for key in ("what", "quantity", "price", "amount")],
-        "rows": [_row(line, wording) for line in document.lines],
-        "totals": _totals(document, wording),
+        "facts": _facts(document, translator),
+        "preview": "" if document.number else translator.gettext("Amounts may still change."),
+        "due": " · ".join([*prepaid, translator.render(labels.name_amount_due(document, payment))]),
+        "sum": translator.format_cents(abs(document.due_cents)),
+        "sentences": [text.split("*") for text in labels.summarize(document, translator)],
+        "header": [translator.render(heading) for heading in labels.COLUMNS],
+        "rows": [_row(line, translator) for line in document.lines],
+        "totals": _totals(document, translator),
         "notes": [*(t.vat.reason for t in document.vat_totals if t.vat.reason), *document.notes],
-        "chart": _chart(document, wording),
-        "payment": _payment(document, payment, wording),
-        "check": [wording.say("check"), document.check_code, wording.say("same_code")]
-        if document.check_code
-        else None,
-        "page": wording.say("page", "#", "#").split("#"),
+        "chart": _chart(document, translator),
+        "payment": _payment(document, payment, translator),
+        "check": check if document.check_code else None,
+        # Only the layout knows the page numbers, so it fills these placeholders.
+        "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),
     }
 
 
-def _payment_of(document: Document) -> str:
-    """Name what happens with the money, as the member sees it: a key of `WORDS`."""
+def _payment_of(document: Document) -> labels.Payment:
+    """Name what happens with the money, as the member sees it."""
     if document.cancels or not document.due_cents:
         return "cancel" if document.cancels else "nothing"
     receives = (document.kind == "invoice") == (document.due_cents < 0)
@@ -148,84 +150,60 @@ def _address(party: Party, sent_from: str = "") -> list[str]:
     return [line for line in (party.name, party.street, party.extra, place) if line]
 
 
-def _numbers(party: Party, wording: Wording, *fields: str) -> list[str]:
-    return [wording.say(field, getattr(party, field)) for field in fields if getattr(party, field)]
-
-
-def _facts(document: Document, wording: Wording) -> list[str]:
-    period = wording.period(document.first_day, document.last_day)
-    facts = [wording.say("dated", wording.day(document.issued), period)]
+def _facts(document: Document, translator: Translator) -> list[str]:
+    period = translator.format_period(document.first_day, document.last_day)
+    facts = [
+        translator.gettext("Issued on {day} · Period: {period}", day=document.issued, period=period)
+    ]
     if points := document.metering_points:
-        key = "metering_point" if len(points) == 1 else "metering_points"
-        facts.append(wording.say(key, ", ".join(points)))
-    business = all(line.vat.category != "O" for line in document.lines)
-    fields = NUMBERS if document.kind == "self_billed" and business else ("vat_id",) * business
-    facts.append(" · ".join(_numbers(document.member, wording, *fields)))
+        facts.append(
+            translator.gettext(
+                "Metering point {points}",
+                "Metering points {points}",
+                count=len(points),
+                points=", ".join(points),
+            )
+        )
+    if all(line.vat.category != "O" for line in document.lines):
+        numbers = labels.list_tax_numbers(document.member, translator)
+        # A seller is identified by all its numbers, a buyer only by its VAT ID.
+        is_seller = document.kind == "self_billed"
+        facts.append(" · ".join(numbers.values()) if is_seller else numbers.get("vat_id", ""))
     return [fact for fact in facts if fact]
 
 
-def _sentences(document: Document, wording: Wording) -> list[str]:
-    """Say in a sentence or two what the community was good for; `*` surrounds what is bold."""
-    kind = wording.say(document.kind)
-    kind = kind.lower() if document.language == "en" else kind
-    if document.cancels:
-        return [wording.say("taken_back", f"{kind} {document.cancels}")]
-    found = []
-    if document.replaces:
-        found.append(wording.say("in_place", f"{kind} {document.replaces}"))
-    if document.elsewhere_cents is not None:
-        more_cents = document.elsewhere_cents - document.total_cents
-        if more_cents:
-            more, amount = "more" if more_cents > 0 else "less", wording.money(abs(more_cents))
-            found.append(wording.say(f"{document.kind}_elsewhere", amount, wording.say(more)))
-    shared_wh = sum(day.community_wh for day in document.days)
-    if shared_wh:
-        all_wh = shared_wh + sum(day.grid_wh for day in document.days)
-        found.append(wording.say(f"{document.kind}_share", 100 * shared_wh // all_wh))
-    return found
-
-
-def _row(line: Line, wording: Wording) -> list[str]:
+def _row(line: Line, translator: Translator) -> list[str]:
     period = ""
     if line.first_day and line.last_day:
-        period = wording.period(line.first_day, line.last_day)
-    quantity = wording.number(Decimal(line.quantity_milli).scaleb(-3))
+        period = translator.format_period(line.first_day, line.last_day)
     if line.unit == "kWh":
-        quantity = wording.energy(line.quantity_milli)
-        price = f"{wording.number(Decimal(line.price_micro).scaleb(-4), 2)} ct/kWh"
+        quantity = translator.format_energy(line.quantity_milli)
+        price = translator.format_cents_per_kwh(line.price_micro)
     else:
-        price = wording.euros(Decimal(line.price_micro).scaleb(-6))
-        if line.unit == "month":
-            quantity += " " + wording.say("month" if line.quantity_milli == 1000 else "months")
-    return [line.what, period, quantity, price, wording.money(line.net_cents)]
+        count = Decimal(line.quantity_milli).scaleb(-3)
+        months = Message("{count} month", "{count} months", count=count)
+        quantity = translator.render(months if line.unit == "month" else count)
+        price = translator.format_price(line.price_micro, "EUR")
+    return [line.what, period, quantity, price, translator.format_cents(line.net_cents)]
 
 
-def _totals(document: Document, wording: Wording) -> list[list[str]]:
+def _totals(document: Document, translator: Translator) -> list[list[str]]:
     rows = []
     if any(total.vat.rate_permille for total in document.vat_totals):
-        rows.append([wording.say("net"), wording.money(document.net_cents)])
+        rows.append((translator.gettext("Total without VAT"), document.net_cents))
         for total in document.vat_totals:
-            rate = wording.number(Decimal(total.vat.rate_permille).scaleb(-1))
-            text = wording.say("vat", rate, wording.money(total.net_cents))
-            rows.append([text, wording.money(total.vat_cents)])
-    rows.append([wording.say("total"), wording.money(document.total_cents)])
-    if before := _before(document, wording):
-        rows += [[what, wording.money(-cents)] for what, cents in before]
-        rows.append([wording.say("open"), wording.money(document.due_cents)])
-    return rows
+            rate = Decimal(total.vat.rate_permille).scaleb(-1)
+            net = translator.format_cents(total.net_cents)
+            label = translator.gettext("{rate}% VAT on {amount}", rate=rate, amount=net)
+            rows.append((label, total.vat_cents))
+    rows.append((translator.gettext("Total"), document.total_cents))
+    if prepayments := labels.list_prepayments(document, translator):
+        rows += [(label, -cents) for label, cents in prepayments]
+        rows.append((translator.gettext("Open", context="unpaid amount"), document.due_cents))
+    return [[label, translator.format_cents(cents)] for label, cents in rows]
 
 
-def _before(document: Document, wording: Wording) -> list[tuple[str, int]]:
-    """Say what was paid, and what is with the bank, for the document that this one replaces."""
-    found = []
-    for key, cents in (("paid", document.paid_cents), ("sent", document.sent_cents)):
-        side = "by" if (document.kind == "invoice") == (cents > 0) else "to"
-        if cents:
-            found.append((wording.say(f"{key}_{side}_member"), cents))
-    return found
-
-
-def _chart(document: Document, wording: Wording) -> dict[str, Any] | None:
+def _chart(document: Document, translator: Translator) -> dict[str, Any] | None:
     """Return the energy of each day, or of each month of a long period, in permille of the most."""
     if not document.days or document.cancels:
         return None
@@ -236,42 +214,60 @@ def _chart(document: Document, wording: Wording) -> dict[str, Any] | None:
         bar[0] += day.community_wh
         bar[1] += day.grid_wh
     most = max(sum(bar) for bar in bars.values()) or 1
-    sums_kwh = [(sum(bar[i] for bar in bars.values()) + 500) // 1000 for i in (0, 1)]
+    shared, other = (
+        Energy((sum(bar[i] for bar in bars.values()) + 500) // 1000 * 1000) for i in (0, 1)
+    )
+    title, *legend = map(translator.render, labels.name_chart(document, shared, other))
     return {
-        "title": wording.say(f"{document.kind}_days"),
-        "legend": [
-            f"{wording.say(f'{document.kind}_{side}')} {wording.energy(1000 * kwh)}"
-            for side, kwh in zip(("community", "grid"), sums_kwh, strict=True)
-        ],
+        "title": title,
+        "legend": legend,
         "bars": [
-            [wording.month(start)[:3] if by_month else str(start.day)]
+            [translator.format_month(start, short=True) if by_month else str(start.day)]
             + [1000 * energy_wh // most for energy_wh in bar]
             for start, bar in bars.items()
         ],
     }
 
 
-def _payment(document: Document, payment: str, wording: Wording) -> dict[str, Any] | None:
-    """Say how the money moves; who transfers gets a code for the bank's app."""
+def _payment(
+    document: Document, payment: labels.Payment, translator: Translator
+) -> dict[str, Any] | None:
+    """Say how the money moves; a member who pays by transfer gets a code for the banking app."""
     from stdnum import iban
 
-    if payment not in {"pay", "collect", "receive"}:
-        return None
     community, member = document.community, document.member
     code = ""
     if payment == "pay":
-        lines = [wording.say("scan"), community.name, iban.format(community.iban)]
-        lines.append(wording.say("reference", document.reference))
+        title = translator.gettext("How to pay")
+        lines = [
+            translator.gettext("Scan the code with your bank's app, or transfer to"),
+            community.name,
+            iban.format(community.iban),
+            translator.gettext("Reference: {reference}", reference=document.reference),
+        ]
         code = _payment_code(community, abs(document.due_cents), document.reference)
     elif payment == "collect" and document.mandate:
-        amount, due = wording.money(document.due_cents), wording.day(document.due)
-        account, mandate = _masked(member.iban), document.mandate.reference
-        lines = [wording.say("collect_from", amount, due, account, mandate, community.creditor_id)]
-    elif member.iban:
-        lines = [wording.say("receive_on", _masked(member.iban))]
+        title = translator.gettext("Direct debit")
+        notice = translator.gettext(
+            "We collect {amount} on {day} from account {account}. "
+            "Mandate {mandate}, creditor identifier {creditor}.",
+            amount=translator.format_cents(document.due_cents),
+            day=document.due,
+            account=_masked(member.iban),
+            mandate=document.mandate.reference,
+            creditor=community.creditor_id,
+        )
+        lines = [notice]
+    elif payment == "receive":
+        title = translator.gettext("Payout")
+        lines = [
+            translator.gettext("We transfer to account {account}.", account=_masked(member.iban))
+            if member.iban
+            else translator.gettext("Please tell us your IBAN, so that we can transfer the amount.")
+        ]
     else:
-        lines = [wording.say("no_account")]
-    return {"title": wording.say(f"how_{payment}"), "lines": lines, "code": code}
+        return None
+    return {"title": title, "lines": lines, "code": code}
 
 
 def _masked(iban: str) -> str:

@@ -138,7 +138,8 @@ class Document:
     days: tuple[Day, ...] = ()
     elsewhere_cents: int | None = None
     """What the same energy would have cost, or earned, without the community."""
-    language: Literal["de", "en"] = "de"
+    language: str = "de"
+    """`en`, or the name of a translation catalogue."""
 
     @property
     def community(self) -> Party:

@@ -8,6 +8,7 @@ from dataclasses import fields, is_dataclass
 
 from gridpact.community.invoicing.types import Document, Party
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, check_language
 
 REFERENCE_MAX = 140
 """Characters of a reference that a bank passes on."""
@@ -23,6 +24,7 @@ def check_document(document: Document) -> None:
         InputError: at least one problem, each with its field.
     """
     name = f"document {document.number or 'preview'}"
+    check_language(document.language, f"{name}, language")
     found = [*_control_characters(document), *_dates_and_lines(document)]
     found += [*_party("seller", document.seller), *_party("buyer", document.buyer)]
     if document.number:  # a preview is neither paid nor booked
@@ -31,12 +33,19 @@ def check_document(document: Document) -> None:
         raise InputError([Problem(f"{name}, {field}", message) for field, message in found])
 
 
-def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, str]]:
+def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, Message]]:
     """Neither XML nor a page can hold them; they come from damaged tables."""
     if isinstance(value, str):
         wrong = sorted({c for c in value if unicodedata.category(c) in {"Cc", "Cs", "Cn"}})
         if wrong:
-            yield where[1:], f"{value!r} holds {wrong}, which cannot be printed; remove them"
+            yield (
+                where[1:],
+                Message(
+                    "{text} contains {characters}, which cannot be printed; remove them",
+                    text=repr(value),
+                    characters=str(wrong),
+                ),
+            )
     elif isinstance(value, tuple):
         for i, item in enumerate(value, 1):
             yield from _control_characters(item, f"{where}.{i}")
@@ -45,76 +54,135 @@ def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, s
             yield from _control_characters(getattr(value, field.name), f"{where}.{field.name}")
 
 
-def _dates_and_lines(document: Document) -> Iterator[tuple[str, str]]:
+def _dates_and_lines(document: Document) -> Iterator[tuple[str, Message]]:
     if document.last_day < document.first_day:
-        yield "last_day", f"{document.last_day} is before the first day, {document.first_day}"
+        yield (
+            "last_day",
+            Message(
+                "{last} is before the first day, {first}",
+                last=document.last_day,
+                first=document.first_day,
+            ),
+        )
     if document.due < document.issued:
-        yield "due", f"{document.due} is before the day of issue, {document.issued}"
+        yield (
+            "due",
+            Message(
+                "{due} is before the day of issue, {issued}",
+                due=document.due,
+                issued=document.issued,
+            ),
+        )
     if not document.lines:
-        yield "lines", "none; a document has at least one"
+        yield "lines", Message("none; a document needs at least one line")
     for i, line in enumerate(document.lines, 1):
         if not line.what.strip():
-            yield f"lines.{i}", "no text; say what is charged"
+            yield f"lines.{i}", Message("no text; describe what is charged")
         if line.price_micro < 0:
-            yield f"lines.{i}", f"price {line.price_micro} is negative; make the quantity negative"
+            yield (
+                f"lines.{i}",
+                Message(
+                    "price {price} is negative; make the quantity negative instead",
+                    price=str(line.price_micro),
+                ),
+            )
 
 
-def _party(role: str, party: Party) -> Iterator[tuple[str, str]]:
+def _party(role: str, party: Party) -> Iterator[tuple[str, Message]]:
     from stdnum import iban
 
     for field in ("id", "name"):
         if not getattr(party, field).strip():
-            yield f"{role}.{field}", "empty; documents and payments need it"
+            yield f"{role}.{field}", Message("empty; invoices and payments need it")
     if not (len(party.country) == 2 and party.country.isascii() and party.country.isupper()):
-        yield f"{role}.country", f"{party.country!r}; two capital letters, such as AT"
+        yield (
+            f"{role}.country",
+            Message(
+                "{country} is not a country code; use two capital letters, such as AT",
+                country=repr(party.country),
+            ),
+        )
     if party.iban and not iban.is_valid(party.iban):
-        yield f"{role}.iban", f"{party.iban!r} is no IBAN: check its digits"
+        yield f"{role}.iban", Message("{iban} is no IBAN: check its digits", iban=repr(party.iban))
     elif party.iban != iban.compact(party.iban):
-        yield f"{role}.iban", f"{party.iban!r} must be written as {iban.compact(party.iban)}"
+        yield (
+            f"{role}.iban",
+            Message(
+                "{iban} must be written as {compact}",
+                iban=repr(party.iban),
+                compact=iban.compact(party.iban),
+            ),
+        )
 
 
-def _payment(document: Document) -> Iterator[tuple[str, str]]:
+def _payment(document: Document) -> Iterator[tuple[str, Message]]:
     if not 0 < len(document.reference.strip()) <= REFERENCE_MAX:
         yield (
             "reference",
-            f"{len(document.reference)} characters; 1 to {REFERENCE_MAX} reach the bank",
+            Message(
+                "{length} characters; 1 to {limit} reach the bank",
+                length=len(document.reference),
+                limit=REFERENCE_MAX,
+            ),
         )
     invoice = document.kind == "invoice"
     member_pays = invoice == (document.due_cents > 0) and not document.cancels
     if document.mandate and not invoice:
-        yield "mandate", "a self-billed credit note is paid out; direct debits are for invoices"
+        yield (
+            "mandate",
+            Message("a self-billed credit note is paid out; direct debits are for invoices"),
+        )
     elif document.mandate:
         if not document.buyer.iban:
-            yield "buyer.iban", "empty; a direct debit needs the account to collect from"
+            yield "buyer.iban", Message("empty; a direct debit needs the account to collect from")
         if not document.seller.creditor_id:
-            yield "seller.creditor_id", "empty; a direct debit needs it"
+            yield "seller.creditor_id", Message("empty; a direct debit needs it")
     elif member_pays and document.due_cents and not document.community.iban:
-        yield f"{'seller' if invoice else 'buyer'}.iban", "empty; the member must pay to it"
+        yield (
+            f"{'seller' if invoice else 'buyer'}.iban",
+            Message("empty; the member must pay to it"),
+        )
 
 
-def _taxes(document: Document) -> Iterator[tuple[str, str]]:
+def _taxes(document: Document) -> Iterator[tuple[str, Message]]:
     """Rules of EN 16931 that depend on a party's numbers."""
     seller, buyer = document.seller, document.buyer
     categories = {line.vat.category for line in document.lines}
     if "O" in categories and len(categories) > 1:
-        yield "lines", "some are outside the scope of VAT and some are not; make two documents"
+        yield (
+            "lines",
+            Message("some are outside the scope of VAT and some are not; make two documents"),
+        )
     if categories & {"S", "E", "AE"} and not (seller.vat_id or seller.tax_number):
         yield (
             "seller.tax_number",
-            "empty, as is vat_id; a business has one of them, a private person has VAT category O",
+            Message(
+                "empty, as is vat_id; a business has one of them, "
+                "a private person has VAT category O"
+            ),
         )
     if "AE" in categories and not (buyer.vat_id or buyer.register_id):
-        yield "buyer.vat_id", "empty; who owes the VAT by reverse charge needs it"
+        yield "buyer.vat_id", Message("empty; a buyer who owes the VAT by reverse charge needs it")
     for vat in {line.vat for line in document.lines}:
         if vat.category != "S" and (vat.rate_permille or not vat.reason):
-            yield "lines", f"category {vat.category} needs rate 0 and a reason; got {vat}"
+            yield (
+                "lines",
+                Message(
+                    "category {category} needs rate 0 and a reason; got {vat}",
+                    category=vat.category,
+                    vat=str(vat),
+                ),
+            )
 
 
-def _addresses(document: Document) -> Iterator[tuple[str, str]]:
+def _addresses(document: Document) -> Iterator[tuple[str, Message]]:
     """Where VAT applies, an Austrian invoice names addresses (§ 11 UStG 1994)."""
     if document.community.country != "AT" or any(one.vat.category == "O" for one in document.lines):
         return
     for role in ("seller", "buyer")[: 1 + (abs(document.total_cents) > SMALL_CENTS)]:
         party = getattr(document, role)
         if not (party.street and party.town):
-            yield f"{role}.street", "this or the town is empty; § 11 UStG wants the address"
+            yield (
+                f"{role}.street",
+                Message("this or the town is empty; § 11 UStG requires the address"),
+            )

@@ -6,15 +6,16 @@ from typing import Literal
 
 from gridpact.community.invoicing.types import Vat
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 Status = Literal["private", "small_business", "standard", "reverse_charge", "flat_rate_farmer"]
 """`reverse_charge`: a business whose buyer resells the energy and owes the VAT itself."""
 
 REASONS = {
-    "private": ("Keine Umsatzsteuer: Privatperson", "No VAT: private person"),
-    "small_business": ("Umsatzsteuerfrei: Kleinunternehmer", "Exempt from VAT: small business"),
-    "reverse_charge": ("Steuerschuldnerschaft des Leistungsempfängers", "Reverse charge"),
-    "flat_rate_farmer": ("Durchschnittssatz für Land- und Forstwirte", "Flat rate for farmers"),
+    "private": Message("No VAT: private person"),
+    "small_business": Message("Exempt from VAT: small business"),
+    "reverse_charge": Message("Reverse charge"),
+    "flat_rate_farmer": Message("Flat rate for farmers"),
 }
 RULES: dict[tuple[str, Status], tuple[Literal["S", "E", "AE", "O"], int, str]] = {
     ("AT", "private"): ("O", 0, "§ 2 UStG 1994"),
@@ -30,7 +31,7 @@ RULES: dict[tuple[str, Status], tuple[Literal["S", "E", "AE", "O"], int, str]] =
 """Country of the seller and status -> category, rate in permille, paragraph of the law."""
 
 
-def vat_of(country: str, status: Status, language: Literal["de", "en"] = "de") -> Vat:
+def vat_of(country: str, status: Status, language: str = "de") -> Vat:
     """Return the VAT on what a seller delivers: the community's on invoices, else the member's.
 
     >>> vat_of("AT", "small_business", "en").reason
@@ -44,5 +45,5 @@ def vat_of(country: str, status: Status, language: Literal["de", "en"] = "de") -
         message = f"no rule for {status} in {country}; known: {known}; else give each line its Vat"
         raise InputError([Problem("VAT status", message)])
     category, rate_permille, paragraph = RULES[country, status]
-    reason = f"{REASONS[status][language == 'en']}, {paragraph}" if paragraph else ""
+    reason = f"{REASONS[status].translate(language)}, {paragraph}" if paragraph else ""
     return Vat(category, rate_permille, reason)

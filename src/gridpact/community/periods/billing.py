@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from datetime import timedelta
-from decimal import Decimal
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import numpy as np
@@ -13,7 +12,7 @@ import numpy as np
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.settings import SHARED_CENTS, micro_per_kwh
-from gridpact.community.words import say
+from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.energy.tables.calendar import days_between
 
@@ -21,7 +20,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from datetime import date
 
-    from gridpact.community.invoicing.words import Wording
     from gridpact.community.membership.table import Holding, Member
     from gridpact.community.readings.series import Energies
 
@@ -29,6 +27,10 @@ Kind = Literal["invoice", "self_billed"]
 DUE = timedelta(days=14)
 """After a document is issued."""
 NO_VAT = Vat("O")
+ENERGY_LINES = {
+    "invoice": Message("Energy from the community"),
+    "self_billed": Message("Energy delivered to the community"),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,7 +86,7 @@ class Row(NamedTuple):
 
 
 def fee_rows(
-    member: Member, fee_micro: int, first_day: date, last_day: date, wording: Wording
+    member: Member, fee_micro: int, first_day: date, last_day: date, translator: Translator
 ) -> list[Row]:
     """Return a row with the fee for all months in which a member takes part; none without a fee."""
     months = {
@@ -94,7 +96,16 @@ def fee_rows(
     }
     if not fee_micro or not months:
         return []
-    return [Row(say(wording, "fee"), 1000 * len(months), fee_micro, unit="month")]
+    return [Row(translator.gettext("Membership fee"), 1000 * len(months), fee_micro, unit="month")]
+
+
+def note_estimates(estimated_days: int, total_days: int) -> Message:
+    """Return the note on a document that rests on missing or estimated readings."""
+    return Message(
+        "On {estimated} of {total} days readings are missing or estimated.",
+        estimated=estimated_days,
+        total=total_days,
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +115,7 @@ class Writer:
     community: Party
     """Who sells what members take, and buys what they deliver."""
     prices: Prices
-    wording: Wording
+    translator: Translator
     first_day: date
     last_day: date
     issued: date
@@ -120,16 +131,14 @@ class Writer:
         notes: Sequence[str] = (),
     ) -> Document:
         """Write what a member pays, or gets."""
-        wording, prices = self.wording, self.prices
+        translator, prices = self.translator, self.prices
         cents = round_to_cents([money_nano(row.price_micro, row.quantity_milli) for row in rows])
         energy_wh = sum(row.quantity_milli for row in rows if row.unit == "kWh")
         elsewhere_nano = money_nano(prices.elsewhere(kind), energy_wh)
         if kind == "self_billed":  # the grid pays the same VAT, while retail prices have theirs
             elsewhere_nano += floor_divide(elsewhere_nano * vat.rate_permille, 1000)
         elsewhere = round_to_cents([elsewhere_nano])[0]
-        known = (prices.feed_in,) if kind == "self_billed" else (prices.retail, prices.network_fee)
-        texts = (f"{wording.number(Decimal(price).scaleb(-4), 2)} ct/kWh" for price in known)
-        compared = [say(wording, f"{kind}_compared", *texts)] if energy_wh > 0 else []
+        compared = [self._note_comparison(kind)] if energy_wh > 0 else []
         pair = (self.community, member.party)
         seller, buyer = pair if kind == "invoice" else pair[::-1]
         return Document(
@@ -159,7 +168,22 @@ class Writer:
             mandate=member.mandate if kind == "invoice" and self.community.creditor_id else None,
             days=tuple(days) if energy_wh else (),
             elsewhere_cents=elsewhere if energy_wh > 0 else None,
-            language=wording.language,
+            language=translator.language,
+        )
+
+    def _note_comparison(self, kind: Kind) -> str:
+        """Name the prices with which a document compares the community's."""
+        prices, format_price = self.prices, self.translator.format_cents_per_kwh
+        if kind == "self_billed":
+            return self.translator.gettext(
+                "Compared with {price}, which the grid pays for energy fed in.",
+                price=format_price(prices.feed_in),
+            )
+        return self.translator.gettext(
+            "Compared with {price} from your own supplier, "
+            "of which {network_fee} for the grid are due here too.",
+            price=format_price(prices.retail),
+            network_fee=format_price(prices.network_fee),
         )
 
 
@@ -217,18 +241,18 @@ class Billing:
         energies: of its days.
         prices: of its energy.
         community: who sells what members take, and buys what they deliver.
-        wording: of the documents.
+        translator: of the documents.
     """
 
     def __init__(
-        self, energies: Energies, prices: Prices, community: Party, wording: Wording
+        self, energies: Energies, prices: Prices, community: Party, translator: Translator
     ) -> None:
         self._energies, self._prices = energies, prices
         first_day, last_day = energies.days[0], energies.days[-1]
         self._writer = Writer(
             community=community,
             prices=prices,
-            wording=wording,
+            translator=translator,
             first_day=first_day,
             last_day=last_day,
             issued=last_day + timedelta(days=1),
@@ -257,10 +281,10 @@ class Billing:
             if energy_wh := int(shared_wh[row, own].sum()):
                 unread[own] |= self._energies.unread[row, own]
                 sold.append((one, days[own], energy_wh, self._prices.of(one, kind)))
-        wording = self._writer.wording
+        translator = self._writer.translator
         rows = [
             Row(
-                say(wording, kind) + f", {one.point}" * (len(sold) > 1),
+                translator.render(ENERGY_LINES[kind]) + f", {one.point}" * (len(sold) > 1),
                 energy_wh,
                 price,
                 *((None, None) if span == days else (span[0], span[-1])),
@@ -268,7 +292,7 @@ class Billing:
             for one, span, energy_wh, price in sold
         ]
         if kind == "invoice":
-            rows += fee_rows(member, self._prices.fee_per_month, days[0], days[-1], wording)
+            rows += fee_rows(member, self._prices.fee_per_month, days[0], days[-1], translator)
         elsewhere_nano = money_nano(self._prices.elsewhere(kind), int(part.sum()))
         amounts_nano = (money_nano(row.price_micro, row.quantity_milli) for row in rows)
         sign = 1 if kind == "invoice" else -1
@@ -277,8 +301,8 @@ class Billing:
             return Side(int(whole.sum()), int(part.sum()), gain_nano, None)
         by_day = map(Day, days, part.tolist(), (whole - part).tolist())
         missing = int(unread.sum())
-        notes = [say(wording, "unread", missing, len(days))] if missing else []
+        notes = [translator.render(note_estimates(missing, len(days)))] if missing else []
         document = self._writer.write(
-            member, kind, rows, list(by_day), NO_VAT, [*notes, say(wording, "no_vat")]
+            member, kind, rows, list(by_day), NO_VAT, [*notes, translator.gettext("Without VAT.")]
         )
         return Side(int(whole.sum()), int(part.sum()), gain_nano, document)

@@ -10,14 +10,21 @@ from typing import TYPE_CHECKING
 from gridpact.community.invoicing.types import Day, Document, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.invoicing.vat import vat_of
-from gridpact.community.invoicing.words import Wording
 from gridpact.community.ledger_days import energy_of, member_day
 from gridpact.community.office import SETTINGS
-from gridpact.community.periods.billing import Kind, Prices, Row, Writer, fee_rows
+from gridpact.community.periods.billing import (
+    ENERGY_LINES,
+    Kind,
+    Prices,
+    Row,
+    Writer,
+    fee_rows,
+    note_estimates,
+)
 from gridpact.community.settings import micro_per_kwh
-from gridpact.community.words import say
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
+from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import days_between
 
@@ -42,7 +49,7 @@ def documents_of(
     """
     settings, member = office.settings, person.member
     first_day, last_day = settings.days_of(period)
-    wording = Wording(settings.language, settings.country)
+    translator = Translator(settings.language, settings.country)
     prices = settings.prices
     writer = Writer(
         community=community_of(office),
@@ -51,7 +58,7 @@ def documents_of(
             feed_in=micro_per_kwh(prices.feed_in),
             network_fee=micro_per_kwh(prices.network_fee),
         ),
-        wording=wording,
+        translator=translator,
         first_day=first_day,
         last_day=last_day,
         issued=today,
@@ -60,19 +67,22 @@ def documents_of(
     fee_micro = round(prices.fee_per_month * MICRO_PER_CURRENCY)
     found = []
     for kind, name in KINDS.items():
-        rows = _rows(lines, kind, wording, first_day, last_day)
+        rows = _rows(lines, kind, translator, first_day, last_day)
         notes = list(settings.notes)
         if any(row.first_day != first_day for row in rows):
-            notes.insert(0, say(wording, "why_corrected"))
+            reason = translator.gettext(
+                "Correction: readings or prices of that day were changed later."
+            )
+            notes.insert(0, reason)
         if name == "invoice":
-            rows += fee_rows(member, fee_micro, first_day, last_day, wording)
+            rows += fee_rows(member, fee_micro, first_day, last_day, translator)
         if not rows:
             continue
         status = settings.vat if name == "invoice" else member.vat
         vat = vat_of(settings.country, status, settings.language)
         days, estimated = _days(office, person, kind, first_day, last_day)
         if estimated:
-            notes.insert(0, say(wording, "unread", estimated, len(days)))
+            notes.insert(0, translator.render(note_estimates(estimated, len(days))))
         document = writer.write(member, name, rows, days, vat, notes)
         _check(document, member.name)
         found.append(document)
@@ -86,12 +96,12 @@ def _check(document: Document, member: str) -> None:
     except InputError as error:
         own = f"document {member}, {'seller' if document.kind == 'invoice' else 'buyer'}."
         places = (one.where.replace(own, f"{SETTINGS}, [sender] ") for one in error.problems)
-        problems = zip(places, (one.message for one in error.problems), strict=True)
+        problems = zip(places, (one.message_source for one in error.problems), strict=True)
         raise InputError([Problem(*one) for one in problems]) from error
 
 
 def _rows(
-    lines: Sequence[BillLine], kind: LineKind, wording: Wording, first: date, last: date
+    lines: Sequence[BillLine], kind: LineKind, translator: Translator, first: date, last: date
 ) -> list[Row]:
     """Add up lines of the same price; what changed of an earlier day gets a row of its own."""
     sums: dict[tuple[date, date, int], int] = defaultdict(int)
@@ -101,9 +111,10 @@ def _rows(
             span = (first, last) if first <= day <= last else (day, day)
             sign = -1 if line.correction < 0 else 1
             sums[*span, line.price_sum_micro_per_kwh // 2] += sign * line.energy_wh
-    what = say(wording, KINDS[kind])
+    what = translator.render(ENERGY_LINES[KINDS[kind]])
+    correction = translator.gettext("Correction: {description}", description=what)
     return [
-        Row(what if since == first else say(wording, "corrected", what), wh, price, since, until)
+        Row(what if since == first else correction, wh, price, since, until)
         for (since, until, price), wh in sorted(sums.items(), reverse=True)
         if wh
     ]

@@ -27,13 +27,12 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.invoicing.words import Wording
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.periods.issue_log import DOCUMENTS, plan_of, require_issued
-from gridpact.community.words import say
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -210,11 +209,18 @@ def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
     settings = office.settings
     pages = [page_of(one) for one in letter.documents]
     lines = "\n".join(f"{page['title']}: {page['due']}, {page['sum']}" for page in pages)
-    wording = Wording(settings.language, settings.country)
+    translator = Translator(settings.language, settings.country)
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
     message["To"] = Address(letter.name, *letter.address.rsplit("@", 1))
     message["Subject"] = f"{settings.name}: {', '.join(page['title'] for page in pages)}"
-    message.set_content(say(wording, "letter", letter.name, lines, settings.name))
+    body = translator.gettext(
+        "Hello {name},\n\nattached:\n{documents}\n\n"
+        "If you have questions, just reply.\n\n{community}\n",
+        name=letter.name,
+        documents=lines,
+        community=settings.name,
+    )
+    message.set_content(body)
     for one in letter.documents:
         name = f"{one.number}.pdf"
         data = (folder / name).read_bytes()

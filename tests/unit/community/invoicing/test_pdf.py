@@ -26,6 +26,7 @@ from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of, write_pdf
 from gridpact.community.invoicing.vat import vat_of
 from gridpact.core.errors import InputError
+from gridpact.core.text import translation
 
 
 def text_of(pdf: bytes) -> str:
@@ -182,7 +183,7 @@ def test_preview_has_no_xml_and_needs_no_account() -> None:
     ("document", "words"),
     [
         (replace(INVOICE, lines=()), "lines: none"),
-        (replace(INVOICE, due=date(2026, 1, 1)), "2026-01-01 is before the day of issue"),
+        (replace(INVOICE, due=date(2026, 1, 1)), "January 2026 is before the day of issue"),
         (replace(INVOICE, last_day=date(2026, 1, 1)), "is before the first day"),
         (replace(INVOICE, reference="x" * 141), "141 characters; 1 to 140"),
         (replace(INVOICE, seller=replace(COMMUNITY, iban="")), "seller.iban: empty"),
@@ -219,3 +220,40 @@ def test_bad_input_is_named(document: Document, words: str) -> None:
 def test_unknown_status_names_the_known_ones() -> None:
     with pytest.raises(InputError, match="flat_rate_farmer in DE; known: private in AT"):
         vat_of("DE", "flat_rate_farmer")
+
+
+FRENCH = r"""
+msgid ""
+msgstr "Plural-Forms: nplurals=2; plural=(n > 1);\n"
+
+msgid "Invoice"
+msgstr "Facture"
+
+msgid "To pay by {day}"
+msgstr "À payer avant le {day}"
+
+msgid "Reverse charge"
+msgstr "Autoliquidation"
+
+msgid "{count} month"
+msgid_plural "{count} months"
+msgstr[0] "{count} mois"
+msgstr[1] "{count} mois"
+"""
+
+
+def test_one_po_file_adds_a_language(tmp_path, monkeypatch) -> None:
+    invoice = replace(INVOICE, language="fr", buyer=replace(MEMBER, vat_id="ATU99999999"))
+    monkeypatch.setattr(translation, "LOCALE_FOLDER", tmp_path)
+    with pytest.raises(InputError, match="language: There is no translation for the language 'fr'"):
+        write_pdf(invoice)
+    (tmp_path / "fr.po").write_text(FRENCH, encoding="utf-8")
+    large = lines(
+        ("Électricité", 10_000_000, "kWh", 120_000, SMALL), ("Cotisation", 2000, "month", 0, SMALL)
+    )
+    invoice = taxed(replace(invoice, lines=large), vat_of("AT", "reverse_charge", "fr"))
+    text = text_of(write_pdf(invoice))
+    for expected in ("Facture R-2026-0017", "avant le 24 décembre 2026", "1 200,00 €", "2 mois"):
+        assert expected in text
+    assert "How to pay" in text  # Messages without a translation stay English.
+    assert b"Autoliquidation" in write_xml(invoice)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -80,8 +80,8 @@ def try_(
     key: SharingKey = "dynamic",
     name: Annotated[str, typer.Option(help="The community's, for the pages.")] = "",
     language: Annotated[
-        Literal["de", "en"] | None,
-        typer.Option(help="Of the pages; that of the member table when left out."),
+        str | None,
+        typer.Option(help="Language of the pages, such as de or en. Default: the member table's."),
     ] = None,
     time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
     settings: FileForm = None,

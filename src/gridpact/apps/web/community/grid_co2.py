@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.invoicing.words import NO_BREAK
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.units import floor_divide
 

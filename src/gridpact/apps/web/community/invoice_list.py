@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.invoicing.labels import name_kind
 from gridpact.core.text.markup import Html, tag
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ def paper_list(words: Words, copy: Copy, member: str) -> Html:
 
 def _row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html:
     writing = words.writing
-    kind = writing.say("cancellation" if paper.cancels else paper.kind)
+    kind = words.translator.render(name_kind(paper))
     if paper.number in cancelled:
         state = words("papers.cancelled")
     else:

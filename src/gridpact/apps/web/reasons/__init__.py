@@ -1,7 +1,7 @@
 """Refusals, hints and remarks in the reader's language.
 
-The rest of gridpact writes them in English, as commands show them. `de.toml` has the German of
-those that the office's pages can show.
+A `Message` is translated through the gettext catalogue. Plain English strings are matched against
+the patterns in `de.toml`; that table shrinks as their sources are converted to messages.
 """
 
 from __future__ import annotations
@@ -15,8 +15,9 @@ from functools import cache, lru_cache
 from importlib.resources import files
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gridpact.core.errors import Problem
+from gridpact.core.errors import Problem, Translatable
 from gridpact.core.text.markup import tag
+from gridpact.core.text.translation import SOURCE_LANGUAGE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -51,16 +52,23 @@ class _Known(NamedTuple):
     translation: str
 
 
-def reason(words: Words, said: Problem | str) -> str:
+def reason(words: Words, said: Problem | Translatable | str) -> str:
     """Write a text in the reader's language; one without a translation is marked as English."""
-    where, message = (said.where, said.message) if isinstance(said, Problem) else ("", said)
-    text = ": ".join(filter(None, (where, message)))
-    if words.language == "en":
-        return text
-    found = _translated(words, message) if message else ""
-    if found is None:
-        return tag("span", text, lang="en")
-    return ": ".join(filter(None, (_translated(words, where) or where, found)))
+    problem = said if isinstance(said, Problem) else Problem("", said)
+    english = ": ".join(filter(None, (problem.where, problem.message)))
+    if words.language == SOURCE_LANGUAGE:
+        return english
+    message = _translate_source(words, problem.message_source)
+    if message is None:
+        return tag("span", english, lang="en")
+    where = _translate_source(words, problem.where_source) or problem.where
+    return ": ".join(filter(None, (where, message)))
+
+
+def _translate_source(words: Words, source: str | Translatable) -> str | None:
+    if isinstance(source, str):
+        return _translated(words, source) if source else ""
+    return source.translate(words.language, words.country)
 
 
 @lru_cache(1000)  # each way to divide a long text asks about the same parts
@@ -88,10 +96,10 @@ def _value(words: Words, kind: str, value: str) -> str | None:
     """Write a value as the language does; None for no day, and a text without a translation."""
     if kind == "number":
         number = value.replace(",", "")
-        return words.writing.number(Decimal(number), least=len(number.partition(".")[2]))
+        return words.translator.format_number(Decimal(number), len(number.partition(".")[2]))
     if kind == "day":
         with suppress(ValueError):
-            return words.writing.day(date.fromisoformat(value))
+            return words.translator.format_date(date.fromisoformat(value))
         return None
     if kind == "text":
         return _translated(words, value)

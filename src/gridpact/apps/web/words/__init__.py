@@ -6,9 +6,10 @@ import tomllib
 from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
-from typing import TYPE_CHECKING, Any, Literal, cast
+from typing import TYPE_CHECKING, Any
 
-from gridpact.community.invoicing.words import Wording
+from gridpact.apps.web.words.wording import Wording
+from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -31,9 +32,14 @@ class Words:
         return _texts(self.language)[key].format(*values)
 
     @property
+    def translator(self) -> Translator:
+        """Translates messages and formats values for this reader."""
+        return Translator(self.language, self.country)
+
+    @property
     def writing(self) -> Wording:
         """How the language writes numbers, amounts and dates."""
-        return Wording(cast("Literal['de', 'en']", self.language), self.country)
+        return Wording(self.translator)
 
 
 def language_for(accepted: str, usual: str) -> str:

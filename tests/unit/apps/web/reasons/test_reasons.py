@@ -24,6 +24,8 @@ from gridpact.apps.web.words import Words
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.markup import tag
+from gridpact.core.text.translation import Message
 from gridpact.simulation.scenario.survey import asked
 
 GERMAN = Words("de", "AT")
@@ -209,6 +211,7 @@ def test_names_that_stay_english_are_explained(office, tmp_path) -> None:
         ("shared = 12", "", "shared fehlt im Abschnitt prices; bitte berichtigen"),
         ("iban =", "ibann =", "ibann gibt es im Abschnitt sender nicht; bitte berichtigen"),
         ("name =", "nam =", "nam gibt es nicht; bitte berichtigen"),
+        ('language = "', 'language = "x', "gibt es keine Übersetzung. Möglich sind: de, en"),
         ('"month"', '"week"', "'week' ist für billing nicht möglich; bitte berichtigen"),
         ('"AT"', '"Österreich"', "country muss aus zwei Großbuchstaben bestehen, wie AT; bitte"),
         ("delivered = 10", "delivered = 13", "delivered = 13.0 ist höher als shared = 12.0; die"),
@@ -252,3 +255,13 @@ def test_a_text_without_a_translation_is_marked() -> None:
 )
 def test_values_are_written_as_in_german(text, said) -> None:
     assert reason(GERMAN, text).replace("\N{NO-BREAK SPACE}", " ").startswith(said)
+
+
+def test_a_problem_with_a_message_is_translated_without_the_patterns() -> None:
+    message = Message("{iban} is no IBAN: check its digits", iban="<b>; x")
+    problem = Problem("document Ada, buyer.iban", message)
+    german = reason(GERMAN, problem)
+    assert german == "Dokument für Ada, buyer.iban: <b>; x ist keine IBAN: bitte die Ziffern prüfen"
+    assert "<b>" not in tag("p", german)
+    assert reason(Words("en", "AT"), problem) == str(problem)
+    assert reason(GERMAN, Message("Total")) == "Summe"

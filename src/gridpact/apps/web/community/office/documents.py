@@ -23,6 +23,7 @@ from gridpact.apps.web.community.office.mail import sending
 from gridpact.apps.web.community.office.periods import TO_CLOSE, Period, State, periods_of
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
+from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import by_hand, letters_of
 from gridpact.core.text.markup import Html, tag
@@ -148,7 +149,7 @@ def _page(visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]) -
 def _row(words: Words, paper: Document, cancelled: set[str]) -> Html:
     """Link a document and, unless that was done, its cancellation."""
     writing = words.writing
-    kind = writing.say("cancellation" if paper.cancels else paper.kind)
+    kind = words.translator.render(name_kind(paper))
     last = Html()
     if paper.number in cancelled:
         last = tag("span", words("office.cancel.cancelled"))

@@ -16,6 +16,7 @@ from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.invoicing import write_pdf
+from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.periods.close import drafts
 from gridpact.core.codec import sha256
 from gridpact.core.text.markup import Html, tag
@@ -98,5 +99,5 @@ def _row(words: Words, paper: Document, address: str) -> Html:
         "li",
         tag("a", paper.member.name, href=address),
         tag("b", words.writing.money(paper.due_cents)),
-        tag("span", words.writing.say(paper.kind)),
+        tag("span", words.translator.render(name_kind(paper))),
     )

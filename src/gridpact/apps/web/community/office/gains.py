@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.apps.web.community.source import Copy
     from gridpact.apps.web.request_context import Visit
     from gridpact.apps.web.words import Words
-    from gridpact.community.invoicing.words import Wording
+    from gridpact.apps.web.words.wording import Wording
     from gridpact.community.membership.directory import Person
     from gridpact.community.periods.issue_log import Papers
 

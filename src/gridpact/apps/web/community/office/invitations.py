@@ -18,7 +18,7 @@ from gridpact.apps.web.community.office.jobs import PageError
 from gridpact.apps.web.invitations import invite
 from gridpact.apps.web.layout import field, form, page
 from gridpact.apps.web.request_context import visit_of
-from gridpact.apps.web.words import Words
+from gridpact.apps.web.words import Words, language_for
 from gridpact.community.periods.mail import address_of, send_text
 from gridpact.core.text.markup import Html, tag
 
@@ -65,7 +65,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         if is_local(visit.address):
             raise PageError("office.invitation.local")
         words, person = visit.words, _member(copy, number)
-        own = Words(copy.office.settings.language, words.country)  # that of documents
+        own = Words(language_for(copy.office.settings.language, "en"), words.country)
         community, days = copy.office.settings.name, INVITED_S // DAY_S
         name, link = _link(visit, copy, person.id, Role.MEMBER)
         text = own("office.invitation.letter", person.member.name, link, days, name, community)

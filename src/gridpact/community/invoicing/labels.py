@@ -1,0 +1,162 @@
+"""Titles, headings and summary sentences that depend on the kind and state of a document.
+
+Each variant is a whole message, because other languages inflect the words around a noun.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal
+
+from gridpact.core.text.translation import Energy, Message, Translator
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.invoicing.types import Document, Party
+
+Payment = Literal["pay", "collect", "receive", "expect_pay", "expect_receive", "cancel", "nothing"]
+
+COLUMNS = (Message("Description"), Message("Quantity"), Message("Price"), Message("Amount"))
+
+
+def name_kind(document: Document) -> Message:
+    """Name a document as an invoice, a credit note or a cancellation."""
+    if document.cancels:
+        return Message("Cancellation", context="document")
+    if document.kind == "invoice":
+        return Message("Invoice")
+    return Message("Credit note (self-billing)")
+
+
+def format_title(document: Document, translator: Translator) -> str:
+    """Return the kind and number of a document, or mark it as a preview."""
+    kind = name_kind(document)
+    if document.number:
+        return f"{translator.render(kind)} {document.number}"
+    return translator.gettext("Preview: {kind}", kind=kind)
+
+
+def name_amount_due(document: Document, payment: Payment) -> Message:
+    """Return the heading above the amount that is due."""
+    if payment == "receive" and document.total_cents * document.due_cents < 0:
+        return Message("You get back")
+    return {
+        "pay": Message("To pay by {day}", day=document.due),
+        "collect": Message("We collect on {day}", day=document.due),
+        "receive": Message("You receive by {day}", day=document.due),
+        "expect_pay": Message("Expected amount to pay"),
+        "expect_receive": Message("Expected amount that you receive"),
+        "cancel": Message("Amount cancelled"),
+        "nothing": Message("Nothing to pay"),
+    }[payment]
+
+
+def name_chart(document: Document, shared: Energy, other: Energy) -> tuple[Message, ...]:
+    """Return the title of the energy chart and the two entries of its legend."""
+    if document.kind == "invoice":
+        return (
+            Message("Your consumption"),
+            Message("from the community {energy}", energy=shared),
+            Message("from your own supplier {energy}", energy=other),
+        )
+    return (
+        Message("Your feed-in"),
+        Message("to the community {energy}", energy=shared),
+        Message("to the grid {energy}", energy=other),
+    )
+
+
+def list_tax_numbers(party: Party, translator: Translator) -> dict[str, str]:
+    """Return the labelled register and tax numbers that a party has, by field name."""
+    labels = {
+        "register_id": Message("Register number {number}", number=party.register_id),
+        "tax_number": Message("Tax number {number}", number=party.tax_number),
+        "vat_id": Message("VAT ID {number}", number=party.vat_id),
+    }
+    return {key: translator.render(label) for key, label in labels.items() if getattr(party, key)}
+
+
+def list_prepayments(document: Document, translator: Translator) -> list[tuple[str, int]]:
+    """List the cents that were paid or sent to the bank for the document that this one replaces."""
+    amounts = (
+        (document.paid_cents, Message("Already paid"), Message("Already transferred to you")),
+        (
+            document.sent_cents,
+            Message("Direct debit under way"),
+            Message("Transfer to you under way"),
+        ),
+    )
+    is_invoice = document.kind == "invoice"
+    return [
+        (translator.render(by_member if is_invoice == (cents > 0) else to_member), cents)
+        for cents, by_member, to_member in amounts
+        if cents
+    ]
+
+
+def summarize(document: Document, translator: Translator) -> list[str]:
+    """Return the sentences beside the amount due; asterisks surround bold text."""
+    summary = _summarize_invoice if document.kind == "invoice" else _summarize_credit_note
+    shared_wh = sum(day.community_wh for day in document.days)
+    total_wh = shared_wh + sum(day.grid_wh for day in document.days)
+    share = 100 * shared_wh // total_wh if shared_wh else None
+    elsewhere_cents = document.elsewhere_cents
+    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - document.total_cents
+    amount = translator.format_cents(abs(extra_cents))
+    return list(map(translator.render, summary(document, extra_cents, amount, share)))
+
+
+def _summarize_invoice(
+    document: Document, extra_cents: int, amount: str, share: int | None
+) -> Iterator[Message]:
+    if document.cancels:
+        yield Message(
+            "This cancels invoice {number} in full. "
+            "Any amount already paid is refunded or set off.",
+            number=document.cancels,
+        )
+        return
+    if document.replaces:
+        yield Message(
+            "Replaces invoice {number}. *Payments made for it are credited here.*",
+            number=document.replaces,
+        )
+    if extra_cents > 0:
+        yield Message(
+            "From your own supplier, this energy would have cost *{amount} more*.", amount=amount
+        )
+    elif extra_cents < 0:
+        yield Message(
+            "From your own supplier, this energy would have cost *{amount} less*.", amount=amount
+        )
+    if share is not None:
+        yield Message("{share}% of your consumption came from the community.", share=share)
+
+
+def _summarize_credit_note(
+    document: Document, extra_cents: int, amount: str, share: int | None
+) -> Iterator[Message]:
+    if document.cancels:
+        yield Message(
+            "This cancels credit note {number} in full. "
+            "Any amount already paid is refunded or set off.",
+            number=document.cancels,
+        )
+        return
+    if document.replaces:
+        yield Message(
+            "Replaces credit note {number}. *Payments made for it are credited here.*",
+            number=document.replaces,
+        )
+    if extra_cents > 0:
+        yield Message(
+            "Without the community, you would have earned *{amount} more* for this energy.",
+            amount=amount,
+        )
+    elif extra_cents < 0:
+        yield Message(
+            "Without the community, you would have earned *{amount} less* for this energy.",
+            amount=amount,
+        )
+    if share is not None:
+        yield Message("{share}% of your feed-in went to the community.", share=share)
