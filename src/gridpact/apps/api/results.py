@@ -21,6 +21,7 @@ from gridpact.simulation.reports.export.columns import ORDERS
 from gridpact.simulation.reports.export.table_files import table
 from gridpact.simulation.reports.export.tables import frame_of
 from gridpact.simulation.reports.page.report import write_report
+from gridpact.simulation.runner.stored_results import keep_ledgers_open
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -49,7 +50,8 @@ def _frames(name: str, meaning: str) -> cached_property[pl.DataFrame]:
     """Make an attribute that holds a table of the run, once it was read."""
 
     def frame(self: Result) -> pl.DataFrame:
-        return frame_of(self.result, table(name))
+        with keep_ledgers_open():
+            return frame_of(self.result, table(name))
 
     frame.__doc__ = meaning
     return cached_property(frame)
@@ -166,7 +168,8 @@ class Result:
         Raises:
             StoreError: the disk refused.
         """
-        write_report(self.result, Path(path))
+        with keep_ledgers_open():
+            write_report(self.result, Path(path))
         return Path(path)
 
     def audit(self) -> AuditReport:

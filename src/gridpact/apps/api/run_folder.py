@@ -20,6 +20,7 @@ from gridpact.simulation.reports.member.page import write_members
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.runner import moved_to, run_scenario
+from gridpact.simulation.runner.stored_results import keep_ledgers_open
 
 MANIFEST = "run.json"
 """Marks a folder as the output of a run; only such a folder is ever replaced."""
@@ -67,6 +68,7 @@ def run_into_folder(
     return moved_to(described, target / LEDGER), summary
 
 
+@keep_ledgers_open()
 def _write(result: RunResult, folder: Path, target: Path, began: float) -> dict[str, object]:
     """Write all files but the ledger, described as they will lie in `target`."""
     writing = time.perf_counter()

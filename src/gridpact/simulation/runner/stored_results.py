@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Generic, Protocol, overload
 
@@ -15,6 +17,21 @@ from gridpact.core.errors import invariant
 from gridpact.core.model import LedgerResult, RunResult
 from gridpact.ledger.kernel import Entry
 from gridpact.node import LedgerStore
+
+_open_stores: ContextVar[dict[Path, LedgerStore] | None] = ContextVar("open_stores", default=None)
+
+
+@contextmanager
+def keep_ledgers_open() -> Iterator[None]:
+    """Open each ledger only once for all `StoredLines` that are read inside this block."""
+    stores: dict[Path, LedgerStore] = {}
+    token = _open_stores.set(stores)
+    try:
+        yield
+    finally:
+        _open_stores.reset(token)
+        for store in stores.values():
+            store.close()
 
 
 class RunLedger(Protocol):
@@ -84,11 +101,13 @@ class StoredLines(Sequence[WireType], Generic[WireType]):
 
     def read(self) -> list[WireType]:
         """Read all lines, in order."""
-        store = LedgerStore.open(self.folder, writable=False)
-        try:
-            return StoredRun(store).read(self.series, self.line_type)
-        finally:
-            store.close()
+        stores = _open_stores.get()
+        if stores is None:
+            with keep_ledgers_open():
+                return self.read()
+        if self.folder not in stores:
+            stores[self.folder] = LedgerStore.open(self.folder, writable=False)
+        return StoredRun(stores[self.folder]).read(self.series, self.line_type)
 
     def __len__(self) -> int:
         return self.length
