@@ -1,7 +1,7 @@
 """The command `gridpact`. Commands translate and call; nothing is decided here.
 
-Heavy parts are imported inside the commands that need them, so that `--help` is instant and
-`verify` runs with the base dependencies alone.
+Only the requested command is imported. `--help` imports all of them, so each imports its heavy
+dependencies inside its function; `verify` runs with the base dependencies alone.
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ import sys
 
 import typer
 
-from gridpact.apps.cli.layout import add_commands
-from gridpact.apps.cli.output import configure_logging, explain_failure
+from gridpact.apps.cli.layout import LazyGroup
 
 __all__ = ["app", "main"]
 
 app = typer.Typer(
     name="gridpact",
+    cls=LazyGroup,
     help="A shared, tamper-evident market for distributed electricity that anyone can audit.",
     no_args_is_help=True,
     add_completion=False,
@@ -43,10 +43,9 @@ def _options(
         False, "--version", callback=_print_version, is_eager=True, help="Print the version."
     ),
 ) -> None:
+    from gridpact.apps.cli.output import configure_logging  # `--version` needs no logging
+
     configure_logging(verbose)
-
-
-add_commands(app)
 
 
 def _interrupt(*_: object) -> None:
@@ -64,4 +63,6 @@ def main() -> None:
     try:
         app()
     except Exception as error:  # noqa: BLE001 - what is not expected is raised again
+        from gridpact.apps.cli.output import explain_failure
+
         sys.exit(explain_failure(error))

@@ -1,86 +1,65 @@
-"""Every command of `gridpact` under its heading in `--help`: what an operator needs comes first."""
+"""The table of commands, and the group that imports a command only when it is needed."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator, MutableMapping
+from pkgutil import resolve_name
+from typing import Any
 
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from gridpact.apps.cli.energy.outsource import outsource
-from gridpact.apps.cli.energy.route import route
-from gridpact.apps.cli.energy.trace import trace
-from gridpact.apps.cli.lab.bench import bench
-from gridpact.apps.cli.lab.chaos import chaos
-from gridpact.apps.cli.lab.faults import fuzz, kill
-from gridpact.apps.cli.lab.replay import replay
-from gridpact.apps.cli.lab.simulate import simulate
-from gridpact.apps.cli.lab.study import study
-from gridpact.apps.cli.manual import manual
-from gridpact.apps.cli.markets.bilateral import offers
-from gridpact.apps.cli.markets.clear import clear
-from gridpact.apps.cli.meter import meter
-from gridpact.apps.cli.office.group import community
-from gridpact.apps.cli.proofs.audit import audit, prove
-from gridpact.apps.cli.proofs.checker import checker
-from gridpact.apps.cli.proofs.personal_data import export, forget, restore, snapshot
-from gridpact.apps.cli.proofs.verify import verify
-from gridpact.apps.cli.registries.allowances import allowances
-from gridpact.apps.cli.registries.certificates import certificates
-from gridpact.apps.cli.serve import serve
-from gridpact.apps.cli.simulation.compare import compare
-from gridpact.apps.cli.simulation.init import init
-from gridpact.apps.cli.simulation.run import run, validate
-from gridpact.apps.cli.simulation.schema import schema
-from gridpact.apps.cli.simulation.sweep import sweep
-from gridpact.apps.cli.validators.anchor import anchor, report_fork
-from gridpact.apps.cli.validators.devnet import devnet
-from gridpact.apps.cli.validators.membership import admit, join
-from gridpact.apps.cli.validators.node import load, node, signer
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-PANELS: dict[str, tuple[Callable[..., None] | typer.Typer, ...]] = {
-    "Commands": (
-        *(
-            init,
-            validate,
-            run,
-            community,
-            serve,
-            meter,
-            clear,
-            compare,
-            sweep,
-            audit,
-            prove,
-            verify,
-            checker,
-            export,
-            devnet,
-            node,
-            manual,
-        ),
-    ),
-    "Scenarios, markets and grid": (
-        *(schema, offers, certificates, allowances, trace, route, outsource),
-    ),
-    "Keeping ledgers and validators": (
-        *(forget, snapshot, restore, anchor, report_fork, join, admit, signer),
-    ),
-    "Laboratory": (bench, load, study, simulate, replay, fuzz, kill, chaos),
+PANELS = {
+    "Commands": {
+        "init": "gridpact.apps.cli.simulation.init:init",
+        "validate": "gridpact.apps.cli.simulation.run:validate",
+        "run": "gridpact.apps.cli.simulation.run:run",
+        "community": "gridpact.apps.cli.office.group:community",
+        "serve": "gridpact.apps.cli.serve:serve",
+        "meter": "gridpact.apps.cli.meter:meter",
+        "clear": "gridpact.apps.cli.markets.clear:clear",
+        "compare": "gridpact.apps.cli.simulation.compare:compare",
+        "sweep": "gridpact.apps.cli.simulation.sweep:sweep",
+        "audit": "gridpact.apps.cli.proofs.audit:audit",
+        "prove": "gridpact.apps.cli.proofs.audit:prove",
+        "verify": "gridpact.apps.cli.proofs.verify:verify",
+        "checker": "gridpact.apps.cli.proofs.checker:checker",
+        "export": "gridpact.apps.cli.proofs.personal_data:export",
+        "devnet": "gridpact.apps.cli.validators.devnet:devnet",
+        "node": "gridpact.apps.cli.validators.node:node",
+        "manual": "gridpact.apps.cli.manual:manual",
+    },
+    "Scenarios, markets and grid": {
+        "schema": "gridpact.apps.cli.simulation.schema:schema",
+        "offers": "gridpact.apps.cli.markets.bilateral:offers",
+        "certificates": "gridpact.apps.cli.registries.certificates:certificates",
+        "allowances": "gridpact.apps.cli.registries.allowances:allowances",
+        "trace": "gridpact.apps.cli.energy.trace:trace",
+        "route": "gridpact.apps.cli.energy.route:route",
+        "outsource": "gridpact.apps.cli.energy.outsource:outsource",
+    },
+    "Keeping ledgers and validators": {
+        "forget": "gridpact.apps.cli.proofs.personal_data:forget",
+        "snapshot": "gridpact.apps.cli.proofs.personal_data:snapshot",
+        "restore": "gridpact.apps.cli.proofs.personal_data:restore",
+        "anchor": "gridpact.apps.cli.validators.anchor:anchor",
+        "report-fork": "gridpact.apps.cli.validators.anchor:report_fork",
+        "join": "gridpact.apps.cli.validators.membership:join",
+        "admit": "gridpact.apps.cli.validators.membership:admit",
+        "signer": "gridpact.apps.cli.validators.node:signer",
+    },
+    "Laboratory": {
+        "bench": "gridpact.apps.cli.lab.bench:bench",
+        "load": "gridpact.apps.cli.validators.node:load",
+        "study": "gridpact.apps.cli.lab.study:study",
+        "simulate": "gridpact.apps.cli.lab.simulate:simulate",
+        "replay": "gridpact.apps.cli.lab.replay:replay",
+        "fuzz": "gridpact.apps.cli.lab.faults:fuzz",
+        "kill": "gridpact.apps.cli.lab.faults:kill",
+        "chaos": "gridpact.apps.cli.lab.chaos:chaos",
+    },
 }
-"""Commands and groups of them, in the order in which they are shown."""
-
-
-def _name(command: Callable[..., None] | typer.Typer) -> str:
-    if isinstance(command, typer.Typer):
-        return str(command.info.name)
-    return command.__name__.replace("_", "-")
-
-
-_ORDER = [_name(command) for panel in PANELS.values() for command in panel]
+"""Import path of each command or command group, by heading and name, in the order of `--help`."""
 
 
 def _without_type(params: list[Any]) -> list[Any]:
@@ -110,23 +89,62 @@ class _Group(TyperGroup):
         return _without_type(super().get_params(ctx))
 
 
-class _Main(_Group):
+class LazyGroup(_Group):
+    """The top-level group, whose commands are those of `PANELS`."""
+
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings)
+        self.commands = _LazyCommands()
+
     def list_commands(self, ctx: Any) -> list[str]:
-        return sorted(super().list_commands(ctx), key=_ORDER.index)
+        """Return the names in the order of the table, without importing the commands."""
+        return list(self.commands)
 
 
-def add_commands(app: typer.Typer) -> None:
-    """Add every command under its heading."""
-    for panel, commands in PANELS.items():
-        for command in commands:
-            if isinstance(command, typer.Typer):
-                app.add_typer(command, rich_help_panel=panel)
-            else:
-                # `init --from meters/*.csv` is many words once the shell has read it.
-                settings = {"allow_extra_args": command is init}
-                app.command(rich_help_panel=panel, context_settings=settings)(command)
-    _use_classes(app)
-    app.info.cls = _Main
+class _LazyCommands(MutableMapping[str, Any]):
+    """Commands by name, each imported at its first lookup.
+
+    Typer reads this mapping directly, for example to suggest a name after a typing error.
+    """
+
+    def __init__(self) -> None:
+        self._panels = {name: panel for panel, names in PANELS.items() for name in names}
+        self._commands: dict[str, Any] = dict.fromkeys(self._panels)
+
+    def __getitem__(self, name: str) -> Any:
+        if self._commands[name] is None:
+            self._commands[name] = _load_command(self._panels[name], name)
+        return self._commands[name]
+
+    def get(self, name: str, default: Any = None) -> Any:
+        # The inherited method would report a KeyError during an import as an unknown command.
+        return self[name] if name in self._commands else default
+
+    def __setitem__(self, name: str, command: Any) -> None:
+        self._commands[name] = command
+
+    def __delitem__(self, name: str) -> None:
+        del self._commands[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._commands)
+
+    def __len__(self) -> int:
+        return len(self._commands)
+
+
+def _load_command(panel: str, name: str) -> Any:
+    """Import a function or Typer application, and convert it to a command."""
+    target = resolve_name(PANELS[panel][name])
+    parent = typer.Typer(rich_markup_mode="markdown", pretty_exceptions_enable=False)
+    if isinstance(target, typer.Typer):
+        parent.add_typer(target, name=name, rich_help_panel=panel)
+    else:
+        # `init --from meters/*.csv` is many words once the shell has expanded it.
+        settings = {"allow_extra_args": name == "init"}
+        parent.command(name, rich_help_panel=panel, context_settings=settings)(target)
+    _use_classes(parent)
+    return typer.main.get_group(parent).commands[name]
 
 
 def _use_classes(app: typer.Typer) -> None:
