@@ -69,6 +69,7 @@ clean:                    ## remove everything that make made
 	touch $@
 .venv/.run: .venv/.made pyproject.toml constraints.txt
 	$(LOCKED) --editable '.[run,web]'
+	$(BIN)/python -m compileall -q -j 0 src  # pip writes no bytecode for an editable package
 	touch $@
 .venv/.test: .venv/.run
 	$(LOCKED) --editable '.[agents,cluster,meter,microgrid,outsourcing,parquet]' --group test --group oracle

@@ -320,7 +320,7 @@ def test_verify_and_the_meter_program_need_only_the_base_dependencies():
 def test_trading_and_auditing_need_nothing_that_only_unix_has():
     """Trade and audit a day in an interpreter without the modules and calls that Windows lacks."""
     code = (
-        "import asyncio, os, sys, gridpact, gridpact.core.files, numba, polars, power_grid_model\n"
+        "import asyncio, os, sys, gridpact, gridpact.core.files, polars, power_grid_model\n"
         "gridpact.core.files.take_lock = lambda descriptor: True\n"
         f"for name in {UNIX_MODULES!r}: sys.modules[name] = None\n"
         f"for name in {UNIX_CALLS!r}: delattr(os, name)\n"

@@ -13,6 +13,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.unit.energy.carbon.flows import dense, random_flow, stacked
 
+from gridpact.core.errors import InputError
+from gridpact.core.jit import force_path
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow
 from gridpact.energy.carbon import Tracer, allocate, dense_shares, trace
 from gridpact.energy.carbon.series import trace_series
@@ -34,6 +36,29 @@ def some_intensity(flow: SolvedFlow, seed: int = 0) -> np.ndarray:
 def table(flow: SolvedFlow) -> np.ndarray:
     network = flow.network
     return dense_shares(Tracer(network).shares(flow), len(network.source_ids), len(network.bus_ids))
+
+
+@given(flows, st.integers(0, 10**6))
+def test_compiled_and_python_tracing_return_the_same_bits(flow: SolvedFlow, seed: int) -> None:
+    """Intensities reach the ledger, so the size of a run must not change even their last bit."""
+    results = []
+    for compiled in (True, False):
+        with force_path(compiled=compiled):
+            traced = trace(stacked([flow, flow]), some_intensity(flow, seed))
+            arrays = traced.bus_t_per_mwh, traced.branch_t_per_mwh, table(flow)
+        results.append([array.tobytes() for array in arrays])
+    assert results[0] == results[1]
+
+
+@given(flows, st.sampled_from([-1.0, 1e6, 1e308, np.inf, np.nan]))
+def test_compiled_and_python_tracing_reject_the_same_flows(flow: SolvedFlow, load: float) -> None:
+    broken = replace(flow, p_load_mw=np.full_like(flow.p_load_mw, load))
+    messages = []
+    for compiled in (True, False):
+        with force_path(compiled=compiled), pytest.raises(InputError) as caught:
+            trace(broken, some_intensity(flow))
+        messages.append(str(caught.value))
+    assert messages[0] == messages[1]
 
 
 @given(flows)

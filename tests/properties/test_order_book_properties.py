@@ -1,7 +1,7 @@
 """What holds in every order-book market on every book; registering a market is enough.
 
-Method: the compiled version must equal the plain one, and its result is checked against definitions
-written down here. Twins that are wrong in one place must fall through those checks.
+Method: compiled and Python matching must both equal a reference implementation, and the result is
+checked against the definitions below. Mutants that are wrong in one place must fail those checks.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from tests.support.order_books import (
     ties,
 )
 
+from gridpact.core.jit import force_path
 from gridpact.core.model import TieRule
 from gridpact.core.registry import load, order_books
 from gridpact.core.units import QUANTITY_MAX
@@ -148,8 +149,11 @@ EVERYWHERE = (check_volumes, check_prices, check_money)
 
 @every_market
 @given(book=books(), tie=ties)
-def test_compiled_equals_plain(market: str, book: Book, tie: TieRule) -> None:
-    assert MATCH[market](*book, tie) == PLAIN[market](*book, tie)
+def test_both_paths_equal_the_reference(market: str, book: Book, tie: TieRule) -> None:
+    expected = PLAIN[market](*book, tie)
+    for compiled in (True, False):
+        with force_path(compiled=compiled):
+            assert MATCH[market](*book, tie) == expected
 
 
 @every_market
@@ -181,7 +185,10 @@ def test_large_books(market: str, levels: int, energy_max: int, tie: TieRule) ->
                 chance.permutation(2_000) * chance.choice([1, 1_000]),
             )
         )
-    result = MATCH[market](sides[0], sides[1], tie)
+    with force_path(compiled=True):
+        result = MATCH[market](sides[0], sides[1], tie)
+    with force_path(compiled=False):
+        assert result == MATCH[market](sides[0], sides[1], tie)
     assert result == PLAIN[market](sides[0], sides[1], tie)
     if market in AT_THE_CURVES:
         assert check_ties((sides[0], sides[1]), result, TIES.get(market, tie)) == []

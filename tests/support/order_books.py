@@ -16,13 +16,12 @@ from hypothesis import strategies as st
 from gridpact.core.codec import sha256, tagged_hash
 from gridpact.core.model import TieRule
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.ledger.orderbook.matching import Matching
+from gridpact.ledger.orderbook.matching import Matching, build_matching
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.ledger.orderbook.reference import (
     Quote,
     Trade,
     match_stage,
-    matching,
     pairs,
     quotes,
 )
@@ -125,7 +124,7 @@ def intersection_wh(book: Book) -> int:
 def match_quotes_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Return the same as `match_quotes`, slowly."""
     sellers, buyers = quotes(bids, offers, tie)
-    return matching(match_stage(sellers, buyers, tie, stage=1), sellers, buyers)
+    return build_matching(match_stage(sellers, buyers, tie, stage=1), sellers, buyers)
 
 
 def uniform_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
@@ -221,7 +220,7 @@ def traded(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Ma
         trade.seller.energy_wh -= trade.energy_wh
         trade.buyer.energy_wh -= trade.energy_wh
     rows = [sorted(side, key=lambda one: one.row) for side in (sellers, buyers)]
-    return matching(trades, *rows)
+    return build_matching(trades, *rows)
 
 
 def continuous_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:

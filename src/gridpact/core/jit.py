@@ -1,38 +1,164 @@
-"""Functions that numba compiles once and keeps for later runs."""
+"""Compilation with numba, for problems large enough to repay it.
+
+Importing numba and loading cached machine code takes about a second, and compiling takes many.
+A community's trading day needs less than that in plain Python, so it never imports numba. The
+choice depends on problem sizes alone, and both paths return the same bits.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import cache, cached_property, update_wrapper
 from pathlib import Path
+from types import FunctionType
 from typing import Any, TypeVar, cast
-
-import numba
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
+KERNEL_SIZE_MIN = 1_000_000
+"""Array elements that a kernel must have been given, over all calls, before it is compiled.
 
-def compiled(signature: str | None = None, **options: Any) -> Callable[[Function], Function]:
-    """Compile a function as `numba.njit` does, and keep the result where there is a place for it.
+Python needs about a microsecond for each, and compiling one kernel takes a second or more."""
 
-    A read-only installation of somebody without a home has none, and compiles in each run: numba
-    would make a folder called "~".
+_forced: ContextVar[bool | None] = ContextVar("forced", default=None)
+_observer: ContextVar[Callable[[], None] | None] = ContextVar("observer", default=None)
+
+
+def should_compile(size: int, size_min: int) -> bool:
+    """Return whether a problem of this size runs as compiled code."""
+    forced = _forced.get()
+    return size >= size_min if forced is None else forced
+
+
+@contextmanager
+def force_path(*, compiled: bool) -> Iterator[None]:
+    """Run problems of every size compiled, or in Python, for benchmarks and comparisons."""
+    token = _forced.set(compiled)
+    try:
+        yield
+    finally:
+        _forced.reset(token)
+
+
+@contextmanager
+def observe_compiler(observer: Callable[[], None]) -> Iterator[None]:
+    """Call `observer` before each compiler pass. Loading cached code runs no pass."""
+    token = _observer.set(observer)
+    try:
+        yield
+    finally:
+        _observer.reset(token)
+
+
+def count_elements(*arguments: object) -> int:
+    """Return the total number of elements in the arrays among `arguments`."""
+    return sum(getattr(argument, "size", 0) for argument in arguments)
+
+
+def kernel(
+    size: Callable[..., int] = count_elements, **options: Any
+) -> Callable[[Function], Function]:
+    """Run a loop over arrays in Python until its calls add up to `KERNEL_SIZE_MIN`, then compiled.
+
+    Sizes add up because a year is traced in 35,040 small calls. Functions of the same module that
+    the kernel calls are compiled with it and need no decorator.
+
+    Args:
+        size: returns the size of one call, given its arguments.
+        options: passed to `numba.njit`.
     """
-    keeps = os.access(Path(__file__).parent, os.W_OK) or _has_home()
 
-    def compile_it(function: Function) -> Function:
-        made: Any
+    def decorate(function: Function) -> Function:
+        return cast("Function", _Kernel(function, size, options))
+
+    return decorate
+
+
+class _Kernel:
+    """A function, the total size of its calls so far, and its compiled form once needed."""
+
+    def __init__(
+        self, function: Callable[..., Any], size: Callable[..., int], options: dict[str, Any]
+    ) -> None:
+        update_wrapper(self, function)
+        self._function, self._size, self._options = function, size, options
+        self._total_size = 0
+
+    def __call__(self, *arguments: Any) -> Any:
+        self._total_size += self._size(*arguments)
+        if should_compile(self._total_size, KERNEL_SIZE_MIN):
+            return self.machine_code(*arguments)
+        import numpy as np
+
+        # As in compiled code, overflow and NaN pass silently and a division by zero raises.
+        with np.errstate(all="ignore", divide="raise"):
+            return self._function(*arguments)
+
+    @cached_property
+    def machine_code(self) -> Callable[..., Any]:
+        return jit(nogil=True, **self._options)(_link(self._function))
+
+
+def _link(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a copy of a function that calls the compiled forms of its callees."""
+    namespace = dict(function.__globals__)
+    for name in function.__code__.co_names:
+        callee = namespace.get(name)
+        if isinstance(callee, _Kernel):
+            namespace[name] = callee.machine_code
+        elif isinstance(callee, FunctionType) and callee.__module__ == function.__module__:
+            namespace[name] = _compile_callee(callee)
+    return FunctionType(function.__code__, namespace)
+
+
+@cache
+def _compile_callee(function: Callable[..., Any]) -> Callable[..., Any]:
+    return jit(nogil=True)(_link(function))
+
+
+def jit(signature: str | None = None, **options: Any) -> Callable[[Function], Function]:
+    """Import numba and compile a function as `numba.njit` does, with a disk cache if possible.
+
+    A read-only installation whose user has no home directory compiles in each run, because numba
+    would otherwise create a folder called "~".
+    """
+    import numba
+
+    _install_listener()
+    can_cache = os.access(Path(__file__).parent, os.W_OK) or _has_home()
+
+    def decorate(function: Function) -> Function:
+        dispatcher: Any
         try:
-            made = numba.njit(signature, cache=keeps, **options)(function)
+            dispatcher = numba.njit(signature, cache=can_cache, **options)(function)
         except RuntimeError:  # "no locator available"
-            made = numba.njit(signature, **options)(function)
-        return cast("Function", made)
+            dispatcher = numba.njit(signature, **options)(function)
+        return cast("Function", dispatcher)
 
-    return compile_it
+    return decorate
+
+
+@cache
+def _install_listener() -> None:
+    """Forward numba's compiler passes to the current observer."""
+    from numba.core import event
+
+    class Listener(event.Listener):
+        def on_start(self, event: object) -> None:
+            if observer := _observer.get():
+                observer()
+
+        def on_end(self, event: object) -> None:
+            """Ignore the end of a pass."""
+
+    event.register("numba:run_pass", Listener())  # type: ignore[no-untyped-call]
 
 
 def _has_home() -> bool:
-    """Whether the system knows a home of this user, as it may not in a container."""
+    """Return whether this user has a home directory, which a container may lack."""
     try:
         return Path.home().is_absolute()
     except RuntimeError:

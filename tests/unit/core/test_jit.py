@@ -1,14 +1,38 @@
-"""Compiled functions work where nothing can be kept for later runs."""
+"""Kernels are compiled only for large problems, also where there is no place for a cache."""
 
+import os
 from pathlib import Path
 from typing import NoReturn
 
 import numba
+import numpy as np
 import pytest
 from numba.core.caching import NullCache
 
-from gridpact.core import jit
-from gridpact.core.jit import compiled
+from gridpact.core.jit import KERNEL_SIZE_MIN, force_path, jit, kernel
+
+
+def overflows(values):
+    """Return True in compiled code, whose integers wrap around, and False in Python."""
+    return len(values) * 2**62 * 2 // len(values) != 2**62 * 2.0
+
+
+def make_probe():
+    return kernel()(lambda values: overflows(values))  # noqa: PLW0108 - a kernel with a callee
+
+
+def test_a_kernel_is_compiled_once_its_calls_add_up_to_the_threshold():
+    probe, half = make_probe(), np.zeros(KERNEL_SIZE_MIN // 2)
+    assert [probe(half), probe(half[1:]), probe(half[:1]), probe(half[:1])] == [0, 0, 1, 1]
+
+
+def test_a_forced_path_overrides_the_size_only_inside_its_block():
+    probe = make_probe()
+    with force_path(compiled=True):
+        assert probe(np.zeros(1))
+    assert not probe(np.zeros(1))
+    with force_path(compiled=False):
+        assert not probe(np.zeros(KERNEL_SIZE_MIN))
 
 
 def test_without_a_place_for_the_cache_a_function_is_compiled_all_the_same():
@@ -16,7 +40,7 @@ def test_without_a_place_for_the_cache_a_function_is_compiled_all_the_same():
     exec(code, names)  # noqa: S102 - a function whose file is nowhere
     with pytest.raises(RuntimeError, match="no locator"):
         numba.njit(cache=True)(names["twice"])
-    assert compiled()(names["twice"])(21) == 42
+    assert jit()(names["twice"])(21) == 42
 
 
 @pytest.mark.parametrize("writable", [True, False])
@@ -27,7 +51,7 @@ def test_a_user_without_a_home_keeps_code_only_beside_the_source(
         raise RuntimeError("no home")
 
     monkeypatch.setattr(Path, "home", nowhere)
-    monkeypatch.setattr(jit.os, "access", lambda *_: writable)
-    made = compiled()(lambda number: number + 1)
+    monkeypatch.setattr(os, "access", lambda *_: writable)
+    made = jit()(lambda number: number + 1)
     assert made(1) == 2
     assert isinstance(made._cache, NullCache) != writable

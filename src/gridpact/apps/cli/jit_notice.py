@@ -1,38 +1,21 @@
-"""A note on stderr while the first run after installation compiles code."""
+"""A note on stderr when a large run waits for the compiler."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, nullcontext
+from functools import cache
 
-NOTE = "compiling, once after installation: it can take a few minutes; later runs load the result\n"
+from gridpact.core.jit import observe_compiler
+
+NOTE = "Compiling code for a run of this size. This can take a minute; later runs reuse it.\n"
 
 
-@contextmanager
-def compiling_noted(*, quiet: bool) -> Iterator[None]:
-    """Say on stderr when code is compiled, not when it comes from the cache on disk.
+def announce_compilation(*, quiet: bool) -> AbstractContextManager[None]:
+    """Print `NOTE` once if code is compiled, unless `quiet`. Loading cached code is silent."""
 
-    Args:
-        quiet: whether to be silent in any case.
-    """
-    if quiet:
-        yield
-        return
-    from numba.core import event
+    @cache
+    def print_once() -> None:
+        sys.stderr.write(NOTE)
 
-    class Note(event.Listener):
-        """Speaks at the first pass of the compiler; loading from the cache runs none."""
-
-        said = False
-
-        def on_start(self, event: object) -> None:
-            if not self.said:
-                self.said = True
-                sys.stderr.write(NOTE)
-
-        def on_end(self, event: object) -> None:
-            """Say nothing."""
-
-    with event.install_listener("numba:run_pass", Note()):
-        yield
+    return nullcontext() if quiet else observe_compiler(print_once)

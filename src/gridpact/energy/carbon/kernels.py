@@ -1,4 +1,4 @@
-"""Tracing in compiled code: checks, and the sweep over radial networks; others are in `ordered`.
+"""Tracing kernels: checks, and the sweep over radial networks; others are in `ordered`.
 
 The extended network has a virtual node in each branch, which takes the loss as its load. A virtual
 node has one inflow, the sender's, or none but two: both ends feed the loss and nothing leaves. So
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.jit import compiled
+from gridpact.core.jit import kernel
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -29,7 +29,7 @@ DEAD_MW = 1e-9
 """A milliwatt: no meter sees it, and the rounding of a power flow stays below."""
 
 
-@compiled(nogil=True)
+@kernel()
 def unsound(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     source_bus: IntArray,
@@ -83,7 +83,7 @@ def unsound(  # noqa: PLR0913, PLR0917 - arrays, once
     return -1, -1, 0.0
 
 
-@compiled(nogil=True)
+@kernel()
 def branch_mix(
     bus: FloatArray,
     p_from: FloatArray,
@@ -110,7 +110,7 @@ def branch_mix(
                 result[t, b] = np.nan
 
 
-@compiled(nogil=True, error_model="numpy")
+@kernel(error_model="numpy")
 def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     intensity: FloatArray,

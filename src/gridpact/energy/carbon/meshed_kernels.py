@@ -1,4 +1,4 @@
-"""Tracing in compiled code for any network: an order of the buses, and rings solved as blocks.
+"""Tracing kernels for any network: an order of the buses, and rings solved as blocks.
 
 Buses are swept so that who feeds stands before who is fed. Where power goes in a ring there is no
 such order; the buses of the ring are one block, whose equations are solved together and exactly.
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.jit import compiled
+from gridpact.core.jit import kernel
 from gridpact.energy.carbon.kernels import DEAD_MW
 
 if TYPE_CHECKING:
@@ -33,7 +33,6 @@ NEITHER, FORWARD, BACKWARD = 0, 1, 2
 """Which way power goes through a branch: into its to-bus, into its from-bus, or neither."""
 
 
-@compiled(nogil=True)
 def _way(first_mw: float, second_mw: float) -> int:
     """Which way power goes, by what enters the branch at both ends."""
     if first_mw > DEAD_MW and second_mw < -DEAD_MW:
@@ -43,7 +42,6 @@ def _way(first_mw: float, second_mw: float) -> int:
     return NEITHER
 
 
-@compiled(nogil=True)
 def sent(
     branch: int,
     bus: int,
@@ -59,7 +57,7 @@ def sent(
     return from_bus[branch], -p_from[branch] if way == BACKWARD else 0.0
 
 
-@compiled(nogil=True)
+@kernel()
 def order_of(
     p_from: FloatArray,
     p_to: FloatArray,
@@ -108,7 +106,6 @@ def order_of(
     return _with_rings(p_from, p_to, from_bus, to_bus, start, incident, order, found, feeds)
 
 
-@compiled(nogil=True)
 def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
     p_from: FloatArray,
     p_to: FloatArray,
@@ -186,7 +183,7 @@ def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
     return order, starts
 
 
-@compiled(nogil=True)
+@kernel()
 def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     intensity: FloatArray,
@@ -253,7 +250,6 @@ def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
     return -1, -1
 
 
-@compiled(nogil=True)
 def _inside(bus: int, order: IntArray, blocks: IntArray, k: int) -> bool:
     """Whether a bus is in block k; blocks are small."""
     found = False
@@ -263,7 +259,7 @@ def _inside(bus: int, order: IntArray, blocks: IntArray, k: int) -> bool:
     return found
 
 
-@compiled(nogil=True)
+@kernel(size=lambda members, *_: members.size**3)  # a dense LU factorisation
 def ring_factors(
     members: IntArray,
     through: FloatArray,
@@ -328,7 +324,7 @@ def ring_factors(
     return matrix, pivots
 
 
-@compiled(nogil=True)
+@kernel()
 def solve_ring(
     factors: FloatArray, pivots: IntArray, members: IntArray, values: FloatArray
 ) -> None:
@@ -350,7 +346,7 @@ def solve_ring(
         values[members[i]] = work[i]
 
 
-@compiled(nogil=True)
+@kernel()
 def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     source_bus: IntArray,
@@ -414,7 +410,8 @@ def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
     return through, out_start, out_bus, out_mw, factors, pivots, -1
 
 
-@compiled(nogil=True)
+# Each source can reach every bus.
+@kernel(size=lambda sources, _p, _bus, order, *_: sources.size * order.size)
 def columns(  # noqa: PLR0913, PLR0917 - arrays, once
     sources: IntArray,
     p_source: FloatArray,

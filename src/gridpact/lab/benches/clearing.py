@@ -13,6 +13,7 @@ from time import perf_counter
 import numpy as np
 
 from gridpact.core.errors import invariant
+from gridpact.core.jit import force_path
 from gridpact.core.model import Side, TieRule
 from gridpact.core.model.preferences import Preference, SellerChoice
 from gridpact.core.registry import load, order_books
@@ -55,8 +56,9 @@ def random_book(orders_per_side: int, seed: int) -> tuple[Orders, Orders]:
     return bids, offers
 
 
+@force_path(compiled=True)
 def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int]]:
-    """Time the auction against the plain loop, pro rata, and compare their results.
+    """Time the compiled auction against the plain loop, pro rata, and compare their results.
 
     Args:
         sizes: orders per side.

@@ -1,4 +1,4 @@
-"""How long trading days take, everything but the first compilation, and how much memory."""
+"""Benchmark of the time and memory that trading days take."""
 
 from __future__ import annotations
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import invariant
+from gridpact.core.jit import force_path
 from gridpact.energy.carbon import Tracer
 from gridpact.energy.carbon.masking import (
     dense_mask,
@@ -68,6 +69,7 @@ def bench_outsourcing(sizes: tuple[int, ...] = SIZES) -> dict[str, dict[str, flo
     return results
 
 
+@force_path(compiled=True)
 def _oneself(
     tracer: Tracer, flow: SolvedFlow, t_per_mwh: FloatArray, problem: Problem
 ) -> tuple[dict[str, float | int], FloatArray]:

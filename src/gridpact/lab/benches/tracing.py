@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import invariant
-from gridpact.core.jit import compiled
+from gridpact.core.jit import force_path, kernel
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 from gridpact.energy.carbon import Tracer
 from gridpact.lab.benches.day import peak_memory_mb
@@ -105,7 +105,7 @@ def feeder(buses: int, seed: int = 1) -> Feeder:
     return Feeder(network, parent, mean, 40.0 / buses * np.ones(len(plant_bus)), seed)
 
 
-@compiled()
+@kernel()
 def _flows(net_mw: FloatArray, parent: IntArray) -> tuple[FloatArray, FloatArray, FloatArray]:
     """Power into each line at its head and at its end, and what the first bus needs."""
     hours, buses = net_mw.shape
@@ -135,7 +135,6 @@ def bench_tracing(
         the times of the solvers where they are installed, and the largest difference from them;
         of the year seconds for the intensities and for all, and the memory of two lengths.
     """
-    _flows(np.zeros((1, 2)), np.zeros(2, dtype=np.int64))
     results = {f"{buses:,} buses": _figures(feeder(buses)) for buses in sizes}
     short, whole = _apart(sizes[-1], 100), _apart(sizes[-1], year_h)
     results[f"{year_h:,} snapshots of {sizes[-1]:,} buses"] = {
@@ -147,6 +146,7 @@ def bench_tracing(
     return results
 
 
+@force_path(compiled=True)
 def _figures(tree: Feeder) -> dict[str, float | int]:
     flow, t_per_mwh = tree.part(0, AT_ONCE)
     tracer = Tracer(tree.network)
@@ -207,6 +207,7 @@ def _apart(buses: int, hours: int) -> dict[str, float]:
         return pool.apply(_stream, (buses, hours))
 
 
+@force_path(compiled=True)
 def _stream(buses: int, hours: int) -> dict[str, float]:
     tree = feeder(buses)
     tracer = Tracer(tree.network)

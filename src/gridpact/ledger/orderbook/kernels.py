@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import numba
 import numpy as np
 
-from gridpact.core.jit import compiled
+from gridpact.core.jit import jit
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
 
@@ -369,7 +369,7 @@ def take(offers: Queue, bids: Queue) -> int:
 
 # It says read-only for what is only read, so that writable and read-only arrays of the caller share
 # one compiled version.
-@compiled(
+@jit(
     "int64(UniTuple(Array(int64, 1, 'C', readonly=True), 5),"
     " UniTuple(Array(int64, 1, 'C', readonly=True), 5), boolean, boolean,"
     " int64[:, ::1], int64[::1], int64[::1], int64[::1])",

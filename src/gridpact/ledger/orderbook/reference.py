@@ -1,4 +1,4 @@
-"""Matching in plain Python: the oracle of the tests and the baseline of the bench.
+"""Matching in plain Python: the path for small books, and the reference for the compiled one.
 
 Written to be read beside the rules, with lists, dictionaries and Python integers, and to share
 nothing with the compiled version but the check of the orders.
@@ -6,15 +6,13 @@ nothing with the compiled version but the check of the orders.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from dataclasses import dataclass
-from itertools import groupby
-
-import numpy as np
+from itertools import accumulate, groupby
 
 from gridpact.core.model import TieRule
 from gridpact.core.units import split_by_largest_remainder
-from gridpact.ledger.orderbook.matching import Matching, Trades
 from gridpact.ledger.orderbook.orders import Orders, check_books
 
 
@@ -43,33 +41,22 @@ class Trade:
     price_sum_micro_per_kwh: int
 
 
-def quotes(bids: Orders, offers: Orders, tie: TieRule) -> tuple[list[Quote], list[Quote]]:
-    """Check a book; return the quotes of its sellers and of its buyers, row by row."""
+def quotes(
+    bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool = False
+) -> tuple[list[Quote], list[Quote]]:
+    """Check a book; return the quotes of its sellers and of its buyers, row by row.
+
+    With `by_turn`, buyers take turns by submission time, whatever the tie rule is.
+    """
     check_books(bids, offers)
-    return _quotes(offers, tie), _quotes(bids, tie)
-
-
-def matching(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Matching:
-    """Return trades, and what the quotes have left, as arrays."""
-    rows = [
-        (t.stage, t.seller.row, t.buyer.row, t.energy_wh, t.price_sum_micro_per_kwh) for t in trades
-    ]
-    table = np.array(rows, np.int64).reshape(-1, 5)
-    return Matching(
-        trades=Trades(*(np.ascontiguousarray(column) for column in table.T)),
-        remaining_offer_wh=np.array([quote.energy_wh for quote in sellers], np.int64),
-        remaining_bid_wh=np.array([quote.energy_wh for quote in buyers], np.int64),
-    )
+    return _quotes(offers, tie), _quotes(bids, TieRule.TIME if by_turn else tie)
 
 
 def match_stage(
     sellers: list[Quote], buyers: list[Quote], tie: TieRule, *, stage: int
 ) -> list[Trade]:
     """Match quotes at the midpoint of each pair; take what is traded off them."""
-    sellers = sorted(
-        (quote for quote in sellers if quote.energy_wh),
-        key=lambda quote: (quote.price_micro_per_kwh, quote.turn),
-    )
+    sellers = _queue_sellers(sellers)
     buyers = sorted(
         (quote for quote in buyers if quote.energy_wh),
         key=lambda quote: (-quote.price_micro_per_kwh, quote.turn),
@@ -84,8 +71,36 @@ def match_stage(
         )
     )
     sold, bought = filled(sellers, volume, tie), filled(buyers, volume, tie)
+    return _execute(pairs(sellers, sold, buyers, bought), stage)
+
+
+def match_in_turn(sellers: list[Quote], buyers: list[Quote], tie: TieRule) -> list[Trade]:
+    """Let each buyer, in turn, take the cheapest offers within its price; reduce the quotes."""
+    sellers = _queue_sellers(sellers)
+    buyers = sorted(buyers, key=lambda quote: quote.turn)
+    prices = [seller.price_micro_per_kwh for seller in sellers]
+    supply_wh = [0, *accumulate(seller.energy_wh for seller in sellers)]
+    volume, bought = 0, []
+    for buyer in buyers:
+        # Earlier buyers took the cheapest `volume` Wh, which may be all that this one can afford.
+        affordable_wh = supply_wh[bisect_right(prices, buyer.price_micro_per_kwh)] - volume
+        bought.append(min(buyer.energy_wh, max(affordable_wh, 0)))
+        volume += bought[-1]
+    return _execute(pairs(sellers, filled(sellers, volume, tie), buyers, bought), stage=1)
+
+
+def _queue_sellers(sellers: list[Quote]) -> list[Quote]:
+    """Return the sellers that have energy left, cheapest first."""
+    return sorted(
+        (quote for quote in sellers if quote.energy_wh),
+        key=lambda quote: (quote.price_micro_per_kwh, quote.turn),
+    )
+
+
+def _execute(matched: list[tuple[Quote, Quote, int]], stage: int) -> list[Trade]:
+    """Trade each pair at its midpoint, and take the energy off both quotes."""
     trades = []
-    for seller, buyer, energy in pairs(sellers, sold, buyers, bought):
+    for seller, buyer, energy in matched:
         price_sum = seller.price_micro_per_kwh + buyer.price_micro_per_kwh
         trades.append(Trade(stage, seller, buyer, energy, price_sum))
         seller.energy_wh -= energy

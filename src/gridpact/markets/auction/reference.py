@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import floor_divide
-from gridpact.ledger.orderbook.reference import match_stage, matching, quotes
+from gridpact.ledger.orderbook.matching import build_matching
+from gridpact.ledger.orderbook.reference import match_stage, quotes
 
 if TYPE_CHECKING:
     from gridpact.core.model import TieRule
@@ -28,4 +29,4 @@ def match_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
         for quote in joining_sellers + joining_buyers:
             quote.price_micro_per_kwh = reference
         trades += match_stage(joining_sellers, joining_buyers, tie, stage=2)
-    return matching(trades, sellers, buyers)
+    return build_matching(trades, sellers, buyers)

@@ -148,7 +148,6 @@ def _carbon_residual(result: RunResult) -> str:
 def _recorded_facts(result: RunResult) -> dict[str, str]:
     timings = result.timings_s
     currency = result.scenario.currency
-    compilation_s = timings.get("compilation", 0.0)
     grid = f", power flow {seconds_text(timings['grid'])}" if timings.get("grid") else ""
     ledger = result.ledger
     blocks = "none" if ledger.path is None else counted(ledger.height, "block")
@@ -159,7 +158,6 @@ def _recorded_facts(result: RunResult) -> dict[str, str]:
         "Residuals": f"energy {count_text(result.energy_residual_wh)} Wh, "
         f"money {count_text(result.money_residual_nano)} nano-{currency}"
         f"{_carbon_residual(result)}",
-        "Time": f"{seconds_text(elapsed_s(result) - compilation_s)}, of which clearing "
-        f"{seconds_text(timings.get('clearing', 0.0))}{grid}; "
-        f"and {seconds_text(compilation_s)} for code compiled once after installation",
+        "Time": f"{seconds_text(elapsed_s(result))}, of which clearing "
+        f"{seconds_text(timings.get('clearing', 0.0))}{grid}",
     }

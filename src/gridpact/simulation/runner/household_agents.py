@@ -38,7 +38,7 @@ class HomePlayers:
 
     @staticmethod
     def prepare() -> None:
-        """Do nothing: most markets have nothing to compile."""
+        """Do nothing: most markets have no solver to load."""
 
     def begin_day(self, first: int, end: int) -> None:
         """Forecast the day and let every home plan it."""

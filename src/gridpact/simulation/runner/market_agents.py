@@ -110,7 +110,7 @@ class Players(Protocol):
 
     @staticmethod
     def prepare() -> None:
-        """Load and compile what clearing needs, before there is an engine."""
+        """Load the solvers that clearing needs, before there is an engine."""
 
     meters: Sequence[MemberMeter]
     """By member; each reports its own readings."""

@@ -55,7 +55,7 @@ def run_scenario(
     profiles = load_profiles(scenario)
     loaded = time.perf_counter()
     load(MARKETS[scenario.mechanism].playing).prepare()
-    compiled = time.perf_counter()
+    prepared = time.perf_counter()
     host = partial(hosted, engine, folder)
     if validators is None or not ENGINES[engine].network:
         # one genesis on every engine, and so one market root
@@ -67,10 +67,10 @@ def run_scenario(
     ended = time.perf_counter()
     result.timings_s.update(
         inputs=loaded - started,
-        compilation=compiled - loaded,
+        compilation=prepared - loaded,
         clearing=trader.outbox.clearing_s,
         grid=trader.lines.spent_s if trader.lines is not None else 0.0,
-        trading=traded - compiled,
+        trading=traded - prepared,
         summary=ended - traded,
     )
     if execution_s is not None:

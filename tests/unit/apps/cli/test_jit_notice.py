@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-import numba
 import pytest
 
-from gridpact.apps.cli.jit_notice import NOTE, compiling_noted
+from gridpact.apps.cli.jit_notice import NOTE, announce_compilation
+from gridpact.core.jit import jit
 
 
 def test_says_so_once_when_something_is_compiled(capsys: pytest.CaptureFixture[str]) -> None:
-    add, double = (numba.njit(rule) for rule in (lambda a, b: a + b, lambda a: 2 * a))
-    with compiling_noted(quiet=False):
+    # Functions from `eval` have no file, so no cache can spare them the compiler.
+    add = jit()(eval("lambda a, b: a + b"))  # noqa: S307
+    double = jit()(eval("lambda a: 2 * a"))  # noqa: S307
+    with announce_compilation(quiet=False):
         assert (add(1, 2), double(2)) == (3, 4)
     assert capsys.readouterr().err == NOTE
-    with compiling_noted(quiet=False):
+    with announce_compilation(quiet=False):
         assert add(1, 2) == 3
-    with compiling_noted(quiet=True):
+    with announce_compilation(quiet=True):
         assert add(1.0, 2) == 3
     assert capsys.readouterr().err == ""

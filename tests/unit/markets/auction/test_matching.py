@@ -17,6 +17,7 @@ import numpy as np
 import pytest
 from tests.support.order_books import COLUMNS
 
+from gridpact.core.jit import force_path
 from gridpact.core.model import TieRule
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.matching import Matching
@@ -29,6 +30,12 @@ Change = Callable[[np.ndarray], np.ndarray]
 PRO_RATA, TIME = TieRule.PRO_RATA, TieRule.TIME
 MILLI = 1_000
 """micro per thousandth"""
+
+
+@pytest.fixture(autouse=True, params=[True, False], ids=["compiled", "python"])
+def both_paths(request):
+    with force_path(compiled=request.param):
+        yield
 
 
 def read_side(table: str, side: str) -> tuple[list[str], Orders]:

@@ -11,9 +11,10 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from tests.support.order_books import COLUMNS, match_quotes_plain
+from tests.support.order_books import COLUMNS
 
 from gridpact.core.errors import InputError
+from gridpact.core.jit import force_path
 from gridpact.core.model import TieRule
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.orderbook.matching import Matching, match_quotes
@@ -42,7 +43,8 @@ def refusal(match: Match, bids: Orders, offers: Orders) -> list[str]:
     return [str(problem) for problem in caught.value.problems]
 
 
-both = pytest.mark.parametrize("match", [match_quotes, match_quotes_plain])
+match_compiled = force_path(compiled=True)(match_quotes)
+both = pytest.mark.parametrize("match", [match_compiled, match_quotes], ids=["compiled", "python"])
 
 
 @both

@@ -139,7 +139,7 @@ def test_says_what_the_market_brought(trading_run: RunResult) -> None:
     assert "0.1900 EUR/kWh; feed-in 0.10, retail 0.30" in text
     assert "12 blocks, 1,234 transactions; 1,232 accepted, 2 refused (expired 2)" in text
     assert "energy 0 Wh, money 0 nano-EUR" in text
-    assert "4.0 s, of which clearing 250 ms; and 2.0 s for code compiled once after inst" in text
+    assert "6.0 s, of which clearing 250 ms" in text
 
 
 def test_says_what_meters_shared_and_who_pays_the_fee(trading_run: RunResult) -> None:

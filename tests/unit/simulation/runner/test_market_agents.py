@@ -87,12 +87,10 @@ def test_a_new_market_needs_a_class_and_a_registration(
     assert (found["market"], found["trades"]) == ("strangers", 0)
 
 
-def test_a_faulty_market_of_another_package_stops_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_faulty_market_of_another_package_stops_no_other(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     faulty = MARKETS["auction"]._replace(match="nowhere:nothing")
     monkeypatch.setitem(MARKETS, "faulty", faulty)
-    with pytest.raises(ModuleNotFoundError):
-        OrderBookPlayers.prepare()
-    monkeypatch.setattr(
-        f"{OrderBookPlayers.__module__}.added", lambda _: {"faulty": "nowhere:nothing"}
-    )
-    OrderBookPlayers.prepare()
+    result = run(scenario_in(tmp_path), tmp_path).result
+    assert run_json(result, None)["trades"] > 0

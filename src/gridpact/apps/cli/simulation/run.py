@@ -9,7 +9,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.jit_notice import compiling_noted
+from gridpact.apps.cli.jit_notice import announce_compilation
 from gridpact.apps.cli.output import numbered, print_json, program, trading_display
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
@@ -79,7 +79,7 @@ def run(
     target = _target(out, chosen.name, replace)
     with (
         trading_display(chosen, quiet=as_json) as progress,
-        compiling_noted(quiet=as_json),
+        announce_compilation(quiet=as_json),
     ):
         result, summary = run_into_folder(
             chosen, target, progress, started=started, engine=engine, validators=validators

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
 from gridpact.energy.tables.problems import Complaints
 from gridpact.energy.tables.row_tables import named_cells
@@ -54,8 +55,6 @@ class ImportIntensity:
         slot = (times - self.start_s[0]) // self.step_s
         outside = (slot < 0) | (slot >= len(self.start_s))
         if outside.any():
-            from gridpact.energy.carbon.checks import start_text  # compiled code, for a message
-
             end = int(self.start_s[-1]) + self.step_s
             message = (
                 f"has nothing at {start_text(int(times[outside][0]))}; it goes from "
@@ -110,8 +109,6 @@ def _note_gaps(starts: list[int], lines: list[int], complaints: Complaints) -> N
     if len(starts) < 2:
         complaints.note_file("has fewer than two rows, so the length of a slot is not known")
         return
-    from gridpact.energy.carbon.checks import start_text  # compiled code, for a message
-
     step = min(later - earlier for earlier, later in pairwise(starts))
     for line, (earlier, later) in zip(lines[1:], pairwise(starts), strict=True):
         if later <= earlier:

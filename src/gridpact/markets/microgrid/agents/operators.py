@@ -109,7 +109,7 @@ class MicrogridPlayers:
 
     @staticmethod
     def prepare() -> None:
-        """Clear a window of two slots, so that compiling is not counted as trading."""
+        """Clear a window of two slots, so that loading the solvers is not counted as trading."""
         from gridpact.markets.microgrid.solver.proposal import propose
 
         bids = [

@@ -5,10 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InvariantError
-from gridpact.core.model import Phase, PlacedOrder, Settlement, Side, SlotState, TieRule
-from gridpact.core.plugins import added
-from gridpact.core.registry import load, order_books
-from gridpact.ledger.orderbook.orders import Orders
+from gridpact.core.model import Phase, PlacedOrder, Settlement, Side, SlotState
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import slot_key
@@ -63,15 +60,6 @@ class OrderBookPlayers(HomePlayers):
             settlement=scenario.settlement,
             fee_payer=scenario.fee_payer,
         )
-
-    @staticmethod
-    def prepare() -> None:
-        """Clear a book of one order each way, so that compiling is not counted as trading."""
-        book = Orders.of(price_micro_per_kwh=[1], energy_wh=[1])
-        others = added("markets")  # which may fail, and then only where they are used
-        for name, market in order_books().items():
-            if name not in others:
-                load(market.match)(book, book, TieRule.PRO_RATA)
 
     async def trade(self, index: int) -> Agreed:
         """Go through the gates of a slot; what is left of an order rests until the last one."""

@@ -66,16 +66,6 @@ class RequestPlayers(HomePlayers):
             ),
         )
 
-    @staticmethod
-    def prepare() -> None:
-        """Match one request, so that compiling is not counted as trading."""
-        from gridpact.core.model import TieRule
-        from gridpact.ledger.orderbook.orders import Orders
-        from gridpact.markets.requests.matching import accept_offers
-
-        book = Orders.of(price_micro_per_kwh=[1], energy_wh=[1])
-        accept_offers(book, book, TieRule.PRO_RATA)
-
     def begin_day(self, first: int, end: int) -> None:
         """Forecast the day and let every home plan it."""
         suggested = self._gates[-1].suggested_micro_per_kwh if self._gates else None

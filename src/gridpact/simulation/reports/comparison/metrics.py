@@ -55,7 +55,7 @@ class MarketDay:
     transactions: int
     transaction_bytes: int
     elapsed_s: float
-    """Without code that is compiled once after installation."""
+    """Seconds of the run, without loading the market's solvers."""
     why_other_gains: str
     """Why `gridpact run` states other gains than the bills have; empty when it does not."""
     shading_gain_nano: int | None = None

@@ -1,0 +1,68 @@
+"""A command imports and opens only what it needs."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.unit.apps.cli.small_run import call
+
+import gridpact
+from gridpact.apps.cli.layout import PANELS
+from gridpact.node import LedgerStore
+
+VILLAGE = Path(gridpact.__file__).parent / "data/templates/village/scenario.toml"
+MODULES = {name: path.split(":")[0] for panel in PANELS.values() for name, path in panel.items()}
+
+
+def list_imports(*arguments):
+    """Run a command in a new interpreter, and return the modules that it imported."""
+    code = (
+        "import atexit, json, sys\n"
+        "from gridpact.apps.cli import main\n"
+        "atexit.register(lambda: print(json.dumps(list(sys.modules))))\n"
+        "main()\n"
+    )
+    process = subprocess.run(
+        [sys.executable, "-c", code, *map(str, arguments)],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert process.returncode == 0, process.stderr
+    return set(json.loads(process.stdout.splitlines()[-1]))
+
+
+def test_version_imports_no_command():
+    assert not list_imports("--version") & {*MODULES.values(), "structlog"}
+
+
+def test_help_imports_every_command_but_no_numerical_library():
+    imported = list_imports("--help")
+    assert imported >= set(MODULES.values())
+    assert not imported & {"numba", "numpy", "plotly", "polars"}
+
+
+def test_a_small_run_imports_neither_numba_nor_another_command(tmp_path):
+    imported = list_imports("--verbose", "run", "--engine", "memory", "--out", tmp_path / "run")
+    assert json.loads((tmp_path / "run/run.json").read_text("utf-8"))["carbon"]
+    assert "numba" not in imported
+    assert imported & set(MODULES.values()) == {MODULES["run"]}
+
+
+def test_a_mistyped_command_gets_a_suggestion():
+    result = call("audti")
+    assert result.code == 2
+    assert "Did you mean 'audit'" in result.err
+
+
+def test_a_run_does_not_open_its_ledger_for_each_bill(tmp_path, monkeypatch):
+    original, folders = LedgerStore.open, []
+
+    def record_open(folder, **options):
+        folders.append(folder)
+        return original(folder, **options)
+
+    monkeypatch.setattr(LedgerStore, "open", record_open)
+    assert call("run", VILLAGE, "--out", tmp_path / "run").code == 0
+    assert len(folders) == 3  # for trading, for the result, and for the reports
