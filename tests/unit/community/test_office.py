@@ -47,7 +47,7 @@ from gridpact.community.periods.issue_log import PLAN, plan_of
 from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
-from gridpact.core.text.amounts import NO_BREAK
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.sharing.days.types import (

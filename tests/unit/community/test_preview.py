@@ -28,7 +28,7 @@ from gridpact.community.periods.billing import Prices
 from gridpact.community.preview import Preview, preview
 from gridpact.community.preview_pages import write_pages
 from gridpact.core.errors import InputError
-from gridpact.core.text.amounts import NO_BREAK
+from gridpact.core.text.formatting import NO_BREAK
 
 PRICES = Prices(retail=300_000, feed_in=60_000, network_fee=40_000, taken=120_000)
 ADA, BEN, CYD, SUN = (f"AT00300000000000000000000000000{end:02d}" for end in (1, 2, 3, 11))

@@ -1,7 +1,6 @@
-"""Integers as text that people read: money, energy, prices, shares. No float on the way.
+"""Conventions for amounts in English reports and terminal output: decimals, units and `n/a`.
 
-Thousands are parted by commas, negative amounts carry a real minus sign. What is rounded is rounded
-once, from the exact integer: money by `rounded_nano` alone, all else half to even.
+Rounding and digits come from `formatting`.
 """
 
 from __future__ import annotations
@@ -9,11 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from math import isfinite
 
-from gridpact.core.errors import invariant
+from gridpact.core.text.formatting import ENGLISH, MINUS, NO_BREAK, round_fraction, round_money
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 
-MINUS = "\N{MINUS SIGN}"
-NO_BREAK = "\N{NO-BREAK SPACE}"
 NOT_AVAILABLE = "n/a"
 
 
@@ -21,29 +18,7 @@ _SMALL_NANO = NANO_PER_CURRENCY // 10
 """Below a tenth of the currency an amount in a sentence shows four decimals."""
 
 
-def fixed(numerator: int, denominator: int, digits: int, *, signed: bool = False) -> str:
-    """Write a fraction with a fixed number of decimals.
-
-    Args:
-        numerator: any integer.
-        denominator: above zero.
-        digits: decimals shown.
-        signed: write a plus before positive values.
-
-    >>> fixed(1_234_567, 1000, 1), fixed(1, 8, 2, signed=True), fixed(-1, 1000, 2)
-    ('1,234.6', '+0.12', '0.00')
-    """
-    invariant(denominator > 0, f"a fraction over {denominator}")
-    whole, remainder = divmod(abs(numerator) * 10**digits, denominator)
-    if 2 * remainder > denominator or (2 * remainder == denominator and whole % 2):
-        whole += 1
-    units, decimals = divmod(whole, 10**digits)
-    text = f"{units:,}.{decimals:0{digits}d}" if digits else f"{units:,}"
-    if whole == 0:
-        return text
-    if numerator < 0:
-        return MINUS + text
-    return f"+{text}" if signed else text
+fixed = ENGLISH.format_fraction
 
 
 def count_text(number: int) -> str:
@@ -84,7 +59,7 @@ def money_text(amount_nano: int, digits: int = 2, *, signed: bool = False) -> st
     ('14.56', '0.0040', '0.000031480', '0.00')
     """
     for tried in (digits, 4):
-        if amount_nano == 0 or rounded_nano(amount_nano, tried):
+        if amount_nano == 0 or round_money(amount_nano, tried):
             return money_fixed(amount_nano, tried, signed=signed)
     return money_fixed(amount_nano, 9, signed=signed)
 
@@ -95,7 +70,7 @@ def money_fixed(amount_nano: int, digits: int, *, signed: bool = False) -> str:
     >>> money_fixed(-14_565_000_000, 2), money_fixed(4_000_000, 2, signed=True)
     ('\N{MINUS SIGN}14.57', '0.00')
     """
-    shown_nano = rounded_nano(amount_nano, digits)
+    shown_nano = round_money(amount_nano, digits)
     return fixed(shown_nano, NANO_PER_CURRENCY, digits, signed=signed)
 
 
@@ -121,22 +96,11 @@ def rounded_parts(parts_nano: Sequence[int], digits: int) -> tuple[int, ...]:
     """
     unit_nano = NANO_PER_CURRENCY // 10**digits
     shown = [part // unit_nano for part in parts_nano]
-    missing = rounded_nano(sum(parts_nano), digits) // unit_nano - sum(shown)
+    missing = round_money(sum(parts_nano), digits) // unit_nano - sum(shown)
     by_remainder = sorted(range(len(shown)), key=lambda i: (-(parts_nano[i] % unit_nano), i))
     for place in by_remainder[:missing]:
         shown[place] += 1
     return tuple(units * unit_nano for units in shown)
-
-
-def rounded_nano(amount_nano: int, digits: int) -> int:
-    """Round an amount as it is shown: half away from zero, as invoices do.
-
-    >>> rounded_nano(1_004_000_000, 2), rounded_nano(-5_000_000, 2)
-    (1000000000, -10000000)
-    """
-    unit_nano: int = NANO_PER_CURRENCY // 10**digits
-    shown_nano = (abs(amount_nano) + unit_nano // 2) // unit_nano * unit_nano
-    return shown_nano if amount_nano > 0 else -shown_nano
 
 
 def money_exact(amount_nano: int) -> str:
@@ -176,7 +140,7 @@ def energy_text(energy_wh: float | None) -> str:
     if energy_wh is None or not isfinite(energy_wh):
         return NOT_AVAILABLE
     digits = 3 if 0 < abs(energy_wh) < WH_PER_KWH else 1
-    return f"{kwh_text(round(energy_wh), digits)}{NO_BREAK}kWh"
+    return ENGLISH.format_energy(round(energy_wh), digits)
 
 
 def price_text(price_micro_per_kwh: int) -> str:
@@ -185,9 +149,7 @@ def price_text(price_micro_per_kwh: int) -> str:
     >>> price_text(320_000), price_text(176_422)
     ('0.32', '0.176422')
     """
-    text = fixed(price_micro_per_kwh, MICRO_PER_CURRENCY, 6)
-    whole, _, decimals = text.partition(".")
-    return f"{whole}.{decimals.rstrip('0'):0<2}"
+    return ENGLISH.format_number(round_fraction(price_micro_per_kwh, MICRO_PER_CURRENCY, 6), 2)
 
 
 def mean_price_text(turnover_nano: int, energy_wh: int, currency: str) -> str:

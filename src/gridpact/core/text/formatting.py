@@ -147,6 +147,12 @@ class Formatter:
             return format_date(day, locale.datetime_skeletons["yMMMM"].pattern, locale)
         return format_date(day, "LLL" if short else "LLLL", locale)
 
+    def format_weekday(self, day: date) -> str:
+        """Return the abbreviated name of a date's weekday."""
+        from babel.dates import format_date
+
+        return format_date(day, "EEE", _load_locale(self.language, self.country))
+
     def format_time(self, moment: datetime | time) -> str:
         """Format hours and minutes, in the time zone that `moment` has."""
         from babel.dates import format_time

@@ -1,4 +1,4 @@
-"""Days, slots and lengths of time as text that people read, the same in every locale."""
+"""Days, slots and lengths of time for English reports and terminal output."""
 
 from __future__ import annotations
 
@@ -7,14 +7,10 @@ from functools import lru_cache
 from zoneinfo import ZoneInfo
 
 from gridpact.core.model import RunResult, Slot
+from gridpact.core.text.formatting import ENGLISH
 
 ODD_SLOTS_NAMED = 2
 """Clocks change twice a year."""
-_DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
-_MONTHS = (
-    *("January", "February", "March", "April", "May", "June"),
-    *("July", "August", "September", "October", "November", "December"),
-)
 
 
 @lru_cache(maxsize=64)
@@ -29,12 +25,12 @@ def zone_of(text: str) -> tzinfo:
 
 
 def date_text(day: date) -> str:
-    """Write a date, the same in every locale.
+    """Write a date with its weekday.
 
     >>> date_text(date(2016, 6, 9))
     'Thu 9 June 2016'
     """
-    return f"{_DAYS[day.weekday()]} {day.day} {_MONTHS[day.month - 1]} {day.year}"
+    return f"{ENGLISH.format_weekday(day)} {day.day} {ENGLISH.format_month(day)}"
 
 
 def period_text(period: str) -> str:
@@ -44,7 +40,7 @@ def period_text(period: str) -> str:
     ('9 June', 'June 2016')
     """
     year, month, *day = period.split("-")
-    name = _MONTHS[int(month) - 1]
+    name = ENGLISH.format_month(date(int(year), int(month), 1), year=False)
     return f"{int(day[0])} {name}" if day else f"{name} {year}"
 
 
@@ -118,7 +114,7 @@ def lengths_text(result: RunResult) -> str:
         return f"of {duration_text(usual_s)}"
     zone = zone_of(result.scenario.time_zone)
     named = [
-        f"{start.day} {_MONTHS[start.month - 1]} {duration_text(slot.length_s)}"
+        f"{start.day} {ENGLISH.format_month(start, year=False)} {duration_text(slot.length_s)}"
         for slot in odd
         for start in [datetime.fromtimestamp(slot.start_s, zone)]
     ]

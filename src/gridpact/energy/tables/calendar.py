@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, timedelta, timezone, tzinfo
+from datetime import date, datetime, timedelta, timezone, tzinfo
 from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 import numpy as np
 
 from gridpact.core.model import Slot, SlotRow, WallClock
+from gridpact.core.model.assets import utc_text
 from gridpact.core.quantize import divide_half_even
 
 if TYPE_CHECKING:
@@ -148,11 +149,6 @@ def wall_clock(days: Sequence[Sequence[Slot]], zone: tzinfo) -> WallClock:
 def _offset_s(instant_s: int, zone: tzinfo) -> int:
     offset = datetime.fromtimestamp(instant_s, zone).utcoffset()
     return int(offset.total_seconds()) if offset else 0
-
-
-def utc_text(instant_s: int) -> str:
-    """Write an instant for people, `2016-06-09 22:00Z`."""
-    return datetime.fromtimestamp(instant_s, UTC).strftime("%Y-%m-%d %H:%MZ")
 
 
 def local_text(instant_s: int, zone: tzinfo) -> str:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from gridpact.core.model import Estimated, LineKind, RunResult
-from gridpact.core.text.amounts import NO_BREAK, counted, energy_text
+from gridpact.core.text.amounts import counted, energy_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.times import duration_text
 
 MARK = "\N{ALMOST EQUAL TO}"

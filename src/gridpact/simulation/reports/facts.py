@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from gridpact.core.model import CertificateResult, RunResult
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     count_text,
     counted,
     energy_text,
@@ -14,6 +13,7 @@ from gridpact.core.text.amounts import (
     real_text,
     seconds_text,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.times import days_text
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.page.allowance_section import allowances_sentence

@@ -8,7 +8,8 @@ from pathlib import Path
 
 from gridpact.core.files import write_atomically
 from gridpact.core.model import RunResult
-from gridpact.core.text.amounts import NO_BREAK, money_fixed, real_text
+from gridpact.core.text.amounts import money_fixed, real_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import text_of
 from gridpact.simulation.reports.commands import NO_LEDGER, checking_commands
 from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, marked

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from gridpact.core.model import FeePayer, LineKind, RunResult, Settlement
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     count_text,
     counted,
     kwh_text,
@@ -21,6 +20,7 @@ from gridpact.core.text.amounts import (
     money_with_code,
     percent_text,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html
 from gridpact.core.text.times import duration_text, lengths_text
 from gridpact.simulation.reports.page.elements import Section, plotted

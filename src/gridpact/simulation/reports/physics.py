@@ -9,7 +9,8 @@ import polars as pl
 
 from gridpact.core.model import Forecasting, RunResult
 from gridpact.core.model.grid import LimitKind, Violation
-from gridpact.core.text.amounts import NO_BREAK, counted, energy_text, fixed, real_text
+from gridpact.core.text.amounts import counted, energy_text, fixed, real_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.simulation.reports.export.carbon_columns import (
     CARBON_SLOTS,
     CARBON_STATEMENTS,

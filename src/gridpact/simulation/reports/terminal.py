@@ -10,7 +10,8 @@ from rich.table import Table
 from rich.text import Text
 
 from gridpact.core.model import RunResult, SlotResult
-from gridpact.core.text.amounts import MINUS, NO_BREAK, count_text, kwh_text, mean_price_text
+from gridpact.core.text.amounts import count_text, kwh_text, mean_price_text
+from gridpact.core.text.formatting import MINUS, NO_BREAK
 from gridpact.core.text.markup import text_of
 from gridpact.core.text.times import start_text, zone_of
 from gridpact.simulation.reports.commands import PROGRAM, checking_commands

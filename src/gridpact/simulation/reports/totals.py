@@ -9,13 +9,8 @@ from typing import NamedTuple
 import polars as pl
 
 from gridpact.core.model import Bill, Member, RunResult, Verdict
-from gridpact.core.text.amounts import (
-    count_text,
-    money_digits,
-    price_text,
-    rounded_nano,
-    rounded_parts,
-)
+from gridpact.core.text.amounts import count_text, money_digits, price_text, rounded_parts
+from gridpact.core.text.formatting import round_money
 from gridpact.simulation.reports.changes import penalties_nano
 from gridpact.simulation.reports.export.columns import SLOTS
 from gridpact.simulation.reports.export.tables import Kind, Table, fields, frame_of
@@ -126,7 +121,7 @@ def as_shown(account: Account, digits: int) -> Account:
     sign = 1 if account.total_nano > 0 else -1
     shown = (sign * nano for nano in rounded_parts([sign * nano for nano in exact], digits))
     purchases_nano, sales_nano, fees_nano, deposits_nano, import_nano, export_nano = shown
-    total_nano = rounded_nano(account.total_nano, digits)
+    total_nano = round_money(account.total_nano, digits)
     return replace(
         account,
         purchases_nano=purchases_nano,
@@ -136,7 +131,7 @@ def as_shown(account: Account, digits: int) -> Account:
         grid_import_nano=import_nano,
         grid_export_nano=export_nano,
         total_nano=total_nano,
-        baseline_nano=total_nano - rounded_nano(account.difference_nano, digits),
+        baseline_nano=total_nano - round_money(account.difference_nano, digits),
     )
 
 

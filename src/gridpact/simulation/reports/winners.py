@@ -7,15 +7,14 @@ from typing import NamedTuple
 
 from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     count_text,
     counted,
     kwh_text,
     money_fixed,
     money_with_code,
     percent_text,
-    rounded_nano,
 )
+from gridpact.core.text.formatting import NO_BREAK, round_money
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.page.elements import member_link
 from gridpact.simulation.reports.totals import Totals
@@ -42,7 +41,7 @@ def change_of(gain_nano: int) -> int:
     Only what shows in the smallest coin counts, as nobody notices less: pages and totals that say
     who gained all ask here.
     """
-    shown_nano = rounded_nano(gain_nano, COIN_DIGITS)
+    shown_nano = round_money(gain_nano, COIN_DIGITS)
     return (shown_nano > 0) - (shown_nano < 0)
 
 

@@ -12,8 +12,8 @@ import numpy as np
 
 from gridpact.core.errors import invariant
 from gridpact.core.model import MemberCarbon, SlotCarbon
+from gridpact.core.model.assets import utc_text
 from gridpact.energy.carbon import TracingError
-from gridpact.energy.tables.calendar import utc_text
 from gridpact.ledger.rules.keys import slot_carbon_key
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,

@@ -11,6 +11,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Profiles, ProfileSource, Quality
+from gridpact.core.model.assets import utc_text
 from gridpact.core.registry import MARKETS
 from gridpact.energy.metering.import_warnings import more_fed_in, quality_remarks
 from gridpact.energy.metering.plausibility import thousandth
@@ -26,7 +27,6 @@ from gridpact.energy.tables.calendar import (
     parse_zone,
     row_of_days,
     slots_of_days,
-    utc_text,
     wall_clock,
 )
 from gridpact.simulation.scenario import simbench

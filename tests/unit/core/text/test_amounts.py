@@ -7,14 +7,8 @@ from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal, localcontext
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gridpact.core.text.amounts import (
-    MINUS,
-    fixed,
-    money_exact,
-    money_fixed,
-    money_text,
-    rounded_nano,
-)
+from gridpact.core.text.amounts import fixed, money_exact, money_fixed, money_text
+from gridpact.core.text.formatting import MINUS, round_money
 
 
 @given(st.integers(-(10**30), 10**30), st.sampled_from([1, 1000, 10**6, 10**9]), st.integers(0, 9))
@@ -49,7 +43,7 @@ def test_money_rounds_half_away_from_zero(amount_nano: int, digits: int) -> None
     with localcontext(prec=60):
         exact = Decimal(amount_nano).scaleb(-9)
         wanted = exact.quantize(Decimal(1).scaleb(-digits), ROUND_HALF_UP)
-    assert Decimal(rounded_nano(amount_nano, digits)).scaleb(-9) == wanted
+    assert Decimal(round_money(amount_nano, digits)).scaleb(-9) == wanted
     shown = money_fixed(amount_nano, digits).replace(",", "").replace(MINUS, "-")
     assert Decimal(shown) == wanted
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from gridpact.core.model import Profiles, RunResult, Scenario
+from gridpact.core.model.assets import utc_text
 from gridpact.core.units import NANO_PER_CURRENCY
-from gridpact.energy.tables.calendar import utc_text
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.markets.microgrid.outcome import MicrogridOutcome
 from gridpact.markets.microgrid.settings import bargaining_of, site_of

@@ -144,7 +144,8 @@ def _summary(found: Allocations) -> dict[str, Any]:
 
 def _print_meters(found: Allocations) -> None:
     """Print a line for each meter and one for all, in kWh."""
-    from gridpact.core.text.amounts import NO_BREAK, counted, kwh_text, percent_text
+    from gridpact.core.text.amounts import counted, kwh_text, percent_text
+    from gridpact.core.text.formatting import NO_BREAK
 
     summary = _summary(found)
     rows = [["meter", "kWh taken", "allocated", "share", "kWh fed in", "surplus"]]

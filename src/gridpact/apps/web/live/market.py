@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
 from litestar import Request, Response, get, post
@@ -17,8 +16,8 @@ from gridpact.apps.web.layout import form, page
 from gridpact.apps.web.live.day_chart import curve_by_clock
 from gridpact.apps.web.request_context import visit_of
 from gridpact.apps.web.site import Part
+from gridpact.core.text.formatting import MICRO_PER_CENT, round_fraction
 from gridpact.core.text.markup import Html, tag
-from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.live.meter_registers import MeterRegisters
 
 if TYPE_CHECKING:
@@ -30,7 +29,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.live import MarketNow, SlotNow
 
 HOMES_SHOWN = 6
-MICRO_PER_CENT = 10_000
 
 
 def market_pages(source: LiveSource) -> Part:
@@ -120,12 +118,7 @@ def cents_text(words: Words, price_micro_per_kwh: int) -> str:
     >>> cents_text(Words("en", "AT"), 123_456)
     '12.3'
     """
-    return words.writing.number(round(Decimal(price_micro_per_kwh) / MICRO_PER_CENT, 1))
-
-
-def euros_text(words: Words, money_nano: int) -> str:
-    """Write an amount to the cent."""
-    return words.writing.money(round(money_nano / (NANO_PER_CURRENCY // 100)))
+    return words.translator.format_number(round_fraction(price_micro_per_kwh, MICRO_PER_CENT, 1))
 
 
 def _homes(words: Words, members: Sequence[Member]) -> Html:

@@ -14,11 +14,12 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.day_chart import DayCurve, day_chart
 from gridpact.apps.web.layout import field, form, page
 from gridpact.apps.web.live.day_chart import curve_by_clock
-from gridpact.apps.web.live.market import MICRO_PER_CENT, cents_text, clock, euros_text
+from gridpact.apps.web.live.market import cents_text, clock
 from gridpact.apps.web.request_context import Visit, only, visit_of
 from gridpact.apps.web.site import Link, Part
 from gridpact.core.errors import InputError
 from gridpact.core.model import Settlement, Side
+from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.runner.standing_limits import StandingLimits
 
@@ -103,10 +104,10 @@ def _page(
 
 def _today(source: LiveSource, words: Words, day: MemberDay) -> Html:
     """Show the day so far, brought up to date by the page's script."""
-    gained = euros_text(words, day.money.gained_nano)
+    gained = words.translator.format_money(day.money.gained_nano, "EUR")
     pays = day.money.total_nano <= 0
     money = [
-        euros_text(words, -each if pays else each)
+        words.translator.format_money(-each if pays else each, "EUR")
         for each in (day.money.total_nano, day.money.outside_nano)
     ]
     return tag(

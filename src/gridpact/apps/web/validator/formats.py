@@ -3,11 +3,7 @@
 from __future__ import annotations
 
 from datetime import date
-from decimal import Decimal
 from typing import TYPE_CHECKING
-
-from gridpact.core.text.amounts import rounded_nano
-from gridpact.core.units import NANO_PER_CURRENCY
 
 if TYPE_CHECKING:
     from gridpact.apps.web.words import Words
@@ -20,10 +16,7 @@ def money_text(words: Words, money_nano: int, currency: str) -> str:
     >>> money_text(Words("en", "AT"), 1_234_567_890, "CNY")
     '1.23\xa0CNY'
     """
-    cents = rounded_nano(money_nano, 2) // (NANO_PER_CURRENCY // 100)
-    if currency == "EUR":
-        return words.writing.money(cents)
-    return f"{words.writing.number(Decimal(cents).scaleb(-2), 2)}\N{NO-BREAK SPACE}{currency}"
+    return words.translator.format_money(money_nano, currency, 2)
 
 
 def day_text(words: Words, day: str) -> str:
@@ -34,6 +27,6 @@ def day_text(words: Words, day: str) -> str:
     'round-7'
     """
     try:
-        return words.writing.day(date.fromisoformat(day))
+        return words.translator.format_date(date.fromisoformat(day))
     except ValueError:
         return day

@@ -15,8 +15,8 @@ import numpy as np
 
 from gridpact.core.errors import GridpactError, InvariantError
 from gridpact.core.model import Agreement, MicrogridBid, MicrogridTerms, Phase, Verdict
+from gridpact.core.model.assets import utc_text
 from gridpact.core.model.microgrids import SteppedBid
-from gridpact.energy.tables.calendar import utc_text
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import (

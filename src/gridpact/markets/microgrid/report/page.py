@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import LineKind, RunResult
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     count_text,
     counted,
     kwh_text,
@@ -17,6 +16,7 @@ from gridpact.core.text.amounts import (
     money_with_code,
     percent_text,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import lengths_text
 from gridpact.markets.microgrid.outcome import MicrogridOutcome

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     NOT_AVAILABLE,
     count_text,
     fixed,
@@ -14,6 +13,7 @@ from gridpact.core.text.amounts import (
     money_text,
     real_text,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
 
 SHADING_PERCENT = 10

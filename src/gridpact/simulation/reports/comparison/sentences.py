@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gridpact.core.text.amounts import counted, money_with_code, rounded_nano
+from gridpact.core.text.amounts import counted, money_with_code
+from gridpact.core.text.formatting import round_money
 from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, differences
 from gridpact.simulation.reports.comparison.rows import NAMES, import_peak_of
 from gridpact.simulation.reports.facts import DOT
@@ -56,8 +57,8 @@ def headline(comparison: Comparison) -> str:
     if change_of(best.gain_nano) <= 0:
         return f"Members gained by no market on the one day compared, {comparison.day}."
     amount = money_with_code(best.gain_nano, comparison.currency)
-    shown_nano = rounded_nano(best.gain_nano, 2)
-    alike = [day.market for day in markets if rounded_nano(day.gain_nano, 2) == shown_nano]
+    shown_nano = round_money(best.gain_nano, 2)
+    alike = [day.market for day in markets if round_money(day.gain_nano, 2) == shown_nano]
     where = " and ".join(filter(None, (", ".join(alike[:-1]), alike[-1])))
     return f"Members gained most with {where}: {amount} together, of one day, {comparison.day}."
 

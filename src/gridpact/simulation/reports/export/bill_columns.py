@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from gridpact.core.model import BillLine, BillResult, CreditResult, Estimated, RunResult
-from gridpact.core.text.amounts import rounded_nano
+from gridpact.core.text.formatting import round_money
 from gridpact.simulation.reports.changes import penalties_nano
 from gridpact.simulation.reports.estimates import estimates_by_member
 from gridpact.simulation.reports.export.tables import Table, fields, text, time, whole
@@ -134,7 +134,7 @@ class MemberTotal(NamedTuple):
 def _member_totals(result: RunResult) -> Iterator[MemberTotal]:
     estimates, digits = estimates_by_member(result), bill_digits(result)
     for account in accounts_of(result):
-        to_pay_nano = rounded_nano(-account.total_nano, digits)
+        to_pay_nano = round_money(-account.total_nano, digits)
         estimated = estimates.get(account.participant_id, MEASURED)
         yield MemberTotal(account, to_pay_nano, estimated, without_grid_nano(account, digits))
 

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model import LineKind
-from gridpact.core.text.amounts import NO_BREAK, fixed, kwh_text, money_fixed
+from gridpact.core.text.amounts import fixed, kwh_text, money_fixed
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, tag
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.simulation.reports.estimates import MARK

@@ -11,7 +11,8 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from gridpact.core.text.amounts import NO_BREAK, kwh_text, money_with_code, percent_text, real_text
+from gridpact.core.text.amounts import kwh_text, money_with_code, percent_text, real_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import period_text
 from gridpact.ledger.certificates.hourly_matching import matched_permille

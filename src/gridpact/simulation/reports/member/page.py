@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import StoreError
 from gridpact.core.model import LineKind, RunResult
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     kwh_text,
     money_exact,
     money_fixed,
     money_parts,
     money_with_code,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import days_text, period_text
 from gridpact.simulation.reports.changes import PENALTIES

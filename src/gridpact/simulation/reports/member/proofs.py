@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from gridpact.core.model import RunResult
-from gridpact.core.text.amounts import NO_BREAK, counted, money_fixed
+from gridpact.core.text.amounts import counted, money_fixed
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import period_text
 from gridpact.simulation.reports.commands import bill_commands, credit_commands

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from gridpact.core.model import Forecasting, RunResult
-from gridpact.core.text.amounts import NO_BREAK, count_text, real_text
+from gridpact.core.text.amounts import count_text, real_text
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.page.elements import Heading, Section, pairs, wide_table
 from gridpact.simulation.reports.physics import forecast_sentence

@@ -7,7 +7,6 @@ import polars as pl
 from gridpact.core.model import GridResult, RunResult
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.text.amounts import (
-    NO_BREAK,
     count_text,
     counted,
     energy_text,
@@ -15,6 +14,7 @@ from gridpact.core.text.amounts import (
     percent_text,
     real_text,
 )
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import start_text, zone_of
 from gridpact.simulation.reports.export.columns import (

@@ -8,7 +8,7 @@ import pytest
 from tests.unit.simulation.reports.conftest import run_result
 
 from gridpact.core.model import CertificateResult, Origin
-from gridpact.core.text.amounts import NO_BREAK
+from gridpact.core.text.formatting import NO_BREAK
 from gridpact.simulation.reports.member.energy import origins_section
 
 NEAR, GREEN, BOTH, FAR = (True, False), (False, True), (True, True), (False, False)
