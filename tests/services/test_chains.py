@@ -11,7 +11,7 @@ import pytest
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 from tests.unit.simulation.outsourcing.test_jobs import share_of
 
-from gridpact.lab.chains import Communities, begin_anchoring, found_communities, make_communities
+from gridpact.lab.chains import Communities, begin_anchoring, find_communities, make_communities
 from gridpact.lab.load import SEED, workload_of
 from gridpact.lab.workload import send
 from gridpact.node import LedgerStore, audit_ledger
@@ -64,7 +64,7 @@ async def trade(communities: Communities, above: dict[str, int]) -> dict[str, in
 def test_communities_are_anchored_over_restarts_of_all_chains(tmp_path: Path) -> None:
     communities = make_communities(tmp_path / "net", "improved-pbft", 1, 2)
     first = asyncio.run(trade(communities, dict.fromkeys(communities.slaves, 0)))
-    again = found_communities(tmp_path / "net")
+    again = find_communities(tmp_path / "net")
     assert again is not None
     second = asyncio.run(trade(again, first))
     assert all(second[name] > height > 0 for name, height in first.items())

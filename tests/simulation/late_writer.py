@@ -1,4 +1,4 @@
-"""A broken twin of the writer: it acknowledges each block before that block is on the disk."""
+"""A mutant of the kill test's writer that acknowledges blocks before they are durable."""
 
 from __future__ import annotations
 
@@ -12,10 +12,7 @@ from gridpact.node import LedgerStore
 
 
 class LateStore(LedgerStore):
-    """Stores a ledger's first block at once and means to store the others when it has time.
-
-    It never has any, so that a kill finds it out whenever it comes.
-    """
+    """Stores only the first block of a ledger, so that a kill at any later time loses data."""
 
     def save_block(
         self, proposal: Proposal, candidates: list[Candidate], result: BlockResult

@@ -1,8 +1,7 @@
-"""What happens when the disk refuses: everybody is told, and nothing acknowledged is lost.
+"""Disk failures reach every client, and no acknowledged transaction is lost.
 
-Method: a running engine's own database connection is made to fail the way SQLite fails, by page
-limit, read-only flag, file size limit or interruption; then the folder is opened again by somebody
-who knows nothing of it.
+The database connection of a running engine is made to fail as SQLite really fails: by a page limit,
+a read-only flag, a file size limit or an interruption. The folder is then reopened from scratch.
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 
 SLOTS = 4
 ORDERS = 60
-"""Sent in one go when the disk is about to refuse."""
+"""Number of orders sent per batch while the disk is about to fail."""
 
 
 @asynccontextmanager
 async def trading(folder: Path) -> AsyncIterator[tuple[EmbeddedEngine, Workload]]:
-    """A new ledger with an open market."""
+    """Create a ledger with an open market."""
     load = Workload(3, 6)
     engine = await EmbeddedEngine.create(folder, load.genesis)
     try:
@@ -42,27 +41,29 @@ async def trading(folder: Path) -> AsyncIterator[tuple[EmbeddedEngine, Workload]
 
 
 def no_more_pages(store: LedgerStore) -> None:
-    """The database may not grow: SQLITE_FULL."""
+    """Forbid the database to grow, which causes SQLITE_FULL."""
     (pages,) = store._db.execute("PRAGMA page_count").fetchone()
     store._db.execute(f"PRAGMA max_page_count = {pages}")
 
 
 def read_only(store: LedgerStore) -> None:
-    """SQLITE_READONLY."""
+    """Forbid writes, which causes SQLITE_READONLY."""
     store._db.execute("PRAGMA query_only = 1")
 
 
-async def submitted(engine: EmbeddedEngine, batch: list[Signed]) -> list[bytes]:
+async def submit_all(engine: EmbeddedEngine, batch: list[Signed]) -> list[bytes]:
     for envelope, sealed in batch:
         assert await engine.submit(envelope, sealed) == Verdict.ACCEPTED
     return [sha256(envelope) for envelope, _ in batch]
 
 
-async def until_refused(engine: EmbeddedEngine, load: Workload) -> tuple[list[bytes], StoreError]:
-    """Send orders until the disk refuses; what was acknowledged until then, and the refusal."""
+async def submit_until_failure(
+    engine: EmbeddedEngine, load: Workload
+) -> tuple[list[bytes], StoreError]:
+    """Send orders until the disk fails; return the acknowledged ids and the error."""
     acknowledged: list[bytes] = []
     while True:
-        ids = await submitted(engine, load.orders(ORDERS))
+        ids = await submit_all(engine, load.orders(ORDERS))
         waiting = [asyncio.create_task(engine.receipts([id_])) for id_ in ids]
         outcomes = await asyncio.gather(*waiting, return_exceptions=True)
         errors = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
@@ -78,13 +79,13 @@ async def until_refused(engine: EmbeddedEngine, load: Workload) -> tuple[list[by
 
 
 def check_intact(folder: Path, acknowledged: list[bytes]) -> None:
-    """The ledger audits, holds what was acknowledged, and can be continued."""
+    """Assert that the ledger audits, holds all acknowledged transactions and accepts more."""
     assert audit_ledger(folder).violations == []
     store = LedgerStore.open(folder, writable=False)
     assert all(store.find_transaction(id_) is not None for id_ in acknowledged)
     store.close()
 
-    async def continued() -> set[Verdict]:
+    async def resume() -> set[Verdict]:
         engine = await EmbeddedEngine.start(LedgerStore.open(folder))
         load = Workload(3, 6)
         await load.resume(engine, SLOTS)
@@ -93,7 +94,7 @@ def check_intact(folder: Path, acknowledged: list[bytes]) -> None:
         finally:
             await engine.close()
 
-    assert asyncio.run(continued()) == {Verdict.ACCEPTED}
+    assert asyncio.run(resume()) == {Verdict.ACCEPTED}
     assert audit_ledger(folder).violations == []
 
 
@@ -104,17 +105,17 @@ def check_intact(folder: Path, acknowledged: list[bytes]) -> None:
         (read_only, "readonly", "make the folder writable"),
     ],
 )
-def test_refusal_reaches_everybody_and_loses_nothing(
+def test_disk_failure_reaches_all_clients_and_loses_nothing(
     fault: Callable[[LedgerStore], None], fact: str, remedy: str, tmp_path: Path
 ) -> None:
     folder = tmp_path / "ledger"
 
     async def run() -> list[bytes]:
         async with trading(folder) as (engine, load):
-            before = await submitted(engine, load.orders(20))
+            before = await submit_all(engine, load.orders(20))
             assert {outcome.verdict for outcome in await engine.receipts(before)} == {0}
             fault(engine.store)
-            after, error = await until_refused(engine, load)
+            after, error = await submit_until_failure(engine, load)
             assert str(folder) in str(error)
             assert fact in str(error)
             assert remedy in str(error)
@@ -126,13 +127,13 @@ def test_refusal_reaches_everybody_and_loses_nothing(
     check_intact(folder, asyncio.run(run()))
 
 
-def test_who_asks_after_the_refusal_is_told_too(tmp_path: Path) -> None:
-    """It was taken in and is in no block: that is the disk's fault, not the asker's."""
+def test_receipt_requests_after_a_failure_get_the_error(tmp_path: Path) -> None:
+    """A transaction that was admitted but never stored reports the disk error."""
 
     async def run() -> None:
         async with trading(tmp_path / "ledger") as (engine, load):
             read_only(engine.store)
-            first, second = await submitted(engine, load.orders(2))
+            first, second = await submit_all(engine, load.orders(2))
             with pytest.raises(StoreError, match="readonly"):
                 await engine.receipts([first])
             with pytest.raises(StoreError, match="readonly"):
@@ -142,14 +143,14 @@ def test_who_asks_after_the_refusal_is_told_too(tmp_path: Path) -> None:
 
 
 def test_state_is_not_read_past_the_last_block(tmp_path: Path) -> None:
-    """Execution went on in memory, but no answer may come from a block that was never stored."""
+    """Execution continued in memory, but no query may return state from an unstored block."""
 
     async def run() -> None:
         async with trading(tmp_path / "ledger") as (engine, load):
             key = f"party/{load.members[0]}"
             before = await engine.query(key)
             read_only(engine.store)
-            _, error = await until_refused(engine, load)
+            _, error = await submit_until_failure(engine, load)
             assert "readonly" in str(error)
             try:
                 after = await engine.query(key)
@@ -162,7 +163,7 @@ def test_state_is_not_read_past_the_last_block(tmp_path: Path) -> None:
 
 @contextmanager
 def largest_file(size: int) -> Iterator[None]:
-    """No file of this process may grow beyond this: EFBIG, an I/O error to SQLite."""
+    """Limit this process's file size; exceeding it gives EFBIG, an I/O error to SQLite."""
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (size, hard))
     try:
@@ -178,7 +179,7 @@ def test_failed_write_of_the_operating_system_loses_nothing(tmp_path: Path) -> N
         async with trading(folder) as (engine, load):
             size = (folder / "ledger.sqlite-wal").stat().st_size
             with largest_file(size + 50_000):
-                acknowledged, error = await until_refused(engine, load)
+                acknowledged, error = await submit_until_failure(engine, load)
             assert "disk I/O error" in str(error) or "full" in str(error)
             assert "permissions" not in str(error)
             return acknowledged
@@ -187,8 +188,8 @@ def test_failed_write_of_the_operating_system_loses_nothing(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("percent", [0, 10, 30, 50, 70, 90, 97])
-def test_block_that_stops_halfway_is_not_there(percent: int, tmp_path: Path) -> None:
-    """SQLite gives up after so much of a block's instructions, wherever in the block that is."""
+def test_interrupted_block_is_rolled_back(percent: int, tmp_path: Path) -> None:
+    """SQLite is interrupted after a given share of the instructions that store a block."""
     folder = tmp_path / "ledger"
 
     async def run() -> tuple[list[bytes], list[bytes], int]:
@@ -201,10 +202,10 @@ def test_block_that_stops_halfway_is_not_there(percent: int, tmp_path: Path) -> 
                 return done > last
 
             engine.store._db.set_progress_handler(count, 1)
-            before = await submitted(engine, load.orders(ORDERS))
+            before = await submit_all(engine, load.orders(ORDERS))
             await engine.receipts(before)
             done, last = 0, done * percent // 100
-            ids = await submitted(engine, load.orders(ORDERS))
+            ids = await submit_all(engine, load.orders(ORDERS))
             with pytest.raises(StoreError, match="interrupted"):
                 await engine.receipts(ids)
             engine.store._db.set_progress_handler(None, 0)
@@ -218,7 +219,7 @@ def test_block_that_stops_halfway_is_not_there(percent: int, tmp_path: Path) -> 
     check_intact(folder, before)
 
 
-def test_ledger_that_could_not_be_begun_can_be_begun_later(tmp_path: Path) -> None:
+def test_failed_initialisation_can_be_retried(tmp_path: Path) -> None:
     """The disk fills between the creation of the tables and the first state."""
     folder = tmp_path / "ledger"
     load = Workload(3, 6)
@@ -251,9 +252,9 @@ def test_second_writer_is_refused_and_readers_are_not(tmp_path: Path) -> None:
             other = await asyncio.create_subprocess_exec(
                 sys.executable, "-c", code, str(folder), stderr=subprocess.PIPE
             )
-            _, complaint = await other.communicate()
+            _, stderr = await other.communicate()
             assert other.returncode == 1
-            assert b"another process writes this ledger" in complaint
+            assert b"another process writes this ledger" in stderr
             reader = LedgerStore.open(folder, writable=False)
             assert reader.height() == engine.application.height
             reader.close()
@@ -263,7 +264,7 @@ def test_second_writer_is_refused_and_readers_are_not(tmp_path: Path) -> None:
     LedgerStore.open(folder).close()
 
 
-def test_audit_beside_a_writer_sees_one_moment(tmp_path: Path) -> None:
+def test_audit_during_writes_sees_a_consistent_snapshot(tmp_path: Path) -> None:
     """Readers need no lock, so blocks that arrive during an audit must not confuse it."""
     folder = tmp_path / "ledger"
 
@@ -296,10 +297,10 @@ def test_audit_beside_a_writer_sees_one_moment(tmp_path: Path) -> None:
 def test_ledger_that_cannot_be_opened_is_not_kept_locked(
     damage: str, repair: str, words: str, tmp_path: Path
 ) -> None:
-    """Whoever mends what was wrong can open it in the same process."""
+    """After a repair, the ledger can be opened in the same process."""
     folder = tmp_path / "ledger"
 
-    async def made() -> None:
+    async def create() -> None:
         async with trading(folder):
             pass
 
@@ -307,7 +308,7 @@ def test_ledger_that_cannot_be_opened_is_not_kept_locked(
         with closing(sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)) as db:
             db.execute(statement)
 
-    asyncio.run(made())
+    asyncio.run(create())
     change(damage)
     with pytest.raises((InputError, StoreError), match=words):
         LedgerStore.open(folder)
@@ -318,16 +319,16 @@ def test_ledger_that_cannot_be_opened_is_not_kept_locked(
 def test_ledger_with_a_wrong_state_is_not_kept_locked(tmp_path: Path) -> None:
     folder = tmp_path / "ledger"
 
-    async def made() -> None:
+    async def create() -> None:
         async with trading(folder):
             pass
 
-    asyncio.run(made())
+    asyncio.run(create())
     db = sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)
-    (kept,) = db.execute("SELECT value FROM state WHERE key = 'system/bank'").fetchone()
+    (original,) = db.execute("SELECT value FROM state WHERE key = 'system/bank'").fetchone()
     db.execute("UPDATE state SET value = x'9403ff0000' WHERE key = 'system/bank'")
     with pytest.raises(StoreError, match="gridpact audit"):
         asyncio.run(EmbeddedEngine.start(LedgerStore.open(folder)))
-    db.execute("UPDATE state SET value = ? WHERE key = 'system/bank'", (kept,))
+    db.execute("UPDATE state SET value = ? WHERE key = 'system/bank'", (original,))
     db.close()
     LedgerStore.open(folder).close()

@@ -1,8 +1,8 @@
-"""Whatever is changed in a ledger's folder, `audit_ledger` says so.
+"""`audit_ledger` detects every meaningful change to a ledger's folder.
 
-Method: one small ledger with a row of every sort is built once. Each case changes a copy of it, a
-bit, a value, a row, a type or a byte of the file, and audits the copy. Broken twins of this
-test are the neighbours: changes that mean nothing must not be reported.
+One small ledger with every type of row is built once. Each case changes a bit, value, row, type or
+file byte in a copy, and audits that copy. Control cases check that meaningless changes are not
+reported.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ from gridpact.node.verification.audit import AuditReport
 pytestmark = pytest.mark.slow
 
 FLIPS = 408
-"""Random single bits in the test below; each costs one audit."""
+"""Number of random single-bit flips in rows; each costs one audit."""
 BYTE_FLIPS, VALUE_FLIPS = 120, 160
 GENESIS_FLIPS = 150
 
@@ -63,14 +63,14 @@ KEYS = {
     "private_payloads": ("seq",),
     "private_documents": ("series", "idx"),
 }
-"""Tables that an audit can judge and what identifies their rows. `written_by` is none of them: no
-hash covers it, and what an audit notices all the same has a test of its own."""
+"""Primary key columns of the tables that an audit verifies. No hash covers `written_by`, so its
+plausibility checks have separate tests."""
 
 Value = int | str | bytes | float | None
 
 
 @dataclass(frozen=True)
-class Built:
+class BaseLedger:
     """The ledger that all cases start from."""
 
     folder: Path
@@ -81,7 +81,7 @@ class Built:
 
 
 class InThisProcess:
-    """Checks signatures as the worker does, each one once for all audits of this module."""
+    """Verifies signatures in-process and caches the results across this module's audits."""
 
     known: dict[tuple[bytes, bytes, bytes], bool] = {}  # noqa: RUF012 - shared on purpose
 
@@ -92,17 +92,17 @@ class InThisProcess:
         return [self.known[check] for check in checks]
 
     async def close(self) -> None:
-        """Nothing runs."""
+        """Do nothing, because there is no worker to stop."""
 
 
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Starting a worker for each of a thousand audits would be most of the time."""
+    """Avoid starting a worker for each of a thousand audits, which would dominate the run time."""
     monkeypatch.setattr("gridpact.node.verification.audit.VerifierProcess", InThisProcess)
 
 
-def refused(load: Workload) -> list[Signed]:
-    """Transactions that use their nonce and nothing else."""
+def rejected_transactions(load: Workload) -> list[Signed]:
+    """Return transactions that are rejected and only consume their nonce."""
     payload = OrderPayload(Side.BID, 200_000, 1_000, 100_000, 0)
     sent = [
         load.sign(member, Kind.ORDER, PlaceOrder(MARKET, start_of(9)), payload)
@@ -112,13 +112,13 @@ def refused(load: Workload) -> list[Signed]:
 
 
 def batches(load: Workload) -> list[list[Signed]]:
-    """A few slots to `final`, then slots that are cleared and open, and claims that wait."""
-    made = load.opening(5)
-    made += [load.orders(28), load.cancels(3) + load.withdrawals(2), refused(load)]
-    made += [[load.move(phase, 0, 4)] for phase in (Phase.CLOSED, Phase.CLEARED)]
-    made += [[load.move(Phase.DELIVERED, 0, 3)], load.readings(0, 3)]
-    made += [[load.move(phase, 0, 3)] for phase in (Phase.METERED, Phase.SETTLED)]
-    made += [load.readings(1, 2, version=2), [load.move(Phase.FINAL, 0, 2)]]
+    """Return batches that leave final, cleared and open slots, and deferred transactions."""
+    result = load.opening(5)
+    result += [load.orders(28), load.cancels(3) + load.withdrawals(2), rejected_transactions(load)]
+    result += [[load.move(phase, 0, 4)] for phase in (Phase.CLOSED, Phase.CLEARED)]
+    result += [[load.move(Phase.DELIVERED, 0, 3)], load.readings(0, 3)]
+    result += [[load.move(phase, 0, 3)] for phase in (Phase.METERED, Phase.SETTLED)]
+    result += [load.readings(1, 2, version=2), [load.move(Phase.FINAL, 0, 2)]]
     member = load.members[3]
     claims = [
         load.sign(OPERATOR, Kind.GRANT_ROLE, GrantRole(member, 64, 1, 5)),
@@ -127,22 +127,22 @@ def batches(load: Workload) -> list[list[Signed]]:
     ]
     asked = MovePhase(MARKET, load.phase + 1, Phase.OPEN, start_of(9), 1, NEVER_S)
     endorsement = load.sign(VALIDATORS[0], Kind.PHASE, asked)
-    made += [load.tariffs(5, 1) + load.withdrawals(3) + claims, load.orders(4), [endorsement]]
-    return made
+    result += [load.tariffs(5, 1) + load.withdrawals(3) + claims, load.orders(4), [endorsement]]
+    return result
 
 
-async def write(store: LedgerStore, made: Sequence[Sequence[Signed]]) -> None:
+async def write(store: LedgerStore, transactions: Sequence[Sequence[Signed]]) -> None:
     engine = await EmbeddedEngine.start(store, lambda: NEVER_S)
     try:
-        for signed in made:
-            told = await send(engine, signed)
-            assert Verdict.BAD_SIGNATURE not in told
+        for signed in transactions:
+            verdicts = await send(engine, signed)
+            assert Verdict.BAD_SIGNATURE not in verdicts
     finally:
         await engine.close()
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
+def built(tmp_path_factory: pytest.TempPathFactory) -> BaseLedger:
     home = tmp_path_factory.mktemp("flips")
     load = Workload(5, 6)
     *first, last = batches(load)
@@ -152,14 +152,14 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
     report = audit_ledger(home / "ledger")
     assert report.violations == []
     assert report.height > 15
-    return Built(home / "ledger", home / "shorter", report.record_hash)
+    return BaseLedger(home / "ledger", home / "shorter", report.record_hash)
 
 
 @pytest.fixture
-def copy(built: Built, tmp_path: Path) -> Iterator[Callable[[], Path]]:
-    """Gives a new copy in a new folder, so that no case sees what is left of another.
+def copy(built: BaseLedger, tmp_path: Path) -> Iterator[Callable[[], Path]]:
+    """Yield a function that makes a fresh copy of the ledger, so that cases are isolated.
 
-    In the end a copy that nobody changed must be as good as ever.
+    At teardown, an unchanged copy must still pass the audit.
     """
     made = 0
 
@@ -170,11 +170,11 @@ def copy(built: Built, tmp_path: Path) -> Iterator[Callable[[], Path]]:
         return shutil.copytree(built.folder, tmp_path / f"copy-{made}")
 
     yield fresh
-    assert complaint(fresh()) == ""
+    assert audit_errors(fresh()) == ""
 
 
-def complaint(folder: Path) -> str:
-    """What the audit says against a folder; any other exception than its own is a failure."""
+def audit_errors(folder: Path) -> str:
+    """Return the audit's violations or error; any other exception fails the test."""
     try:
         return "; ".join(audit_ledger(folder).violations)
     except (InputError, StoreError) as error:
@@ -193,7 +193,7 @@ def columns(folder: Path) -> dict[str, list[str]]:
 
 
 def change(folder: Path, statement: str, values: Sequence[Value]) -> bool:
-    """Run one statement; False when the database itself forbids it."""
+    """Execute one statement; return False if a database constraint rejects it."""
     with closing(sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)) as db:
         db.execute("PRAGMA synchronous = OFF")
         try:
@@ -203,21 +203,21 @@ def change(folder: Path, statement: str, values: Sequence[Value]) -> bool:
         return True
 
 
-def flipped(value: Value, chance: Random) -> Value:
-    """The value with one bit changed; something instead of nothing."""
+def flip_bit(value: Value, rng: Random) -> Value:
+    """Return the value with one bit flipped, or a zero byte if it is empty."""
     if isinstance(value, int):
-        bit = chance.randrange(63)
-        return value ^ (1 << bit) if chance.random() < 0.9 else -value - 1
+        bit = rng.randrange(63)
+        return value ^ (1 << bit) if rng.random() < 0.9 else -value - 1
     if isinstance(value, bytes):
         if not value:
             return b"\x00"
         changed = bytearray(value)
-        changed[chance.randrange(len(value))] ^= 1 << chance.randrange(8)
+        changed[rng.randrange(len(value))] ^= 1 << rng.randrange(8)
         return bytes(changed)
     if isinstance(value, str):
-        place = chance.randrange(len(value))
-        other = chr(ord(value[place]) ^ (1 << chance.randrange(7)))
-        return value[:place] + other + value[place + 1 :]
+        index = rng.randrange(len(value))
+        other = chr(ord(value[index]) ^ (1 << rng.randrange(7)))
+        return value[:index] + other + value[index + 1 :]
     raise TypeError(value)
 
 
@@ -229,11 +229,11 @@ def identity(table: str, names: Sequence[str], row: Sequence[Value]) -> list[Val
     return [row[names.index(key)] for key in KEYS[table]]
 
 
-def test_ledger_has_rows_of_every_sort(built: Built) -> None:
-    """Otherwise the cases below would prove less than they seem to."""
-    found = rows(built.folder)
-    assert all(found.values())
-    state = {str(key).partition("/")[0] for key, *_ in found["state"]}
+def test_ledger_has_rows_of_every_sort(built: BaseLedger) -> None:
+    """The other tests rely on this coverage."""
+    content = rows(built.folder)
+    assert all(content.values())
+    state = {str(key).partition("/")[0] for key, *_ in content["state"]}
     assert state == {
         "calendar",
         "clock",
@@ -244,7 +244,7 @@ def test_ledger_has_rows_of_every_sort(built: Built) -> None:
         "shared",
         "endorsement",
     }
-    private = {str(key).partition("/")[0] for key, *_ in found["private_state"]}
+    private = {str(key).partition("/")[0] for key, *_ in content["private_state"]}
     assert private == {
         "claim",
         "secret",
@@ -255,99 +255,103 @@ def test_ledger_has_rows_of_every_sort(built: Built) -> None:
         "contracts",
         "readings",
     }
-    verdicts = {row[4] for row in found["transactions"]}
+    verdicts = {row[4] for row in content["transactions"]}
     assert {Verdict.ACCEPTED, Verdict.UNKNOWN_SLOT, Verdict.ROLE_MISSING} <= verdicts
 
 
-def test_every_flipped_bit_is_found(built: Built, copy: Callable[[], Path]) -> None:
+def test_every_flipped_bit_is_found(built: BaseLedger, copy: Callable[[], Path]) -> None:
     """One random bit of one random column of one random row, table by table."""
-    chance = Random(1)
+    rng = Random(1)
     content, names = rows(built.folder), columns(built.folder)
     tables = list(KEYS)
     missed = []
     done = 0
     while done < FLIPS:
         table = tables[done % len(tables)]
-        row = chance.choice(content[table])
-        place = chance.randrange(len(row))
-        name, value = names[table][place], flipped(row[place], chance)
+        row = rng.choice(content[table])
+        index = rng.randrange(len(row))
+        name, value = names[table][index], flip_bit(row[index], rng)
         statement = f"UPDATE {table} SET {name} = ? WHERE {where(table)}"  # noqa: S608
         folder = copy()
         if not change(folder, statement, [value, *identity(table, names[table], row)]):
             continue
         done += 1
-        if not complaint(folder):
-            missed.append(f"{table}.{name} of {row[0]!r}: {row[place]!r} became {value!r}")
+        if not audit_errors(folder):
+            missed.append(f"{table}.{name} of {row[0]!r}: {row[index]!r} became {value!r}")
     assert not missed, "\n".join(missed)
 
 
 @pytest.mark.parametrize("table", list(KEYS))
-def test_every_missing_row_is_found(table: str, built: Built, copy: Callable[[], Path]) -> None:
-    chance = Random(2)
+def test_every_missing_row_is_found(
+    table: str, built: BaseLedger, copy: Callable[[], Path]
+) -> None:
+    rng = Random(2)
     names = columns(built.folder)[table]
     some = rows(built.folder)[table]
-    for row in chance.sample(some, min(8, len(some))):
+    for row in rng.sample(some, min(8, len(some))):
         folder = copy()
         assert change(
             folder,
             f"DELETE FROM {table} WHERE {where(table)}",  # noqa: S608
             identity(table, names, row),
         )
-        assert complaint(folder), row
+        assert audit_errors(folder), row
 
 
 @pytest.mark.parametrize("table", [table for table in KEYS if table != "meta"])
-def test_every_surplus_row_is_found(table: str, built: Built, copy: Callable[[], Path]) -> None:
+def test_every_surplus_row_is_found(
+    table: str, built: BaseLedger, copy: Callable[[], Path]
+) -> None:
     """A copy of a row under a new identity, at the end or in between."""
-    chance = Random(3)
+    rng = Random(3)
     names = columns(built.folder)[table]
     some = rows(built.folder)[table]
-    place = names.index(KEYS[table][-1])
-    last = max(number for row in some if isinstance(number := row[place], int | str))
-    for row in chance.sample(some, min(6, len(some))):
+    index = names.index(KEYS[table][-1])
+    last = max(number for row in some if isinstance(number := row[index], int | str))
+    for row in rng.sample(some, min(6, len(some))):
         more = list(row)
-        more[place] = last + chance.choice([1, 2, 1000]) if isinstance(last, int) else last + "0"
+        more[index] = last + rng.choice([1, 2, 1000]) if isinstance(last, int) else last + "0"
         marks = ", ".join("?" * len(more))
         folder = copy()
         assert change(folder, f"INSERT INTO {table} VALUES ({marks})", more)  # noqa: S608
-        assert complaint(folder), row
+        assert audit_errors(folder), row
 
 
 @pytest.mark.parametrize("table", [table for table in KEYS if table != "meta"])
 def test_every_swap_of_two_rows_is_found(
-    table: str, built: Built, copy: Callable[[], Path]
+    table: str, built: BaseLedger, copy: Callable[[], Path]
 ) -> None:
-    """Each gets everything that is the other's but its identity."""
-    chance = Random(4)
+    """Two rows exchange all columns except their primary keys."""
+    rng = Random(4)
     names = columns(built.folder)[table]
     some = rows(built.folder)[table]
     rest = [name for name in names if name not in KEYS[table]]
     tried = 0
     while tried < 8:
-        one, other = chance.sample(some, 2)
-        values = [[row[names.index(name)] for name in rest] for row in (one, other)]
+        first, second = rng.sample(some, 2)
+        values = [[row[names.index(name)] for name in rest] for row in (first, second)]
         if values[0] == values[1]:
             continue
         tried += 1
         assignment = ", ".join(f"{name} = ?" for name in rest)
         folder = copy()
         statement = f"UPDATE {table} SET {assignment} WHERE {where(table)}"  # noqa: S608
-        assert change(folder, statement, [*values[1], *identity(table, names, one)])
-        assert change(folder, statement, [*values[0], *identity(table, names, other)])
-        assert complaint(folder), (one, other)
+        assert change(folder, statement, [*values[1], *identity(table, names, first)])
+        assert change(folder, statement, [*values[0], *identity(table, names, second)])
+        assert audit_errors(folder), (first, second)
 
 
 @pytest.mark.parametrize("table", list(KEYS))
 def test_values_of_another_type_are_found(
-    table: str, built: Built, copy: Callable[[], Path]
+    table: str, built: BaseLedger, copy: Callable[[], Path]
 ) -> None:
-    """SQLite keeps any type in any column; an auditor reports that instead of stumbling over it."""
-    chance = Random(5)
+    """SQLite allows any type in any column; the audit must report that without crashing."""
+    rng = Random(5)
     names = columns(built.folder)[table]
     some = rows(built.folder)[table]
     for name in names:
         for other in (7, 1.5, "text", b"bytes", b"\xff"):
-            row = chance.choice(some)
+            row = rng.choice(some)
             if type(other) is type(row[names.index(name)]):
                 continue
             cast = "CAST(? AS TEXT)" if other == b"\xff" else "?"
@@ -355,20 +359,20 @@ def test_values_of_another_type_are_found(
             folder = copy()
             try:
                 done = change(folder, statement, [other, *identity(table, names, row)])
-            except sqlite3.OperationalError:  # an INTEGER PRIMARY KEY is nothing else
+            except sqlite3.OperationalError:  # An INTEGER PRIMARY KEY accepts no other type.
                 done = False
             if done:
-                assert complaint(folder), f"{name} = {other!r} of {row}"
+                assert audit_errors(folder), f"{name} = {other!r} of {row}"
 
 
 @pytest.mark.parametrize("table", ["transactions", "events"])
-def test_row_numbers_have_no_gaps(table: str, built: Built, copy: Callable[[], Path]) -> None:
-    """A large number is where the next block would begin: the ledger could not be continued."""
+def test_row_numbers_have_no_gaps(table: str, built: BaseLedger, copy: Callable[[], Path]) -> None:
+    """The next block would continue from a huge row number, which makes the ledger unusable."""
     last = rows(built.folder)[table][-1][0]
     for number in (2**62, -1):
         folder = copy()
         change(folder, f"UPDATE {table} SET seq = ? WHERE seq = ?", [number, last])  # noqa: S608
-        assert complaint(folder), number
+        assert audit_errors(folder), number
 
 
 def behind_the_index(folder: Path, statement: str) -> None:
@@ -386,12 +390,14 @@ def behind_the_index(folder: Path, statement: str) -> None:
         db.close()
 
 
-def test_index_that_differs_from_its_table_is_found(built: Built, copy: Callable[[], Path]) -> None:
-    """Blocks are read by an index; the rows themselves may say something else."""
+def test_index_that_differs_from_its_table_is_found(
+    built: BaseLedger, copy: Callable[[], Path]
+) -> None:
+    """Blocks are read through an index, which may disagree with the table's rows."""
     folder = copy()
     behind_the_index(folder, "UPDATE transactions SET height = 3 WHERE seq = 60")
     assert rows(folder)["transactions"] != rows(built.folder)["transactions"]
-    assert complaint(folder)
+    assert audit_errors(folder)
 
 
 @pytest.mark.parametrize(
@@ -409,10 +415,10 @@ def test_changed_schema_is_found(statement: str, copy: Callable[[], Path]) -> No
     """A trigger, for instance, would change what the next block stores."""
     folder = copy()
     assert change(folder, statement, [])
-    assert complaint(folder)
+    assert audit_errors(folder)
 
 
-def test_every_table_is_judged_or_known_not_to_be(built: Built) -> None:
+def test_every_table_is_audited_or_explicitly_exempt(built: BaseLedger) -> None:
     with closing(sqlite3.connect(built.folder / "ledger.sqlite")) as db:
         tables = {name for (name,) in db.execute("SELECT name FROM sqlite_master WHERE sql > ''")}
     of_a_base = {"base", "base_state", "private_base_state", "first_state", "annual_totals"}
@@ -432,10 +438,10 @@ def test_every_table_is_judged_or_known_not_to_be(built: Built) -> None:
         "ALTER TABLE written_by ADD COLUMN surplus BLOB",
     ],
 )
-def test_writers_that_cannot_be_are_found(statement: str, copy: Callable[[], Path]) -> None:
+def test_implausible_writer_versions_are_reported(statement: str, copy: Callable[[], Path]) -> None:
     folder = copy()
     assert change(folder, statement, [])
-    assert complaint(folder)
+    assert audit_errors(folder)
 
 
 @pytest.mark.parametrize(
@@ -448,10 +454,10 @@ def test_writers_that_cannot_be_are_found(statement: str, copy: Callable[[], Pat
         "DROP TABLE written_by",
     ],
 )
-def test_writers_that_could_be_are_believed(
-    statement: str, built: Built, copy: Callable[[], Path]
+def test_plausible_writer_versions_are_accepted(
+    statement: str, built: BaseLedger, copy: Callable[[], Path]
 ) -> None:
-    """Nothing else in the ledger says who wrote it, and nothing else depends on it."""
+    """No other data records which version wrote the ledger, and nothing depends on it."""
     folder = copy()
     assert change(folder, statement, [])
     before, after = audit_ledger(built.folder), audit_ledger(folder)
@@ -459,8 +465,8 @@ def test_writers_that_could_be_are_believed(
     assert replace(after, written_by=before.written_by) == before
 
 
-def test_missing_last_block_needs_an_expected_root(built: Built) -> None:
-    """A ledger that was cut off is a good ledger, unless somebody remembers how long it was."""
+def test_missing_last_block_needs_an_expected_root(built: BaseLedger) -> None:
+    """A truncated ledger is valid unless the auditor knows its expected root."""
     assert audit_ledger(built.shorter).ok
     report = audit_ledger(built.shorter, expected_root=built.root)
     assert len(report.violations) == 1
@@ -468,8 +474,8 @@ def test_missing_last_block_needs_an_expected_root(built: Built) -> None:
     assert audit_ledger(built.folder, expected_root=built.root.upper()).ok
 
 
-def test_block_deleted_with_its_rows_is_found(built: Built, copy: Callable[[], Path]) -> None:
-    """Cutting the chain without winding back the state."""
+def test_block_deleted_with_its_rows_is_found(built: BaseLedger, copy: Callable[[], Path]) -> None:
+    """The last block is removed without rolling back the state."""
     folder = copy()
     height = max(row[0] for row in rows(built.folder)["blocks"])  # type: ignore[type-var]
     for statement in (
@@ -479,10 +485,12 @@ def test_block_deleted_with_its_rows_is_found(built: Built, copy: Callable[[], P
         "DELETE FROM blocks WHERE height = ?",
     ):
         assert change(folder, statement, [height])
-    assert complaint(folder)
+    assert audit_errors(folder)
 
 
-def test_genesis_file_may_be_written_differently(built: Built, copy: Callable[[], Path]) -> None:
+def test_genesis_file_may_be_written_differently(
+    built: BaseLedger, copy: Callable[[], Path]
+) -> None:
     folder = copy()
     path = folder / "genesis.json"
     value = json.loads(path.read_bytes())
@@ -496,15 +504,15 @@ def test_genesis_file_may_be_written_differently(built: Built, copy: Callable[[]
 
 
 def test_every_changed_value_of_the_genesis_file_is_found(
-    built: Built, copy: Callable[[], Path]
+    built: BaseLedger, copy: Callable[[], Path]
 ) -> None:
-    """Bits that change no value, of a blank for instance, must not be found."""
-    chance = Random(6)
+    """Flips that change no value, such as those in whitespace, must not be reported."""
+    rng = Random(6)
     good = (built.folder / "genesis.json").read_bytes()
     genesis = genesis_from_json(good, "good")
     changed = 0
     for _ in range(GENESIS_FLIPS):
-        data = flipped(good, chance)
+        data = flip_bit(good, rng)
         assert isinstance(data, bytes)
         folder = copy()
         (folder / "genesis.json").write_bytes(data)
@@ -512,13 +520,13 @@ def test_every_changed_value_of_the_genesis_file_is_found(
             same = genesis_from_json(data, "flipped") == genesis
         except InputError:
             same = False
-        assert bool(complaint(folder)) != same, data
+        assert bool(audit_errors(folder)) != same, data
         changed += not same
     assert changed > GENESIS_FLIPS // 2
 
 
 def read_as_before(folder: Path, content: dict[str, list[tuple[Value, ...]]]) -> bool:
-    """Whether all rows are those of `content`."""
+    """Return whether all rows equal `content`."""
     try:
         return rows(folder) == content
     except sqlite3.DatabaseError:
@@ -526,51 +534,51 @@ def read_as_before(folder: Path, content: dict[str, list[tuple[Value, ...]]]) ->
 
 
 def test_flipped_bytes_of_the_file_never_pass_as_another_ledger(
-    built: Built, copy: Callable[[], Path]
+    built: BaseLedger, copy: Callable[[], Path]
 ) -> None:
-    """Any bit of the database file: it is reported, or every row reads as before."""
-    chance = Random(7)
+    """Any bit flip in the database file is either reported or leaves every row unchanged."""
+    rng = Random(7)
     content = rows(built.folder)
     good = (built.folder / "ledger.sqlite").read_bytes()
-    found = 0
+    detected = 0
     for _ in range(BYTE_FLIPS):
-        data = flipped(good, chance)
+        data = flip_bit(good, rng)
         assert isinstance(data, bytes)
         folder = copy()
         (folder / "ledger.sqlite").write_bytes(data)
-        if complaint(folder):
-            found += 1
+        if audit_errors(folder):
+            detected += 1
         else:
             assert read_as_before(folder, content)
-    assert found > BYTE_FLIPS // 4
+    assert detected > BYTE_FLIPS // 4
 
 
-def test_flipped_bytes_inside_values_are_found(built: Built, copy: Callable[[], Path]) -> None:
-    """The same where a table or an index keeps a value: record, envelope, salt, key, bill line."""
-    chance = Random(8)
+def test_flipped_bytes_inside_values_are_found(built: BaseLedger, copy: Callable[[], Path]) -> None:
+    """Flip bits where a table or index stores a record, envelope, salt, key or bill line."""
+    rng = Random(8)
     content = rows(built.folder)
     good = (built.folder / "ledger.sqlite").read_bytes()
-    found = 0
+    detected = 0
     for turn in range(VALUE_FLIPS):
         some = content[list(KEYS)[turn % len(KEYS)]]
-        values = [value for value in chance.choice(some) if isinstance(value, bytes | str)]
-        value = chance.choice([value for value in values if value])
+        values = [value for value in rng.choice(some) if isinstance(value, bytes | str)]
+        value = rng.choice([value for value in values if value])
         piece = (value.encode() if isinstance(value, str) else value)[:24]
-        places = [match.start() for match in re.finditer(re.escape(piece), good)]
-        if not places:  # the value is split between pages just there
+        offsets = [match.start() for match in re.finditer(re.escape(piece), good)]
+        if not offsets:  # The value is split across pages at this point.
             continue
         data = bytearray(good)
-        data[chance.choice(places) + chance.randrange(len(piece))] ^= 1 << chance.randrange(8)
+        data[rng.choice(offsets) + rng.randrange(len(piece))] ^= 1 << rng.randrange(8)
         folder = copy()
         (folder / "ledger.sqlite").write_bytes(data)
-        if complaint(folder):
-            found += 1
+        if audit_errors(folder):
+            detected += 1
         else:
             assert read_as_before(folder, content), value
-    assert found > VALUE_FLIPS // 2
+    assert detected > VALUE_FLIPS // 2
 
 
-def test_audit_only_reads(built: Built, copy: Callable[[], Path]) -> None:
+def test_audit_only_reads(built: BaseLedger, copy: Callable[[], Path]) -> None:
     folder = copy()
     before = {path.name: path.read_bytes() for path in folder.iterdir()}
     report = audit_ledger(folder)

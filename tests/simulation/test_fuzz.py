@@ -1,7 +1,7 @@
-"""Broken transactions are refused by name and change nothing, and twins that err are found.
+"""Invalid transactions are rejected without side effects, and faulty engines are detected.
 
-The long run is `make fuzz`. Twins are engines and applications with one fault; a run that did not
-notice it would prove nothing about those without.
+The long run is `make fuzz`. Mutants of the engine and application, with one bug each, show that the
+fuzzer can fail.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import pytest
 from gridpact.core.codec import CodecError, decode, encode, sha256
 from gridpact.core.model import AccountMode, Phase, Quality, Role, Verdict
 from gridpact.lab.fuzzing import transaction_mutants
-from gridpact.lab.fuzzing.corruption import broken
+from gridpact.lab.fuzzing.corruption import corrupt_struct
 from gridpact.lab.fuzzing.strategies import Shapes, examples
 from gridpact.lab.fuzzing.transactions import fuzz_transactions
 from gridpact.lab.workload import Workload, meter_of, send, start_of
@@ -33,17 +33,17 @@ from gridpact.ledger.rules.transactions import (
 from gridpact.node import EmbeddedEngine
 
 COUNT = 2_000
-TWIN_COUNT = 4_000
-"""Mutants within which a twin must be found; a run ends when it is, mostly within a tenth."""
+DETECTION_COUNT = 4_000
+"""Fuzzed transactions within which a bug must be detected; a tenth of them usually suffices."""
 
 
-def test_two_thousand_mutants_are_refused_by_name() -> None:
-    told: list[tuple[int, int]] = []
-    report = fuzz_transactions(COUNT, 1, lambda *done: told.append(done))
+def test_two_thousand_mutants_get_expected_verdicts() -> None:
+    updates: list[tuple[int, int]] = []
+    report = fuzz_transactions(COUNT, 1, lambda *done: updates.append(done))
     assert report.violations == []
     assert report.sent >= COUNT
     assert sum(report.by_verdict.values()) == sum(report.by_mutation.values()) == report.sent
-    assert told[-1] == (COUNT, COUNT)
+    assert updates[-1] == (COUNT, COUNT)
     by_bytes = {
         verdict.name for verdict in transaction_mutants.ENVELOPE_VERDICTS - {Verdict.MEMPOOL_FULL}
     }
@@ -53,55 +53,56 @@ def test_two_thousand_mutants_are_refused_by_name() -> None:
 
 
 def test_same_seed_sends_the_same_bytes() -> None:
-    """A violation's seed and number are enough to see it again."""
-    one, other = (fuzz_transactions(300, 9) for _ in range(2))
-    assert (one.by_verdict, one.by_mutation) == (other.by_verdict, other.by_mutation)
-    assert one.violations == other.violations == []
+    """A violation's seed and number are enough to reproduce it."""
+    first, second = (fuzz_transactions(300, 9) for _ in range(2))
+    assert (first.by_verdict, first.by_mutation) == (second.by_verdict, second.by_mutation)
+    assert first.violations == second.violations == []
 
 
-def test_what_is_drawn_decodes_until_it_is_broken() -> None:
-    shapes, chance = Shapes(), Random(1)
+def test_drawn_structs_decode_and_corrupted_ones_do_not() -> None:
+    shapes, rng = Shapes(), Random(1)
     for rule in list(KINDS.values())[::15]:
         for data in examples(shapes.of(rule.body), 7, 1):
             decode(rule.body, data)
             for _ in range(20):
                 with pytest.raises(CodecError):
-                    decode(rule.body, broken(data, chance)[1])
+                    decode(rule.body, corrupt_struct(data, rng)[1])
 
 
-# Broken twins
+# Mutants of the engine and the application
 
 
-def found_by(count: int = TWIN_COUNT) -> list[str]:
+def fuzz_violations(count: int = DETECTION_COUNT) -> list[str]:
     return fuzz_transactions(count, 1).violations
 
 
-def test_twin_that_believes_every_signature(monkeypatch: pytest.MonkeyPatch) -> None:
-    def believed(_: object, checks: list[object]) -> asyncio.Future[bytes]:
+def test_skipped_signature_check_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    def accept_all(_: object, checks: list[object]) -> asyncio.Future[bytes]:
         answer = asyncio.get_running_loop().create_future()
         answer.set_result(b"\x01" * len(checks))
         return answer
 
-    monkeypatch.setattr("gridpact.node.engine.verifier.VerifierProcess.ask", believed)
-    assert any("not BAD_SIGNATURE" in text for text in found_by())
+    monkeypatch.setattr("gridpact.node.engine.verifier.VerifierProcess.ask", accept_all)
+    assert any("not BAD_SIGNATURE" in text for text in fuzz_violations())
 
 
-def test_twin_that_takes_longer_encodings(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Decoding without encoding again: two byte strings for one transaction."""
+def test_accepting_non_minimal_encodings_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the re-encoding check, one transaction has several valid encodings."""
 
-    def careless(wire_type: type, data: bytes) -> object:
+    def decode_leniently(wire_type: type, data: bytes) -> object:
         try:
             return msgspec.msgpack.decode(data, type=wire_type)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
             raise CodecError(str(error)) from error
 
-    for module in ("application.transactions", "contracts.claims"):  # else barriers stop the engine
-        monkeypatch.setattr(f"gridpact.{module}.decode", careless)
-    found = found_by()
-    assert any("longer form" in text and "not MALFORMED" in text for text in found)
+    # Both modules are patched, because otherwise a barrier would stop the engine.
+    for module in ("application.transactions", "contracts.claims"):
+        monkeypatch.setattr(f"gridpact.{module}.decode", decode_leniently)
+    violations = fuzz_violations()
+    assert any("longer form" in text and "not MALFORMED" in text for text in violations)
 
 
-def test_twin_whose_refusals_leave_a_trace(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_state_change_by_a_rejection_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     handle = Application._handle
 
     def sloppy(self: Application, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:
@@ -112,18 +113,18 @@ def test_twin_whose_refusals_leave_a_trace(monkeypatch: pytest.MonkeyPatch) -> N
         return verdict
 
     monkeypatch.setattr(Application, "_handle", sloppy)
-    assert any("changed system/fund" in text for text in found_by())
+    assert any("changed system/fund" in text for text in fuzz_violations())
 
 
-def test_twin_that_forgets_to_use_a_nonce(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unconsumed_nonce_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         "gridpact.ledger.app.application.uses_nonce", lambda verdict: verdict == Verdict.ACCEPTED
     )
-    assert found_by()
+    assert fuzz_violations()
 
 
-def test_twin_that_stumbles(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An exception that no verdict stands for, at the door and in a block."""
+def test_unexpected_exception_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An unexpected exception is reported both at submission and in a block."""
     readable = Application.readable
 
     def stumbling(self: Application, raw: bytes) -> object:
@@ -132,13 +133,13 @@ def test_twin_that_stumbles(monkeypatch: pytest.MonkeyPatch) -> None:
         return readable(self, raw)
 
     monkeypatch.setattr(Application, "readable", stumbling)
-    found = found_by()
-    assert any("submit raised IndexError" in text for text in found)
-    assert any("a block with it raised IndexError" in text for text in found)
+    violations = fuzz_violations()
+    assert any("submit raised IndexError" in text for text in violations)
+    assert any("a block with it raised IndexError" in text for text in violations)
 
 
-def test_twin_whose_engine_dies(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Silence is found out at once, not after a time limit."""
+def test_engine_crash_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A dead engine is detected immediately, without waiting for a timeout."""
     handle = Application._handle
 
     def dying(self: Application, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:
@@ -148,13 +149,13 @@ def test_twin_whose_engine_dies(monkeypatch: pytest.MonkeyPatch) -> None:
         return verdict
 
     monkeypatch.setattr(Application, "_handle", dying)
-    assert any("KeyError('limit')" in text for text in found_by())
+    assert any("KeyError('limit')" in text for text in fuzz_violations())
 
 
-# What one party may do to the others
+# Isolation between parties
 
 
-def test_waiting_transaction_is_taken_once(tmp_path: Path) -> None:
+def test_pending_transaction_is_admitted_once(tmp_path: Path) -> None:
     async def run() -> None:
         load = Workload(1, 1)
         engine = await EmbeddedEngine.create(tmp_path / "ledger", load.genesis)
@@ -174,7 +175,7 @@ def test_waiting_transaction_is_taken_once(tmp_path: Path) -> None:
 def test_flood_in_one_name_leaves_room_for_others(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Anybody can write junk in a member's name; it fills that member's share and no more."""
+    """Anyone can send junk in a member's name, but it fills only that member's mempool share."""
     monkeypatch.setattr("gridpact.node.engine.intake.WAITING_PER_SENDER_MAX", 50)
 
     async def run() -> None:
@@ -183,14 +184,14 @@ def test_flood_in_one_name_leaves_room_for_others(
         try:
             await load.open_market(engine, 2)
             victim, *others = load.orders(3)
-            chance = Random(1)
-            junk = [(victim[0][:-64] + chance.randbytes(64), victim[1]) for _ in range(60)]
-            told = [await engine.submit(*signed) for signed in junk]
-            assert told == [Verdict.ACCEPTED] * 50 + [Verdict.MEMPOOL_FULL] * 10
+            rng = Random(1)
+            junk = [(victim[0][:-64] + rng.randbytes(64), victim[1]) for _ in range(60)]
+            verdicts = [await engine.submit(*signed) for signed in junk]
+            assert verdicts == [Verdict.ACCEPTED] * 50 + [Verdict.MEMPOOL_FULL] * 10
             assert await engine.submit(*victim) == Verdict.MEMPOOL_FULL
             assert await send(engine, others) == [Verdict.ACCEPTED] * 2
-            taken = [sha256(envelope) for envelope, _ in junk[:50]]
-            refused = {outcome.verdict for outcome in await engine.receipts(taken)}
+            admitted = [sha256(envelope) for envelope, _ in junk[:50]]
+            refused = {outcome.verdict for outcome in await engine.receipts(admitted)}
             assert refused == {Verdict.BAD_SIGNATURE}
             assert await send(engine, [victim]) == [Verdict.ACCEPTED]
         finally:
@@ -201,7 +202,7 @@ def test_flood_in_one_name_leaves_room_for_others(
 
 @pytest.mark.parametrize("mode", list(AccountMode))
 def test_no_member_can_stop_the_settlement_of_all(mode: AccountMode, tmp_path: Path) -> None:
-    """Whatever a member withdraws, the slot it owes for can still be settled."""
+    """No withdrawal by a member prevents the settlement of a slot for which it owes money."""
 
     async def run() -> None:
         load = Workload(1, 3)
@@ -211,9 +212,9 @@ def test_no_member_can_stop_the_settlement_of_all(mode: AccountMode, tmp_path: P
             await load.open_market(engine, 1)
             for slot in (1, 2, 3):
                 largest = MoneyPayload(2**62, "all of it")
-                (held,) = await engine.values([f"account/{greedy}"])
-                assert isinstance(held, Account)
-                rest = MoneyPayload(max(1, min(2**62, held.available_nano + 2**63)), "the rest")
+                (account,) = await engine.values([f"account/{greedy}"])
+                assert isinstance(account, Account)
+                rest = MoneyPayload(max(1, min(2**62, account.available_nano + 2**63)), "the rest")
                 await send(
                     engine,
                     [

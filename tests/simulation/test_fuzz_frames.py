@@ -1,6 +1,6 @@
-"""Broken frames are suspected by name and change nothing; replicas that err are found out.
+"""Invalid frames raise a suspicion and change nothing, and faulty replicas are detected.
 
-A million take some minutes: `gridpact fuzz --frames --count 1000000`.
+A million frames take a few minutes: `gridpact fuzz --frames --count 1000000`.
 """
 
 from __future__ import annotations
@@ -19,22 +19,22 @@ from gridpact.consensus.state_machine import Reason
 from gridpact.lab.fuzzing.frames import FAULTS, fuzz_frames, mutants
 
 COUNT = 10_000
-TWIN_COUNT = 1_500
-"""Mutants within which a twin must be found out."""
+DETECTION_COUNT = 1_500
+"""Number of fuzzed frames within which a bug must be detected."""
 
 
 def test_ten_thousand_broken_frames_change_nothing() -> None:
-    told: list[tuple[int, int]] = []
-    report = fuzz_frames(COUNT, 1, lambda *done: told.append(done))
+    updates: list[tuple[int, int]] = []
+    report = fuzz_frames(COUNT, 1, lambda *done: updates.append(done))
     assert report.violations == []
     assert report.sent == COUNT == sum(report.by_reason.values())
     assert set(report.by_reason) == {reason.value for reason in Reason} | {"answered"}
-    assert told[-1] == (COUNT, COUNT)
+    assert updates[-1] == (COUNT, COUNT)
 
 
 def test_same_seed_sends_the_same_bytes() -> None:
-    one, other = fuzz_frames(400, 9), fuzz_frames(400, 9)
-    assert (one.by_reason, one.by_mutation) == (other.by_reason, other.by_mutation)
+    first, second = fuzz_frames(400, 9), fuzz_frames(400, 9)
+    assert (first.by_reason, first.by_mutation) == (second.by_reason, second.by_mutation)
 
 
 def test_every_mutation_is_sent() -> None:
@@ -43,14 +43,14 @@ def test_every_mutation_is_sent() -> None:
 
 
 class Open(frames.Framing[RaftMessage]):
-    """Believes whatever signature there is."""
+    """Signs the body only, without chain, sender or receiver."""
 
     def _signed(self, sender: str, receiver: str, body: bytes) -> bytes:
         return body
 
 
 class Anyones(frames.Framing[RaftMessage]):
-    """Does not sign for whom a message is."""
+    """Leaves the receiver out of the signed data."""
 
     def _signed(self, sender: str, receiver: str, body: bytes) -> bytes:
         return super()._signed(sender, "", body)
@@ -63,11 +63,11 @@ def careless(_message: object) -> bool:
 DENIES = RaftReplica._denies
 
 
-def forgetful(one: RaftReplica, message: RaftMessage, peer: str) -> bool:
-    """Takes the term over before it looks."""
-    if message.term > one.term:
-        one._become_follower(message.term, "")
-    return DENIES(one, message, peer)
+def forgetful(replica: RaftReplica, message: RaftMessage, peer: str) -> bool:
+    """Adopt the message's term before validating the message."""
+    if message.term > replica.term:
+        replica._become_follower(message.term, "")
+    return DENIES(replica, message, peer)
 
 
 @pytest.mark.parametrize(
@@ -82,21 +82,21 @@ def forgetful(one: RaftReplica, message: RaftMessage, peer: str) -> bool:
         ("gridpact.consensus.frames", "EVIDENCE_MAX", 300),
     ],
 )
-def test_twins_are_found_out(
+def test_mutants_are_detected(
     monkeypatch: pytest.MonkeyPatch, where: str, name: str, twin: object
 ) -> None:
     monkeypatch.setattr(f"{where}.{name}", twin)
-    report = fuzz_frames(TWIN_COUNT, 5)
+    report = fuzz_frames(DETECTION_COUNT, 5)
     assert report.violations
     assert "seed 5, mutant " in report.violations[0]
 
 
-def test_a_replica_that_raises_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_replica_that_raises_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def raises(_one: RaftReplica, peer: str, _message: TimeoutNow) -> None:
         raise KeyError(peer)
 
     monkeypatch.setattr(RaftReplica, "_on_timeout_now", raises)
-    assert "raised KeyError" in fuzz_frames(TWIN_COUNT, 5).violations[0]
+    assert "raised KeyError" in fuzz_frames(DETECTION_COUNT, 5).violations[0]
 
 
 def test_the_command_prints_the_report() -> None:

@@ -1,4 +1,4 @@
-"""Killed writers lose nothing that they acknowledged, and twins that cheat are found out."""
+"""Killed writers lose no acknowledged transaction, and faulty writers are detected."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from gridpact.node.engine.verifier import VerifierProcess
 pytestmark = pytest.mark.slow
 
 ROUNDS = 20
-TWIN_ROUNDS = 4
-"""Within so many rounds a writer that acknowledges too early must be found out."""
+DETECTION_ROUNDS = 4
+"""Number of rounds within which a writer that acknowledges too early must be detected."""
 LATE_WRITER = Path(__file__).with_name("late_writer.py")
 
 
@@ -40,17 +40,17 @@ def check(report: KillReport, rounds: int) -> None:
 
 
 def test_nothing_acknowledged_is_lost(tmp_path: Path) -> None:
-    told: list[tuple[int, int]] = []
-    report = kill_rounds(ROUNDS, 1, tmp_path, lambda *done: told.append(done))
+    updates: list[tuple[int, int]] = []
+    report = kill_rounds(ROUNDS, 1, tmp_path, lambda *done: updates.append(done))
     check(report, ROUNDS)
-    assert told[-1] == (ROUNDS, ROUNDS)
+    assert updates[-1] == (ROUNDS, ROUNDS)
     assert len(list(tmp_path.glob("ledger-*"))) == ROUNDS // ROUNDS_PER_LEDGER
 
 
-def test_early_acknowledgement_is_found_out(tmp_path: Path) -> None:
-    """The broken twin: its ledgers audit well, and yet transactions are missing."""
+def test_early_acknowledgement_is_detected(tmp_path: Path) -> None:
+    """The mutant's ledgers pass the audit, yet acknowledged transactions are missing."""
     writer = (sys.executable, str(LATE_WRITER))
-    report = kill_rounds(TWIN_ROUNDS, 1, tmp_path, writer=writer)
+    report = kill_rounds(DETECTION_ROUNDS, 1, tmp_path, writer=writer)
     assert report.lost > 0
     assert any("was acknowledged" in text for text in report.violations)
     assert not any("audit" in text for text in report.violations)
@@ -62,8 +62,8 @@ def script(folder: Path, name: str, *lines: str) -> tuple[str, str]:
     return sys.executable, str(path)
 
 
-def test_process_left_behind_is_found_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A twin whose worker does not notice that its writer is gone, as long as a pipe is open."""
+def test_orphaned_worker_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant's worker outlives its writer for as long as a pipe stays open."""
     fifo = tmp_path / "fifo"
     os.mkfifo(fifo)
     pipe = os.open(fifo, os.O_RDWR)
@@ -82,34 +82,32 @@ def test_process_left_behind_is_found_out(tmp_path: Path, monkeypatch: pytest.Mo
     assert report.violations == ["seed 1, round 0: a worker outlived its killed writer by 1.0 s"]
 
 
-def test_writer_that_ends_by_itself_is_found_out(tmp_path: Path) -> None:
+def test_unexpected_writer_exit_is_detected(tmp_path: Path) -> None:
     writer = script(tmp_path, "writer.py", "raise SystemExit('no ledger today')")
     report = kill_rounds(1, 1, tmp_path / "ledgers", writer=writer)
     assert report.violations == ["seed 1, round 0: the writer ended by itself: no ledger today\n"]
 
 
-def test_writer_that_says_nothing_is_found_out(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_silent_writer_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kill, "PATIENCE_S", 0.5)
     report = kill_rounds(
         1, 1, tmp_path / "ledgers", writer=script(tmp_path, "writer.py", "while True: pass")
     )
-    assert report.violations == ["seed 1, round 0: the writer said only b'' in 0.5 s"]
+    assert report.violations == ["seed 1, round 0: the writer printed only b'' in 0.5 s"]
 
 
-def test_writer_whose_transactions_are_refused_is_found_out(tmp_path: Path) -> None:
+def test_rejection_of_valid_transactions_is_detected(tmp_path: Path) -> None:
     line = f"{bytes(32).hex()} {int(Verdict.BAD_SIGNATURE)}"
     writer = script(tmp_path, "writer.py", f"print('{STARTING}\\n{line}')")
     report = kill_rounds(1, 1, tmp_path / "ledgers", writer=writer)
     assert report.lost == 1
-    found = "\n".join(report.violations)
-    assert "told BAD_SIGNATURE" in found
-    assert "1 acknowledged, but no ledger" in found
+    violations = "\n".join(report.violations)
+    assert "got BAD_SIGNATURE" in violations
+    assert "1 acknowledged, but no ledger" in violations
 
 
-class _Died(BaseException):
-    """Nothing catches it: as if the process had ended there."""
+class _SimulatedCrash(BaseException):
+    """Simulates process death; no handler catches it."""
 
 
 @pytest.mark.parametrize("survived", range(4))
@@ -119,7 +117,7 @@ class _Died(BaseException):
 def test_creation_that_dies_can_be_repeated(
     primitive: str, survived: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Death at the n-th call of each leaves a folder that can be created or opened."""
+    """A crash at the n-th call of a primitive leaves a folder that can be created or opened."""
     folder = tmp_path / "ledger"
     genesis = Workload(1, 1).genesis
     module, _, name = primitive.rpartition(".")
@@ -131,10 +129,10 @@ def test_creation_that_dies_can_be_repeated(
         nonlocal calls
         calls += 1
         if calls > survived:
-            raise _Died
+            raise _SimulatedCrash
         return real(*arguments, **options)
 
-    with monkeypatch.context() as patch, contextlib.suppress(_Died):
+    with monkeypatch.context() as patch, contextlib.suppress(_SimulatedCrash):
         patch.setattr(home, name, dying)
         LedgerStore.create(folder, genesis).close()
     store = LedgerStore.open(folder) if folder.exists() else LedgerStore.create(folder, genesis)
@@ -149,17 +147,17 @@ def test_creation_that_dies_can_be_repeated(
 
 
 class Workers:
-    """All workers that were started, so that none is forgotten."""
+    """Records every signature worker that is started."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.started: list[asyncio.SubprocessTransport] = []
         begin = VerifierProcess.connection_made
 
-        def noted(verifier: VerifierProcess, transport: asyncio.SubprocessTransport) -> None:
+        def record(verifier: VerifierProcess, transport: asyncio.SubprocessTransport) -> None:
             self.started.append(transport)
             begin(verifier, transport)
 
-        monkeypatch.setattr(VerifierProcess, "connection_made", noted)
+        monkeypatch.setattr(VerifierProcess, "connection_made", record)
 
     def alive(self) -> list[int]:
         return [worker.get_pid() for worker in self.started if worker.get_returncode() is None]
@@ -171,14 +169,14 @@ def workers(monkeypatch: pytest.MonkeyPatch) -> Workers:
 
 
 def test_killed_worker_is_replaced_and_none_is_left(tmp_path: Path, workers: Workers) -> None:
-    """The signature worker dies with frames on their way; the engine goes on and cleans up."""
+    """The signature worker dies with requests in flight; the engine continues and cleans up."""
 
     async def run() -> None:
         load = Workload(1, 10)
         engine = await EmbeddedEngine.create(tmp_path / "ledger", load.genesis)
         await load.open_market(engine, 20)
         batch = load.orders(3000)
-        # Stopped, it answers nothing, so all frames that may be on their way are.
+        # A stopped worker does not respond, so the maximum number of requests is in flight.
         workers.started[0].send_signal(signal.SIGSTOP)
         waiting = asyncio.create_task(send(engine, batch))
         for _ in range(100):
@@ -196,10 +194,8 @@ def test_killed_worker_is_replaced_and_none_is_left(tmp_path: Path, workers: Wor
     assert audit_ledger(tmp_path / "ledger").ok
 
 
-def test_engine_closed_with_work_in_hand_leaves_nothing_behind(
-    tmp_path: Path, workers: Workers
-) -> None:
-    """Nothing is acknowledged any more, no task and no worker goes on."""
+def test_closing_a_busy_engine_leaves_no_task_or_worker(tmp_path: Path, workers: Workers) -> None:
+    """After closing, nothing is acknowledged and no task or worker keeps running."""
 
     async def run() -> None:
         load = Workload(1, 10)
@@ -223,7 +219,7 @@ def test_engine_closed_with_work_in_hand_leaves_nothing_behind(
 
 
 def test_engine_that_is_closed_at_once_is_closed(tmp_path: Path) -> None:
-    """No stage had begun yet; none may complain that it never did."""
+    """Closing an engine before any of its stages has started raises no error."""
 
     async def run() -> None:
         await (await EmbeddedEngine.create(tmp_path / "ledger", Workload(1, 1).genesis)).close()
@@ -232,7 +228,7 @@ def test_engine_that_is_closed_at_once_is_closed(tmp_path: Path) -> None:
 
 
 def test_refused_transaction_can_be_sent_again(tmp_path: Path) -> None:
-    """What came too early is refused; sent again in its turn, it is told what becomes of it."""
+    """A transaction rejected as too early gets a receipt when it is resent in nonce order."""
 
     async def run() -> None:
         load = Workload(1, 2)

@@ -1,1 +1,1 @@
-"""For developers and researchers: simulator, fuzzers, faults, benchmarks, studies of the papers."""
+"""Tools for developers and researchers: simulator, fuzzers, faults, benchmarks and studies."""

@@ -1,4 +1,4 @@
-"""A master chain and communities whose blocks it anchors, each a network of validators."""
+"""A master chain and the community chains that it anchors, each a network of validators."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Role, Scenario
 from gridpact.lab.community_days import scenario_of
-from gridpact.lab.load import SEED, found_network, load_network
+from gridpact.lab.load import SEED, find_network, load_network
 from gridpact.node import EnginePort, SimulatedKeys
 from gridpact.node.devnet import LEDGER, Devnet
 from gridpact.simulation.outsourcing.anchorers import Anchorers
@@ -23,30 +23,31 @@ CHAINS_MAX = 16
 
 @dataclass(frozen=True, slots=True)
 class Communities:
-    """All networks of a folder."""
+    """The master network and the community networks in one folder."""
 
     folder: Path
     master: Devnet
     slaves: Mapping[str, Devnet]
-    """By name of the community."""
+    """Network of each community, keyed by its name."""
 
     @property
     def networks(self) -> dict[str, Devnet]:
-        """Return all of them by name, the master first."""
+        """All networks by name, with the master first."""
         return {MASTER: self.master, **self.slaves}
 
 
 def make_communities(
     folder: Path, engine: str, validators: int, chains: int, scenario: Scenario | None = None
 ) -> Communities:
-    """Write the folders of a master chain and of communities.
+    """Create the validator folders of a master chain and its communities.
 
     Args:
-        folder: empty or absent.
-        engine: of the communities; the master has its own.
-        scenario: that they are to trade; without one they are made for `gridpact load`.
+        folder: must be empty or absent.
+        engine: consensus engine of the communities; the master uses `MASTER_ENGINE`.
+        scenario: scenario to trade; without one the networks are set up for `gridpact load`.
+
     Raises:
-        InputError: the folder is not empty, or there is no such engine.
+        InputError: the folder is not empty, or the engine is unknown.
     """
     if folder.exists() and any(folder.iterdir()):
         raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
@@ -62,21 +63,21 @@ def make_communities(
     return Communities(folder, Devnet.create(folder / MASTER, genesis, MASTER_ENGINE), slaves)
 
 
-def found_communities(folder: Path) -> Communities | None:
-    """Return what `make_communities` has written; None where there is nothing of it."""
+def find_communities(folder: Path) -> Communities | None:
+    """Return the networks that `make_communities` created, or None if the folder has none."""
     if not (folder / MASTER).is_dir():
         return None
     names = sorted(path.name for path in folder.glob("community-*"))
-    slaves = {name: found_network(folder / name) for name in names}
-    return Communities(folder, found_network(folder / MASTER), slaves)
+    slaves = {name: find_network(folder / name) for name in names}
+    return Communities(folder, find_network(folder / MASTER), slaves)
 
 
 async def begin_anchoring(communities: Communities, engine: EnginePort) -> Anchorers:
-    """Register communities that run on their master chain, as far as it does not know them.
+    """Register the running communities that the master chain does not know yet.
 
     Args:
-        communities: each anchored by a substation of its name.
-        engine: leads to the master chain.
+        communities: each is anchored by a substation of the same name.
+        engine: connection to the master chain.
     """
     driver, stations = ChainDriver.on(engine, SimulatedKeys(SEED)), list(communities.slaves)
     await driver.resume(stations)

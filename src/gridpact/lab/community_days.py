@@ -1,4 +1,4 @@
-"""Communities that trade on chains of their own, and one trace of their carbon over all of them."""
+"""Communities that trade on separate chains, with one carbon trace across all of them."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.grid_operator import Lines
 
 BUSBAR = "busbar"
-"""Joins the communities' transformers with the grid beyond them."""
+"""Bus that connects the communities' transformers to the upstream grid."""
 TERMS = JobTerms(TraceMode.DOUBLE, fee_nano=10**9, centre_cost_nano=5 * 10**9, timeout_s=600.0)
 PROVIDERS = 3
 
 
 def scenario_of(scenario: Scenario, name: str) -> Scenario:
-    """Return the scenario of one community: the same homes with other keys and quotes."""
+    """Return the scenario of one community: the same households with different keys and quotes."""
     number = int(name.rpartition("-")[2])
     return replace(scenario, name=name, seed=scenario.seed + number)
 
@@ -47,12 +47,12 @@ async def trade(
     scenario: Scenario,
     progress: Callable[[str, int, int, SlotResult], None],
 ) -> dict[str, DayTrader]:
-    """Trade the days of a scenario in every community at the same time.
+    """Trade the days of a scenario in all communities concurrently.
 
     Args:
-        engines: by name of the community; new chains of `scenario_of`.
-        scenario: of all of them.
-        progress: told (community, slots done, slots in all, the slot just settled).
+        engines: engine of each community; each has a new chain created from `scenario_of`.
+        scenario: the scenario shared by all communities.
+        progress: receives (community, completed slots, total slots, the slot just settled).
     """
     profiles = load_profiles(scenario)
     load(MARKETS[scenario.mechanism].playing).prepare()
@@ -61,8 +61,8 @@ async def trade(
         own = scenario_of(scenario, name)
         wallet = Wallet(SimulatedKeys(own.seed), engine.genesis_hash)
         traders[name] = DayTrader(engine, own, profiles, wallet)
-        days.append(traders[name].trade(lambda *told, name=name: progress(name, *told)))
-    # Not a task group: when validators fail, one error says so, and not a group of them.
+        days.append(traders[name].trade(lambda *update, name=name: progress(name, *update)))
+    # Unlike a task group, gather raises a single error when validators fail.
     await asyncio.gather(*days)
     return traders
 
@@ -70,17 +70,17 @@ async def trade(
 async def trace(
     traders: Mapping[str, DayTrader], anchorers: Anchorers, folder: Path
 ) -> OutsourcedRun:
-    """Trace one evening slot of what communities have traded, in one job over all chains.
+    """Trace the carbon of one traded evening slot in a single job across all chains.
 
     Args:
-        traders: by name of the community, when their last day is over.
-        anchorers: of the communities.
-        folder: for what the ledgers have hashes of.
+        traders: trader of each community, after its last day.
+        anchorers: the substations that anchor the communities.
+        folder: stores the off-chain data whose hashes are on the ledgers.
     """
     first = next(iter(traders.values()))
     slots, (begin, end) = first.profiles.slots, first.profiles.days[-1]
     evening, last = begin + (end - begin) * 3 // 4, slots[-1]
-    parts = {name: _metered(name, trader, evening) for name, trader in traders.items()}
+    parts = {name: _metered_grid(name, trader, evening) for name, trader in traders.items()}
     communities = [
         Community(
             name,
@@ -96,12 +96,12 @@ async def trace(
         [command_of("honest")] * PROVIDERS,
         folder,
         replace(TERMS, snapshot_s=slots[evening].start_s),
-        _beyond(traders, first, evening),
+        _upstream_grid(traders, first, evening),
     )
 
 
-def _metered(name: str, trader: DayTrader, slot: int) -> GridPart:
-    """Return a community's network with what its meters saw in a slot."""
+def _metered_grid(name: str, trader: DayTrader, slot: int) -> GridPart:
+    """Return a community's network with the metered loads of a slot."""
     lines, carbon = _physics(trader)
     drawn_w = -trader.net_wh[:, slot] * SECONDS_PER_HOUR / trader.profiles.slots[slot].length_s
     drawn_var = lagging_q_var(drawn_w, lines.policy.power_factor_permille / 1000)
@@ -114,15 +114,16 @@ def _metered(name: str, trader: DayTrader, slot: int) -> GridPart:
     elements = {kind: getattr(lines.network, kind) for kind in PLACES}
     elements |= {"external_grids": (), "loads": loads}
     named: dict[str, Any] = {
-        kind: tuple(_named(name, each) for each in found) for kind, found in elements.items()
+        kind: tuple(_prefix_ids(name, element) for element in group)
+        for kind, group in elements.items()
     }
     rate = carbon.rules.generation_mg_per_kwh * T_PER_MWH_PER_MG_PER_KWH
     feeding = {f"generation:{name}/{load.bus}": rate for load in loads if load.p_w < 0.0}
     return GridPart(replace(lines.network, **named), feeding)
 
 
-def _named(community: str, element: Any) -> Any:
-    """Put the community before all ids of an element: they repeat from one to the next."""
+def _prefix_ids(community: str, element: Any) -> Any:
+    """Prefix an element's ids with the community name, because ids repeat across communities."""
     texts = {field.name: getattr(element, field.name) for field in fields(element)}
     ids = {
         name: f"{community}/{text}"
@@ -132,8 +133,8 @@ def _named(community: str, element: Any) -> Any:
     return replace(element, **ids)
 
 
-def _beyond(names: Iterable[str], trader: DayTrader, slot: int) -> GridPart:
-    """Return the grid that supplies all communities, which only the grid company knows."""
+def _upstream_grid(names: Iterable[str], trader: DayTrader, slot: int) -> GridPart:
+    """Return the upstream grid that supplies all communities, known only to the grid operator."""
     lines, carbon = _physics(trader)
     grids = lines.network.external_grids
     (kv,) = {bus.nominal_kv for bus in lines.network.buses if bus.bus_id == grids[0].bus}

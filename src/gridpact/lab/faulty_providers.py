@@ -1,7 +1,7 @@
-"""Providers that misbehave, for demonstrations: `python -m gridpact.lab.faulty_providers KIND`.
+"""Faulty compute providers for demonstrations: `python -m gridpact.lab.faulty_providers KIND`.
 
-They speak the protocol of `simulation.outsourcing.providers` on standard input and output. Nothing
-that serves anybody starts them but by the name of what they do.
+They speak the protocol of `simulation.outsourcing.providers` on standard input and output. They run
+only when their behaviour is requested by name.
 """
 
 from __future__ import annotations
@@ -25,28 +25,28 @@ if TYPE_CHECKING:
 
 
 def zeros(task: MaskedProblem) -> FloatArray:
-    """Answer zeros without any work."""
+    """Return zeros without solving the task."""
     return np.zeros_like(task.right)
 
 
 def scaled(task: MaskedProblem) -> FloatArray:
-    """Answer a tenth too much of everything."""
+    """Return the solution scaled up by 10 %."""
     return 1.1 * solve_masked(task)
 
 
 def single(task: MaskedProblem) -> FloatArray:
-    """Cheaper arithmetic, of 32 bits."""
+    """Return the solution rounded to single precision."""
     return solve_masked(task).astype(np.float32).astype(np.float64)
 
 
 def silent(task: MaskedProblem) -> FloatArray:
-    """Take the task and never answer."""
+    """Accept the task and never respond."""
     signal.pause()
     return task.right
 
 
 KINDS: dict[str, Callable[[MaskedProblem], FloatArray]] = {
-    one.__name__: one for one in (zeros, scaled, single, silent)
+    provider.__name__: provider for provider in (zeros, scaled, single, silent)
 }
 
 

@@ -1,4 +1,4 @@
-"""Load on a running network: signed orders through the doors of its validators."""
+"""Load generator that submits signed orders to the validators of a running network."""
 
 from __future__ import annotations
 
@@ -19,34 +19,34 @@ SEED = 1
 MEMBERS = 250
 SLOTS = 8
 ORDERS_PER_SLOT = 200
-"""Of one member in each of the open slots: 400,000 orders in all."""
+"""Order limit per member and open slot, which allows 400,000 orders in total."""
 ORDERS_MAX = MEMBERS * SLOTS * ORDERS_PER_SLOT
 
 
 @dataclass(frozen=True, slots=True)
 class LoadResult:
-    """Count and latencies of the orders of a load."""
+    """Order counts and latencies of a load run."""
 
     accepted: int
     refused: int
     seconds: float
-    """From the first submission to the last receipt."""
+    """Time from the first submission to the last receipt."""
     latencies_ms: list[float]
-    """From handing in a batch to its receipts, shortest first."""
+    """Time from the submission of each batch to its receipts, in ascending order."""
 
     @property
     def per_s(self) -> float:
-        """Return how many orders became durable in a second."""
+        """Orders committed per second."""
         return self.accepted / self.seconds
 
     def latency_ms(self, percent: int) -> float:
         """Return a percentile of the latencies."""
-        place = len(self.latencies_ms) * percent // 100
-        return self.latencies_ms[min(len(self.latencies_ms) - 1, place)]
+        index = len(self.latencies_ms) * percent // 100
+        return self.latencies_ms[min(len(self.latencies_ms) - 1, index)]
 
 
 def validator_names(count: int) -> list[str]:
-    """Name the validators of a network for load."""
+    """Return the validator names of a load-test network."""
     return [f"validator-{number + 1}" for number in range(count)]
 
 
@@ -64,21 +64,22 @@ def _population(validators: Sequence[str], engine: str, chain: str = "") -> Work
 def load_network(
     folder: Path, engine: str, validators: int, *, trace: bool = False, chain: str = ""
 ) -> Devnet:
-    """Write the folders of a network for load, whose parties' keys come from a seed.
+    """Create the folders of a load-test network, with party keys derived from a seed.
 
     Args:
-        folder: empty or absent.
-        trace: see `Devnet.create`.
-        chain: its name, where there are several.
+        folder: must be empty or absent.
+        trace: whether replicas record a trace for replay.
+        chain: name of the chain, if there are several.
+
     Raises:
-        InputError: the folder is not empty, or there is no such engine.
+        InputError: the folder is not empty, or the engine is unknown.
     """
     workload = _population(validator_names(validators), engine, chain)
     return Devnet.create(folder, workload.genesis, engine, trace=trace)
 
 
-def found_network(folder: Path) -> Devnet:
-    """Return the network that `load_network` has made.
+def find_network(folder: Path) -> Devnet:
+    """Return the network that `load_network` created.
 
     Raises:
         InputError: there is none in the folder.
@@ -110,13 +111,14 @@ async def workload_of(network: Devnet, engine: EnginePort) -> Workload:
 async def put_load(
     engine: EnginePort, orders: Sequence[Signed], *, clients: int, batch: int
 ) -> LoadResult:
-    """Hand in orders and wait until each is durable or refused.
+    """Submit orders and wait until each is committed or rejected.
 
     Args:
-        engine: one door to the network.
-        orders: in the order of their senders' nonces.
-        clients: how many hand in at a time.
-        batch: orders that each hands in before it waits for their receipts.
+        engine: connection to the network.
+        orders: signed orders, in nonce order for each sender.
+        clients: number of concurrent clients.
+        batch: number of orders that a client submits before it waits for receipts.
+
     Raises:
         GridpactError: a validator has failed.
     """
@@ -131,7 +133,7 @@ async def put_load(
             latencies.append((perf_counter() - began) * 1000)
 
     began = perf_counter()
-    # Not a task group: when validators fail, one error says so, and not a group of them.
+    # Unlike a task group, gather raises a single error when validators fail.
     await asyncio.gather(*(client() for _ in range(clients)))
     seconds = perf_counter() - began
     accepted = sum(verdict == Verdict.ACCEPTED for verdict in verdicts)

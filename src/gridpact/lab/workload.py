@@ -1,8 +1,8 @@
-"""A small seeded population on a ledger, for tests and studies: who is there and what they send.
+"""A small seeded population and its transactions, for tests and studies.
 
-Everything it writes is valid when it is executed in the order in which it was written, each phase
-after the receipts of what came before it. It signs with simulated keys, and leaves sending to its
-callers.
+All transactions are valid if they are executed in the order generated, and each phase change is
+sent after the receipts of everything before it. The workload signs with simulated keys; callers do
+the sending.
 """
 
 from __future__ import annotations
@@ -62,32 +62,34 @@ from gridpact.simulation.runner.outbox import NEVER_S
 from gridpact.simulation.runner.registration import Joining, registration
 
 MARKET, SEALED_MARKET = "m", "sealed"
-"""With open orders, where members trade; with sealed ones, for studies that send those."""
+"""The open-order market where members trade, and a sealed-order market for studies."""
 SEALED_DEPOSIT_NANO = 10**9
 VALIDATORS = ("validator-a", "validator-b")
-"""May move a phase together when the operator is silent."""
+"""Validators that may jointly advance a phase when the operator is silent."""
 FIRST_START_S = 1_735_689_600
 """Start of slot 0: 2025-01-01 00:00 UTC."""
 SLOT_LENGTH_S = 900
 TARIFF = SlotTariff(300_000, 80_000, 20_000, "north", "2025-01-01")
 """Retail, feed-in and network fee in micro-currency per kWh; the billing day is each slot's own."""
 DEPOSIT_NANO = 10**15
-"""What each member pays in, a million: more than its orders can ever hold."""
+"""Each member's deposit: one million currency units, more than its orders can ever reserve."""
 ENERGY_MAX_WH = 5_000
 
 Signed = tuple[bytes, bytes]
-"""(envelope, sealed payload), as an engine takes them."""
+"""(envelope, sealed payload), as submitted to an engine."""
 
 
 async def send(engine: EnginePort, batch: Sequence[Signed]) -> list[Verdict]:
     """Submit transactions together, wait for their receipts, and return a verdict for each."""
     ids = [sha256(envelope) for envelope, _ in batch]
-    told = await asyncio.gather(*(engine.submit(*signed) for signed in batch))
-    taken = [id_ for id_, verdict in zip(ids, told, strict=True) if verdict == Verdict.ACCEPTED]
-    outcomes = iter(await engine.receipts(taken))
+    verdicts = await asyncio.gather(*(engine.submit(*signed) for signed in batch))
+    admitted = [
+        id_ for id_, verdict in zip(ids, verdicts, strict=True) if verdict == Verdict.ACCEPTED
+    ]
+    outcomes = iter(await engine.receipts(admitted))
     return [
         Verdict(next(outcomes).verdict) if verdict == Verdict.ACCEPTED else verdict
-        for verdict in told
+        for verdict in verdicts
     ]
 
 
@@ -97,7 +99,7 @@ def meter_of(member: str) -> str:
 
 
 def reporter_of(number: int, member: str) -> str:
-    """Return who reports a member's readings: the metering operator for every second one."""
+    """Return a member's reporter: the metering operator for odd numbers, otherwise its meter."""
     return METERING_OPERATOR if number % 2 else meter_of(member)
 
 
@@ -107,16 +109,16 @@ def start_of(slot: int) -> int:
 
 
 def voting_on(engine: str, validators: int, otherwise: str = FIXED) -> str:
-    """Return the policy `elected` where members have a choice among so many, else another one."""
+    """Return the policy `elected` if the engine and validator count allow it, else `otherwise`."""
     known = ENGINES.get(engine)
     elects = known is not None and known.elects and validators > ELECTED_MIN
     return ELECTED if elects else otherwise
 
 
 class Workload:
-    """Members with meters and money, and the transactions of their days.
+    """Members with meters and deposits, and a generator of their transactions.
 
-    Same seed and same calls, same bytes. Slots are numbered from 0.
+    The same seed and the same calls produce the same bytes. Slots are numbered from 0.
     """
 
     def __init__(
@@ -160,7 +162,7 @@ class Workload:
         self._placed: dict[tuple[int, str], list[int]] = {}
         """Nonces of open orders by (open slot, member)."""
         self._seats: deque[tuple[int, str]] = deque()
-        """Where the next orders go: each (open slot, member) that is below the cap, in turn."""
+        """Round-robin queue of the (open slot, member) pairs that are below the order limit."""
 
     def sign(
         self,
@@ -176,10 +178,10 @@ class Workload:
         return self.wallet.write(sender, kind, body, payload, expiry_s=expiry_s, salt=salt)
 
     def registrations(self) -> list[Signed]:
-        """Register members with meters and first deposits, from the first barrier on.
+        """Register members with meters and initial deposits, effective at the first barrier.
 
-        Account modes take turns, and the meters of every second member have the metering operator
-        as reporter.
+        Account modes are assigned in rotation. The metering operator reports for every second
+        member.
         """
         sent = []
         modes = list(AccountMode)
@@ -197,7 +199,7 @@ class Workload:
         return sent
 
     def tariffs(self, first: int, slots: int) -> list[Signed]:
-        """Set prices of a range of slots from a barrier on, by one transaction for each day."""
+        """Set the tariffs of a range of slots, with one deferred transaction per day."""
         by_day: dict[str, list[int]] = {}
         for slot in range(first, first + slots):
             day = datetime.fromtimestamp(start_of(slot), UTC).date().isoformat()
@@ -231,18 +233,20 @@ class Workload:
         return self.sign(OPERATOR, Kind.PHASE, body)
 
     def opening(self, slots: int) -> list[list[Signed]]:
-        """Return two batches that open the first slots: all claims, then their barrier."""
+        """Return the batches that open the first slots: deferred transactions, then a barrier."""
         return [self.registrations() + self.tariffs(0, slots), [self.move(Phase.OPEN, 0, slots)]]
 
     async def open_market(self, engine: EnginePort, slots: int = 8) -> None:
-        """Send `opening` to a new ledger, which then takes orders.
+        """Send the `opening` batches to a new ledger, which then accepts orders.
 
         Raises:
-            InvariantError: something was refused.
+            InvariantError: a transaction was rejected.
         """
         for batch in self.opening(slots):
-            told = set(await send(engine, batch))
-            invariant(told == {Verdict.ACCEPTED}, f"opening the market was told {told}")
+            verdicts = set(await send(engine, batch))
+            invariant(
+                verdicts == {Verdict.ACCEPTED}, f"opening the market got the verdicts {verdicts}"
+            )
 
     def room(self) -> int:
         """Return how many more orders fit under the cap."""
@@ -264,7 +268,7 @@ class Workload:
         return sent
 
     def cancels(self, count: int) -> list[Signed]:
-        """Cancel up to `count` open orders, chosen by chance."""
+        """Cancel up to `count` randomly chosen open orders."""
         sent = []
         for _ in range(count):
             seats = [seat for seat, nonces in self._placed.items() if nonces]
@@ -280,7 +284,7 @@ class Workload:
         return sent
 
     def withdrawals(self, count: int) -> list[Signed]:
-        """Withdraw small amounts of members chosen by chance; paid at the next barrier."""
+        """Withdraw small amounts for random members; they are paid at the next barrier."""
         return [
             self.sign(
                 self._random.choice(self.members),
@@ -311,7 +315,7 @@ class Workload:
         return sent
 
     async def resume(self, engine: EnginePort, slots: int) -> None:
-        """Take over nonces, phase number and open orders from a ledger.
+        """Load nonces, the phase number and open orders from a ledger.
 
         Args:
             slots: how many slots, from 0 on, may be open.
@@ -328,23 +332,25 @@ class Workload:
             if await _phase_of(engine, slot) != Phase.OPEN:
                 continue
             self._open(slot)
-            keys = [position_key("orders", one, MARKET, start_of(slot)) for one in self.members]
-            for member, held in zip(self.members, await engine.values(keys), strict=True):
-                if isinstance(held, SlotOrders):
-                    self._placed[slot, member] = [order.nonce for order in held.orders]
+            keys = [
+                position_key("orders", member, MARKET, start_of(slot)) for member in self.members
+            ]
+            for member, stored in zip(self.members, await engine.values(keys), strict=True):
+                if isinstance(stored, SlotOrders):
+                    self._placed[slot, member] = [order.nonce for order in stored.orders]
         self._seats = deque(seat for seat in self._seats if len(self._placed[seat]) < self._cap)
 
     async def batches(
         self, engine: EnginePort, *, slots: int = 2, size: int = 8
     ) -> AsyncIterator[list[Signed]]:
-        """Yield batches without end: members trade window after window, from open to final.
+        """Yield batches forever, trading one window after another from open to final.
 
-        It goes on wherever the ledger stands, so it can be started again after a crash. All
-        receipts of a batch have to be in before the next is asked for.
+        The generator continues from the ledger's current state, so it can restart after a crash.
+        The caller must have all receipts of a batch before it requests the next.
 
         Args:
-            slots: slots of one window, which move together.
-            size: about this many orders per batch, and batches of orders per window.
+            slots: number of slots per window, which change phase together.
+            size: approximate number of orders per batch, and of order batches per window.
         """
         first = 0
         while await _phase_of(engine, first) == Phase.FINAL:
@@ -363,9 +369,9 @@ class Workload:
             elif phase in {Phase.DELIVERED, Phase.SETTLED}:
                 version = 1
                 key = position_key("readings", self.members[0], MARKET, start_of(first))
-                (held,) = await engine.values([key])
-                if isinstance(held, SlotReadings):
-                    version += max(reading.version for reading in held.readings)
+                (stored,) = await engine.values([key])
+                if isinstance(stored, SlotReadings):
+                    version += max(reading.version for reading in stored.readings)
                 yield self.readings(first, slots, version=version)
             elif phase == Phase.FINAL:
                 first += slots
@@ -379,13 +385,13 @@ class Workload:
 
     def _order(self, slot: int, member: str) -> Signed:
         """Place an order whose limit is a little beyond its price."""
-        chance = self._random
+        rng = self._random
         low = TARIFF.feed_in_micro_per_kwh
         high = TARIFF.retail_micro_per_kwh - TARIFF.network_fee_micro_per_kwh
-        price, side = chance.randint(low, high), chance.choice(list(Side))
-        limit = chance.randint(price, high) if side == Side.BID else chance.randint(low, price)
+        price, side = rng.randint(low, high), rng.choice(list(Side))
+        limit = rng.randint(price, high) if side == Side.BID else rng.randint(low, price)
         payload = OrderPayload(
-            side, price, chance.randint(1, ENERGY_MAX_WH), limit, chance.randrange(10**6)
+            side, price, rng.randint(1, ENERGY_MAX_WH), limit, rng.randrange(10**6)
         )
         body = PlaceOrder(MARKET, start_of(slot))
         signed = self.sign(member, Kind.ORDER, body, payload, expiry_s=start_of(slot))
@@ -394,7 +400,7 @@ class Workload:
 
 
 _AFTER: dict[Phase | None, Phase] = dict(zip((None, *OPEN_PHASES), OPEN_PHASES, strict=False))
-"""The step that follows each phase; the first one follows None."""
+"""The successor of each phase; None precedes the first phase."""
 
 
 async def _phase_of(engine: EnginePort, slot: int) -> Phase | None:

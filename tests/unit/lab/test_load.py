@@ -1,4 +1,4 @@
-"""Load on a network that fails."""
+"""The load generator on a failing network, and the choice of voting policy."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Faults on real validators and on a ledger that is being written."""
+"""Fault injection into validator processes and into a ledger writer."""

@@ -1,8 +1,8 @@
-"""A validator whose clock can be set: `python -m gridpact.lab.faults.clock FOLDER`.
+"""A validator with an adjustable wall clock: `python -m gridpact.lab.faults.clock FOLDER`.
 
-What its wall clock is ahead stands in a file in its folder and is read each time that anything
-asks for the time of day. Clocks that only run, which timers use, are left alone, as they are when
-an operator sets the time of a machine.
+The clock offset is stored in a file in the validator's folder and is read on every call of
+`time.time`. Monotonic clocks, which timers use, are unaffected, just as when an operator sets the
+time of a machine.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ from collections.abc import Callable
 from pathlib import Path
 
 CLOCK = "clock"
-"""The file, with seconds."""
+"""Name of the file that holds the offset in seconds."""
 
 
 def set_clock(home: Path, ahead_s: int) -> None:
-    """Make a validator's clock jump to so many seconds ahead of the true time, or behind it."""
-    aside = home / f"{CLOCK}.new"
-    aside.write_text(f"{ahead_s}\n", encoding="utf-8")
-    aside.rename(home / CLOCK)
+    """Set a validator's clock offset; a negative offset puts it behind the true time."""
+    temporary = home / f"{CLOCK}.new"
+    temporary.write_text(f"{ahead_s}\n", encoding="utf-8")
+    temporary.rename(home / CLOCK)
 
 
 def clock_of(home: Path, true: Callable[[], float]) -> Callable[[], float]:
-    """Return the clock of a validator: the true time of day and what its file adds."""
+    """Return a clock that adds the validator's stored offset to the true time."""
 
     def now() -> float:
         return true() + int((home / CLOCK).read_text(encoding="utf-8"))

@@ -1,4 +1,4 @@
-"""Whole billing days while clients trade, so that voting weights change under faults."""
+"""A client that advances billing days, so that voting weights change under faults."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from random import Random
 from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import OPEN_PHASES, Phase, Verdict
-from gridpact.lab.faults.clients import AGAIN_S, FaultClient
+from gridpact.lab.faults.clients import RETRY_DELAY_S, FaultClient
 from gridpact.lab.faults.history import History
 from gridpact.lab.workload import Signed, Workload
 from gridpact.ledger.kernel.blocks import Receipt
@@ -22,32 +22,30 @@ SLOTS_A_DAY = 96
 
 
 class DayClient(FaultClient):
-    """Signs for operator, price authority and meters: one day after the other, of one slot each.
+    """Signs for the operator, price authority and meters, and runs days of one slot each.
 
-    Clients trade on the first day, which never ends. Where members elect who decides, the last
-    one, who is no client, votes alone and for others each day.
+    The other clients trade on the first day, which never ends. If validators are elected, the last
+    member, which has no client, casts the only ballot and changes it every day.
     """
 
-    def __init__(
-        self, devnet: Devnet, workload: Workload, history: History, chance: Random
-    ) -> None:
-        super().__init__(0, devnet, workload, history, chance)
+    def __init__(self, devnet: Devnet, workload: Workload, history: History, rng: Random) -> None:
+        super().__init__(0, devnet, workload, history, rng)
         self.epoch = 0
-        """How often the ledger has changed the voting weights."""
+        """Number of times that the ledger has changed the voting weights."""
         self._elected = {validator.party for validator in workload.genesis.validators}
         self.steps = self._days()
-        """What is sent next, a batch after the one before is in blocks."""
+        """Batches to submit; each is sent once the previous one is in blocks."""
 
-    async def _one(self) -> None:
-        """Take the next step of a day, however often it has to be said."""
+    async def _run_operation(self) -> None:
+        """Submit the next batch of the day and retry until it is in blocks."""
         batch = next(self.steps)
         self.doing = f"move market time, phase {self._workload.phase}"
         while not await self._is_done(batch):
-            await self._leave()
-            await asyncio.sleep(AGAIN_S)
+            await self._disconnect()
+            await asyncio.sleep(RETRY_DELAY_S)
 
     def _days(self) -> Iterator[list[Signed]]:
-        """Write the transactions of days without end."""
+        """Yield the transaction batches of an endless sequence of days."""
         slot = 0
         while True:
             slot += SLOTS_A_DAY
@@ -58,21 +56,21 @@ class DayClient(FaultClient):
                 yield [self._workload.move(phase, slot)]
 
     def _ballots(self) -> list[Signed]:
-        """Write a vote for other validators than the last; none where nobody is elected."""
-        genesis, held = self._workload.genesis, self._elected
+        """Return a ballot for a new validator set, or nothing if validators are not elected."""
+        genesis, previous = self._workload.genesis, self._elected
         if genesis.voting != ELECTED:
             return []
         names = [validator.party for validator in genesis.validators]
-        while self._elected == held:
-            count = self._chance.randint(ELECTED_MIN, len(names))
-            self._elected = set(self._chance.sample(names, count))
+        while self._elected == previous:
+            count = self._rng.randint(ELECTED_MIN, len(names))
+            self._elected = set(self._rng.sample(names, count))
         return [self._workload.ballot(self._workload.members[-1], sorted(self._elected))]
 
     async def _is_done(self, batch: Sequence[Signed]) -> bool:
-        """Hand a batch in, and tell whether all of it is in blocks."""
+        """Submit a batch and return whether all of it is in blocks."""
         with contextlib.suppress(TimeoutError, GridpactError):
-            async with asyncio.timeout(self._patience_s()):
-                engine = await self._anyone()
+            async with asyncio.timeout(self._draw_timeout_s()):
+                engine = await self._connect()
                 for signed in batch:
                     await engine.submit(*signed)
                 outcomes = await engine.receipts([sha256(envelope) for envelope, _ in batch])
@@ -80,7 +78,7 @@ class DayClient(FaultClient):
                 if isinstance(voting, VotingWeights):
                     self.epoch = voting.epoch
                 self.faults += [
-                    f"{Verdict(outcome.verdict).name} to a step of market time"
+                    f"a step of market time was rejected with {Verdict(outcome.verdict).name}"
                     for outcome in outcomes
                     if isinstance(outcome, Receipt) and outcome.verdict != Verdict.ACCEPTED
                 ]

@@ -1,8 +1,9 @@
-"""What clients of a network saw, held against what its ledgers say afterwards.
+"""Checks of client histories against the final ledgers: durability and linearizability.
 
-Ledgers are one list of transactions. A write stands where its transaction does; a read of a
-ledger's height stands behind the last transaction of that block. A sender's nonces are a second,
-finer list. Both orders are known, so real time can be compared with them exactly.
+A ledger is a single sequence of transactions. A write takes effect at the index of its transaction,
+and a read of the height takes effect after the last transaction of that block. Each sender's nonces
+form a second, finer sequence. Both orders are known, so they can be compared exactly with real-time
+order.
 """
 
 from __future__ import annotations
@@ -20,33 +21,33 @@ from gridpact.ledger.kernel.blocks import Receipt, record_hash
 from gridpact.node import LedgerStore
 
 SHOWN_MAX = 5
-"""Violations of one kind that are told; the others are only counted."""
+"""Maximum number of violations listed per type; the rest are only counted."""
 
 
 @dataclass(slots=True)
 class Write:
-    """One transaction, and what its client was told of it."""
+    """A submitted transaction and the outcome that its client received."""
 
     client: int
     sender: str
     nonce: int
     transaction: bytes
-    """Its id."""
+    """Transaction id."""
     began_us: int
     ended_us: float = inf
     receipt: Receipt | None = None
-    """In a block, it was said."""
+    """Receipt, if the transaction was acknowledged as committed."""
     refusal: Verdict | None = None
-    """In no block, ever, it was said."""
+    """Verdict, if the transaction was rejected and must never be committed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Read:
-    """What a client read."""
+    """A completed read and its result."""
 
     client: int
     sender: str
-    """Whose last nonce it was; empty: the height of the record that a proof was made for."""
+    """Party whose last nonce was read; empty for a read of the height of a proof's record."""
     found: int
     began_us: int
     ended_us: int
@@ -54,20 +55,20 @@ class Read:
 
 @dataclass(slots=True)
 class Chain:
-    """What a ledger holds: where each transaction is."""
+    """The block hashes of a ledger and the position of each transaction."""
 
     first: int = 1
-    """Height of the first block that is there: above 1 when it began with a snapshot."""
+    """Height of the first stored block; above 1 if the ledger started from a snapshot."""
     records: list[bytes] = field(default_factory=list)
-    """Hashes, from the first block on."""
+    """Record hashes, starting at the first stored block."""
     places: dict[bytes, tuple[int, Receipt]] = field(default_factory=dict)
-    """(place in the list of all transactions, receipt) by id."""
+    """Maps a transaction id to (position among all transactions, receipt)."""
     lengths: list[int] = field(default_factory=lambda: [0])
-    """Transactions up to the block before the first, and up to each after it."""
+    """Cumulative transaction count: 0 before the first block, then one entry per block."""
 
     @property
     def height(self) -> int:
-        """Of the last block."""
+        """Height of the last block."""
         return self.first - 1 + len(self.records)
 
 
@@ -101,7 +102,7 @@ def whole_chain(chains: Mapping[str, Chain]) -> Chain:
 
 
 class History:
-    """All that clients did and saw."""
+    """All writes and reads of the clients."""
 
     def __init__(self) -> None:
         self.writes: list[Write] = []
@@ -109,15 +110,16 @@ class History:
 
     @property
     def acknowledged(self) -> int:
-        """Transactions whose receipts were given."""
+        """Number of transactions for which a client received a receipt."""
         return sum(write.receipt is not None for write in self.writes)
 
     def lost(self, chain: Chain, whole: Chain) -> list[Write]:
-        """Those of them that a ledger does not hold, or with another receipt.
+        """Return acknowledged writes that a ledger lacks or holds with a different receipt.
 
         Args:
-            chain: of the ledger.
-            whole: a ledger with all blocks; what it has before the other one's first is not missed.
+            chain: the ledger to check.
+            whole: a chain with all blocks; its transactions below `chain.first` do not count as
+                lost.
         """
         before = whole.lengths[chain.first - 1]
         return [
@@ -128,8 +130,8 @@ class History:
             and not 0 < whole.places.get(write.transaction, (0, None))[0] <= before
         ]
 
-    def raised(self, chain: Chain) -> list[Write]:
-        """Transactions that were refused for good and that a ledger holds nevertheless."""
+    def rejected_but_committed(self, chain: Chain) -> list[Write]:
+        """Return finally rejected transactions that a ledger nevertheless contains."""
         return [
             write
             for write in self.writes
@@ -137,35 +139,37 @@ class History:
         ]
 
     def violations(self, chains: Mapping[str, Chain]) -> list[str]:
-        """Return what clients saw that contradicts the ledgers, which are at one height.
+        """Return contradictions between the history and ledgers that have reached the same height.
 
         Args:
-            chains: by validator; one of them has all blocks.
+            chains: chain of each validator; at least one has all blocks.
         """
-        found: list[str] = []
+        problems: list[str] = []
         first = whole_chain(chains)
-        # Ledgers are read one after the other, and meanwhile a block may follow.
+        # The ledgers are read one after another, so a later one may have an extra block.
         last = min(chain.height for chain in chains.values())
         for name, chain in chains.items():
             records = chain.records[: last + 1 - chain.first]
             if records != first.records[chain.first - 1 : last]:
-                found.append(f"blocks: {name} has other records than the others")
-            found += _told(
-                f"lost: {name} does not hold what was acknowledged", self.lost(chain, first)
+                problems.append(f"blocks: {name} diverges from the other validators")
+            problems += _format_violations(
+                f"lost: {name} lacks an acknowledged transaction", self.lost(chain, first)
             )
-            found += _told(f"refused, but in a block of {name}", self.raised(chain))
+            problems += _format_violations(
+                f"rejected, but in a block of {name}", self.rejected_but_committed(chain)
+            )
         try:
-            check_linearizable(self._by_place(first))
+            check_linearizable(self._list_operations(first))
             for sender in sorted({write.sender for write in self.writes}):
-                check_linearizable(self._by_nonce(sender, first))
+                check_linearizable(self._nonce_operations(sender, first))
         except Violation as error:
-            found.append(str(error))
+            problems.append(str(error))
         except IndexError:
-            found.append(f"a read saw a height above {first.height}, the last one")
-        return found
+            problems.append(f"a read saw a height above {first.height}, the last one")
+        return problems
 
-    def _by_place(self, chain: Chain) -> list[Operation]:
-        """Everything as a list of transactions that grows."""
+    def _list_operations(self, chain: Chain) -> list[Operation]:
+        """Model the history as operations on an append-only list of transactions."""
         operations = []
         for write in self.writes:
             place, _ = chain.places.get(write.transaction, (-1, None))
@@ -177,8 +181,8 @@ class History:
         ]
         return operations
 
-    def _by_nonce(self, sender: str, chain: Chain) -> list[Operation]:
-        """One sender's nonce as a register."""
+    def _nonce_operations(self, sender: str, chain: Chain) -> list[Operation]:
+        """Model the history of one sender's nonce as operations on a register."""
         operations = [
             _operation(write, write.nonce, b"w")
             for write in self.writes
@@ -190,18 +194,18 @@ class History:
         return operations
 
 
-def _operation(seen: Write | Read, place: int, payload: bytes) -> Operation:
-    operation = Operation(seen.client, seen.began_us, payload)
-    operation.ended_us, operation.height = seen.ended_us, place
+def _operation(event: Write | Read, position: int, payload: bytes) -> Operation:
+    operation = Operation(event.client, event.began_us, payload)
+    operation.ended_us, operation.height = event.ended_us, position
     return operation
 
 
-def _told(what: str, writes: Sequence[Write]) -> list[str]:
-    found = [
-        f"{what}: {write.sender} nonce {write.nonce}, {write.transaction.hex()[:16]}, client "
+def _format_violations(title: str, writes: Sequence[Write]) -> list[str]:
+    lines = [
+        f"{title}: {write.sender} nonce {write.nonce}, {write.transaction.hex()[:16]}, client "
         f"{write.client}, {write.began_us}..{write.ended_us} us"
         for write in writes[:SHOWN_MAX]
     ]
     if len(writes) > SHOWN_MAX:
-        found.append(f"{what}: {len(writes) - SHOWN_MAX} more")
-    return found
+        lines.append(f"{title}: {len(writes) - SHOWN_MAX} more")
+    return lines

@@ -1,9 +1,9 @@
-"""A writer killed at random moments: what it acknowledged is on the ledger, whatever happens.
+"""Crash test: kill a ledger writer at random moments and check that no acknowledged write is lost.
 
-Every round starts a real process that opens the ledger, recovers and writes; SIGKILL ends it after
-some acknowledgements and a little while, or while it still starts. Then the ledger is read: all
-that was ever acknowledged must be in a block with the verdict that was told, and the whole chain
-must audit. Some rounds kill a writer that is creating its ledger.
+Each round starts a real process that opens the ledger, recovers and writes. It gets SIGKILL shortly
+after a random number of acknowledgements, or during start-up. Every transaction ever acknowledged
+must then be in a block with the reported verdict, and the whole chain must pass an audit. Some
+rounds kill the writer while it creates its ledger.
 """
 
 from __future__ import annotations
@@ -26,34 +26,34 @@ from gridpact.lab.faults.kill_writer import READY, STARTING, workload_of
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 
 Progress = Callable[[int, int], None]
-"""Told (rounds done, rounds in all)."""
+"""Callback that receives (completed rounds, total rounds)."""
 
 WRITER = (sys.executable, "-m", "gridpact.lab.faults.kill_writer")
 ROUNDS_PER_LEDGER = 10
-"""A new ledger after so many rounds, so that audits stay short."""
+"""Rounds after which a new ledger is started, so that audits stay short."""
 CREATING_EVERY, STARTING_EVERY = 5, 4
-"""Of the rounds, which kill a writer that creates its ledger or recovers it."""
+"""One round in this many kills the writer during ledger creation, and during recovery."""
 ACKNOWLEDGED_MAX = 120
-"""Most acknowledgements before a writing process is killed."""
+"""Maximum number of acknowledgements before a writer is killed."""
 DELAY_MAX_S = 0.05
 PATIENCE_S = 60.0
-"""How long to wait for a writer before something is called wrong."""
+"""Time after which a silent writer counts as a violation."""
 WORKER_PATIENCE_S = 20.0
-"""How long a writer's signature worker may live on after it."""
+"""Maximum time for which a signature worker may outlive its writer."""
 
 
 @dataclass(slots=True)
 class KillReport:
-    """What became of all the writers."""
+    """Totals and violations of all kill rounds."""
 
     rounds: int = 0
     acknowledged: int = 0
-    """Transactions that writers said were durable."""
+    """Number of transactions that writers acknowledged as durable."""
     lost: int = 0
-    """Those of them that are in no block, or with another verdict."""
+    """Number of acknowledged transactions that are missing or have a different verdict."""
     audits_ok: int = 0
     violations: list[str] = field(default_factory=list)
-    """Each with the seed and the round."""
+    """Violation messages, each with its seed and round."""
     seconds: float = 0.0
 
 
@@ -65,15 +65,16 @@ def kill_rounds(
     *,
     writer: Sequence[str] = WRITER,
 ) -> KillReport:
-    """Kill a writer again and again.
+    """Start and kill a writer `rounds` times, and check the ledger after each kill.
 
     Args:
-        seed: of when they are killed and what they write. The moments themselves are those of the
-            machine, so a seed does not repeat a run exactly.
-        writer: the command to start; folder and seed follow.
+        seed: determines the kill points and the transactions. Timing depends on the machine, so a
+            seed does not reproduce a run exactly.
+        writer: command that starts a writer; the folder and seed are appended.
+
     Returns:
-        A report without violations when nothing acknowledged was lost, every ledger could be
-        opened and audited, and no process was left behind.
+        A report. It has no violations if no acknowledged transaction was lost, every ledger could
+        be opened and audited, and no process was left behind.
     """
     started = perf_counter()
     report = KillReport()
@@ -85,12 +86,12 @@ def kill_rounds(
             ledger = _Ledger(folder / f"ledger-{number}", seed + number)
         if number % CREATING_EVERY == CREATING_EVERY - 1:
             target = _Ledger(folder / f"created-{number}", seed + number)
-            found = _round(writer, target, random, report, at_once=True)
-            found += _finish(target, report)
+            violations = _run_round(writer, target, random, report, at_once=True)
+            violations += _finish(target, report)
         else:
             at_once = random.randrange(STARTING_EVERY) == 0
-            found = _round(writer, ledger, random, report, at_once=at_once)
-        report.violations += [f"seed {seed}, round {number}: {text}" for text in found]
+            violations = _run_round(writer, ledger, random, report, at_once=at_once)
+        report.violations += [f"seed {seed}, round {number}: {text}" for text in violations]
         report.rounds += 1
         if progress is not None:
             progress(number + 1, rounds)
@@ -101,7 +102,7 @@ def kill_rounds(
 
 @dataclass(slots=True)
 class _Ledger:
-    """One folder and what writers said about it."""
+    """A ledger folder and the transactions acknowledged for it."""
 
     folder: Path
     seed: int
@@ -109,13 +110,14 @@ class _Ledger:
     """Verdict by transaction id."""
 
 
-def _round(
+def _run_round(
     writer: Sequence[str], ledger: _Ledger, random: Random, report: KillReport, *, at_once: bool
 ) -> list[str]:
-    """Start a writer, kill it, look at what it left.
+    """Start a writer, kill it and return the violations found in its ledger.
 
     Args:
-        at_once: kill while it opens or creates its ledger, not after acknowledgements.
+        at_once: kill the writer while it opens or creates its ledger, without waiting for
+            acknowledgements.
     """
     lines = 1 if at_once else 2 + random.randint(1, ACKNOWLEDGED_MAX)
     delay_s = random.choice([DELAY_MAX_S, DELAY_MAX_S / 10, DELAY_MAX_S / 100]) * random.random()
@@ -124,92 +126,93 @@ def _round(
         command, bufsize=0, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     ) as process:
         try:
-            killed, said, complaint = _killed_after(process, lines, delay_s)
+            killed, output, stderr = _kill_after(process, lines, delay_s)
         except TimeoutError as error:
             return [str(error)]
-    found = []
+    violations = []
     if not killed:
-        found.append(f"the writer ended by itself: {complaint[-400:]}")
-    elif complaint:
-        found.append(f"the writer complained: {complaint[-400:]}")
-    for line in said:
+        violations.append(f"the writer ended by itself: {stderr[-400:]}")
+    elif stderr:
+        violations.append(f"the writer wrote to stderr: {stderr[-400:]}")
+    for line in output:
         if line not in {STARTING, READY}:
             id_, verdict = line.split()
             ledger.acknowledged[bytes.fromhex(id_)] = int(verdict)
             report.acknowledged += 1
             if int(verdict) != Verdict.ACCEPTED:
-                found.append(f"a valid transaction was told {Verdict(int(verdict)).name}")
-    return found + _inspected(ledger, report)
+                violations.append(f"a valid transaction got {Verdict(int(verdict)).name}")
+    return violations + _inspect_ledger(ledger, report)
 
 
-def _killed_after(
+def _kill_after(
     process: subprocess.Popen[bytes], lines: int, delay_s: float
 ) -> tuple[bool, list[str], str]:
-    """Kill the writer a while after it has said so many lines.
+    """Kill the writer `delay_s` after it has printed `lines` lines.
 
     Returns:
-        whether the kill found it alive, all whole lines it said, and what it wrote to stderr.
+        Whether the signal ended the process, its complete output lines, and its stderr.
+
     Raises:
-        TimeoutError: the writer said too little, or left a process behind: its signature worker
-            shares its stderr, which ends only when both are gone.
+        TimeoutError: the writer printed too few lines or left a process behind. Its signature
+            worker shares its stderr, which closes only when both have exited.
     """
     watchdog = Timer(PATIENCE_S, process.kill)
     watchdog.start()
     stdout = cast(IO[bytes], process.stdout)
-    said = b"".join(stdout.readline() for _ in range(lines))
+    output = b"".join(stdout.readline() for _ in range(lines))
     watchdog.cancel()
-    enough = said.count(b"\n") == lines
+    enough = output.count(b"\n") == lines
     if enough:
         sleep(delay_s)
         process.kill()
     try:
-        rest, complaint = process.communicate(timeout=WORKER_PATIENCE_S)
+        rest, stderr = process.communicate(timeout=WORKER_PATIENCE_S)
     except subprocess.TimeoutExpired:
         message = f"a worker outlived its killed writer by {WORKER_PATIENCE_S} s"
         raise TimeoutError(message) from None
     killed = process.returncode == -SIGKILL
     if killed and not enough:
-        raise TimeoutError(f"the writer said only {said[-200:]!r} in {PATIENCE_S} s")
-    whole, _, _ = (said + rest).rpartition(b"\n")
-    return killed, whole.decode().splitlines(), complaint.decode(errors="replace")
+        raise TimeoutError(f"the writer printed only {output[-200:]!r} in {PATIENCE_S} s")
+    complete, _, _ = (output + rest).rpartition(b"\n")
+    return killed, complete.decode().splitlines(), stderr.decode(errors="replace")
 
 
-def _inspected(ledger: _Ledger, report: KillReport) -> list[str]:
-    """List all that a killed writer has lost or damaged in its ledger."""
+def _inspect_ledger(ledger: _Ledger, report: KillReport) -> list[str]:
+    """Return the lost transactions and audit violations of a killed writer's ledger."""
     try:
         store = LedgerStore.open(ledger.folder, writable=False)
     except InputError as error:
-        # Killed before there was a ledger: fine, as long as nothing had been promised.
+        # The writer died before creating the ledger, which is fine if nothing was acknowledged.
         lost = len(ledger.acknowledged)
         ledger.acknowledged.clear()
         report.lost += lost
         return [f"{lost} acknowledged, but no ledger: {error}"] if lost else []
     try:
-        found = _missing(ledger, store)
+        losses = _find_losses(ledger, store)
     finally:
         store.close()
-    report.lost += len(found)
+    report.lost += len(losses)
     audit = audit_ledger(ledger.folder)
     report.audits_ok += audit.ok
-    return found + [f"audit: {text}" for text in audit.violations]
+    return losses + [f"audit: {text}" for text in audit.violations]
 
 
-def _missing(ledger: _Ledger, store: LedgerStore) -> list[str]:
-    """Acknowledged transactions that the ledger does not hold as told; each is missed once."""
-    found = []
+def _find_losses(ledger: _Ledger, store: LedgerStore) -> list[str]:
+    """Report acknowledged transactions that are missing or changed; each is reported only once."""
+    losses = []
     for id_, verdict in list(ledger.acknowledged.items()):
-        held = store.find_transaction(id_)
-        if held is None or held[1].verdict != verdict:
-            where = "is in no block" if held is None else f"has verdict {held[1].verdict}"
-            found.append(f"{id_.hex()} was acknowledged with verdict {verdict} and {where}")
+        stored = store.find_transaction(id_)
+        if stored is None or stored[1].verdict != verdict:
+            where = "is in no block" if stored is None else f"has verdict {stored[1].verdict}"
+            losses.append(f"{id_.hex()} was acknowledged with verdict {verdict} and {where}")
             del ledger.acknowledged[id_]
-    return found
+    return losses
 
 
 def _finish(ledger: _Ledger, report: KillReport) -> list[str]:
     """Check that a writer can still open or create the ledger, and audit it."""
 
-    async def reopened() -> None:
+    async def reopen() -> None:
         try:
             store = LedgerStore.open(ledger.folder)
         except InputError:
@@ -218,7 +221,7 @@ def _finish(ledger: _Ledger, report: KillReport) -> list[str]:
         await engine.close()
 
     try:
-        asyncio.run(reopened())
+        asyncio.run(reopen())
     except GridpactError as error:
         return [f"{ledger.folder} can neither be opened nor created: {error}"]
-    return _inspected(ledger, report)
+    return _inspect_ledger(ledger, report)

@@ -1,8 +1,8 @@
-"""The process that `kill` kills: it writes on a ledger and says what was acknowledged.
+"""The writer process of the kill test: it appends to a ledger and prints each acknowledgement.
 
-Run as `python -m gridpact.lab.faults.kill_writer FOLDER SEED`. One line per event goes to standard
-output, unbuffered: `starting` before the folder is touched, `ready` when the engine runs, then
-`<transaction id> <verdict>` after each receipt. It goes on until somebody ends it.
+Run as `python -m gridpact.lab.faults.kill_writer FOLDER SEED`. It prints one unbuffered line per
+event: `starting` before it touches the folder, `ready` once the engine runs, then `<transaction id>
+<verdict>` after each receipt. It runs until it is killed.
 """
 
 from __future__ import annotations
@@ -21,41 +21,41 @@ from gridpact.node import EmbeddedEngine, LedgerStore
 STARTING, READY = "starting", "ready"
 MEMBERS = 4
 SLOTS, ORDERS = 1, 8
-"""Of one window of the workload, and of one of its batches: small, so that phases come often."""
+"""Slots per window and orders per batch; both are small so that phases change often."""
 
 
 def workload_of(seed: int) -> Workload:
-    """Return the population that writes to the ledger of this seed."""
+    """Return the workload that writes to the ledger of this seed."""
     return Workload(seed, MEMBERS)
 
 
 def write(folder: Path, seed: int, store_type: type[LedgerStore]) -> None:
-    """Continue the ledger in `folder`, or create it, and write without end."""
+    """Open or create the ledger in `folder` and write to it forever."""
     asyncio.run(_write(folder, seed, store_type))
 
 
 async def _write(folder: Path, seed: int, store_type: type[LedgerStore]) -> None:
     workload = workload_of(seed)
-    _say(STARTING)
+    _print_line(STARTING)
     try:
         store = store_type.open(folder)
     except InputError:
         store = store_type.create(folder, workload.genesis)
     engine = await EmbeddedEngine.start(store)
-    _say(READY)
+    _print_line(READY)
     async for batch in workload.batches(engine, slots=SLOTS, size=ORDERS):
         ids = []
         for envelope, sealed in batch:
             verdict = await engine.submit(envelope, sealed)
-            invariant(verdict == Verdict.ACCEPTED, f"a valid transaction was told {verdict.name}")
+            invariant(verdict == Verdict.ACCEPTED, f"a valid transaction got {verdict.name}")
             ids.append(sha256(envelope))
         for id_ in ids:
             (outcome,) = await engine.receipts([id_])
-            _say(f"{id_.hex()} {int(outcome.verdict)}")
+            _print_line(f"{id_.hex()} {int(outcome.verdict)}")
 
 
-def _say(line: str) -> None:
-    """One write, so that a line is in the pipe whole or not at all."""
+def _print_line(line: str) -> None:
+    """Print a line with a single write, so that it reaches the pipe atomically."""
     os.write(sys.stdout.fileno(), f"{line}\n".encode())
 
 

@@ -1,4 +1,4 @@
-"""A network of validator processes whose links, processes, disks and clocks can be made bad."""
+"""A network of validator processes with fault injection for links, processes, disks and clocks."""
 
 from __future__ import annotations
 
@@ -25,55 +25,53 @@ from gridpact.node.devnet import Devnet
 from gridpact.node.rpc import NodeStatus
 
 LOG_BAD = re.compile(rb"Traceback|InvariantError|never retrieved|never awaited")
-"""What no validator may write into its log, whatever happens to it."""
+"""Patterns that must never appear in a validator's log, under any fault."""
 STATUS_WAITS_S = 0.5
-"""Who has not said by then how it is counts as away."""
+"""Status timeout; a validator that has not responded by then counts as unavailable."""
 WATCH_S = 0.2
-"""How often is asked who leads."""
+"""Interval at which validators are polled for their status."""
 CLOCKED = (sys.executable, "-m", "gridpact.lab.faults.clock")
-"""What runs a validator with a clock of its own."""
+"""Command that runs a validator with an adjustable clock."""
 
 
 class FaultNetwork:
-    """Validators, each pair with a relay in each direction where the engine's links allow it."""
+    """Validator processes, connected through one relay per direction if the engine supports it."""
 
-    def __init__(self, devnet: Devnet, engine: str, chance: Random) -> None:
-        self.devnet, self.engine, self.chance = devnet, engine, chance
+    def __init__(self, devnet: Devnet, engine: str, rng: Random) -> None:
+        self.devnet, self.engine, self.rng = devnet, engine, rng
         self.names = list(devnet.homes)
         self.actions: list[str] = []
-        """What was done to it, with seconds since the start."""
+        """Log of the injected faults, with seconds since the start."""
         self.leaders: list[tuple[int, str]] = []
-        """(term, name) in the order in which they were seen."""
+        """(term, name) of each leader, in the order observed."""
         self._relays: dict[Pair, Relay] = {}
         self._down: set[str] = set()
         self._stopped: set[str] = set()
         self._faults: list[str] = []
-        """What processes did wrong and nobody has been told yet."""
-        self._looked_at = dict.fromkeys(self.names, 0)
-        """Bytes of each log that have been looked through."""
+        """Validator failures that have not been reported yet."""
+        self._scanned_bytes = dict.fromkeys(self.names, 0)
+        """Number of bytes of each validator's log that have been scanned."""
         self._began_s = monotonic()
 
     @classmethod
-    async def create(
-        cls, folder: Path, genesis: Genesis, engine: str, chance: Random
-    ) -> FaultNetwork:
-        """Folders and relays; nothing runs before `start`.
+    async def create(cls, folder: Path, genesis: Genesis, engine: str, rng: Random) -> FaultNetwork:
+        """Create the validator folders and relays; no process runs until `start`.
 
         Raises:
             InputError: see `Devnet.create`.
         """
-        network = cls(Devnet.create(folder, genesis, engine), engine, chance)
+        network = cls(Devnet.create(folder, genesis, engine), engine, rng)
         if network.has_links:
             await network._relay_all()
         return network
 
     async def _relay_all(self) -> None:
-        """Have every validator dial relays: its own settings say where the others are."""
+        """Rewrite each validator's peer addresses so that it dials relays."""
         for name, home in self.devnet.homes.items():
             settings = replica.read_settings(home)
             members = [settings.own]
             for member in settings.others:
-                relay = Relay(member.host, member.port, self.chance)
+                relay = Relay(member.host, member.port, self.rng)
                 self._relays[name, member.name] = relay
                 port = await relay.open(member.host)
                 members.append(msgspec.structs.replace(member, port=port))
@@ -82,39 +80,39 @@ class FaultNetwork:
 
     @property
     def has_links(self) -> bool:
-        """Whether links can be made bad."""
+        """Whether link faults can be injected."""
         return self.engine in REPLICA_ENGINES
 
-    def say(self, text: str) -> None:
-        """Note what is done."""
+    def log_action(self, text: str) -> None:
+        """Append an entry to the action log."""
         self.actions.append(f"{monotonic() - self._began_s:8.3f} {text}")
 
-    # Who is there
+    # Status
 
     @property
     def up(self) -> list[str]:
-        """Those that run and are not stopped."""
+        """Names of the validators that are running and not paused."""
         return [n for n in self.devnet.running if n not in self._stopped]
 
     async def statuses(self) -> list[NodeStatus]:
-        """How those are that say so."""
-        asked = [self.devnet.status(name, STATUS_WAITS_S) for name in self.up]
-        return [status for status in await asyncio.gather(*asked) if status is not None]
+        """Return the status of every validator that responds in time."""
+        requests = [self.devnet.status(name, STATUS_WAITS_S) for name in self.up]
+        return [status for status in await asyncio.gather(*requests) if status is not None]
 
     async def leader(self) -> str:
-        """Who leads, or anybody when that is not known."""
+        """Return the current leader, or a random validator if no leader is known."""
         known = [s for s in await self.statuses() if s.leader]
         if not known:
-            return self.chance.choice(self.names)
+            return self.rng.choice(self.names)
         return max(known, key=lambda status: status.term).leader
 
     async def follower(self) -> str:
-        """Anybody who does not lead."""
+        """Return a random validator other than the leader."""
         leader = await self.leader()
-        return self.chance.choice([name for name in self.names if name != leader])
+        return self.rng.choice([name for name in self.names if name != leader])
 
-    async def until_further(self, blocks: int, wait_s: float) -> None:
-        """Wait until so many more blocks are decided, or for so long."""
+    async def wait_for_blocks(self, blocks: int, wait_s: float) -> None:
+        """Wait until `blocks` more blocks are committed, or for at most `wait_s`."""
         first = -1
         ends_s = monotonic() + wait_s
         while monotonic() < ends_s:
@@ -125,13 +123,13 @@ class FaultNetwork:
             await asyncio.sleep(WATCH_S)
 
     async def watch(self) -> None:
-        """Note who leads, until cancelled."""
+        """Record leader changes until cancelled."""
         while True:
-            await self.look()
+            await self.record_leader()
             await asyncio.sleep(WATCH_S)
 
-    async def look(self) -> None:
-        """Note who leads now."""
+    async def record_leader(self) -> None:
+        """Record the current leader."""
         for status in await self.statuses():
             seen = (status.term, status.name)
             if status.leader == status.name and seen not in self.leaders:
@@ -140,39 +138,39 @@ class FaultNetwork:
     # Processes
 
     def start(self, *names: str) -> None:
-        """Start these, or all."""
+        """Start the named validators, or all if none is named."""
         for name in names or self.names:
-            self.say(f"start {name}")
+            self.log_action(f"start {name}")
             self.devnet.start(name)
             self._down.discard(name)
 
     async def kill(self, *names: str) -> None:
-        """End these without warning."""
-        self.say(f"kill {' '.join(names)}")
+        """Kill the named validators with SIGKILL."""
+        self.log_action(f"kill {' '.join(names)}")
         self._down.update(names)
         await asyncio.to_thread(self.devnet.kill, *names)
 
     async def shut_down(self, *names: str) -> None:
-        """Ask these to end, and wait until they have."""
-        self.say(f"shut down {' '.join(names)}")
+        """Stop the named validators gracefully and wait until they have exited."""
+        self.log_action(f"shut down {' '.join(names)}")
         self._down.update(names)
         codes = await asyncio.to_thread(self.devnet.stop, *names)
         self._faults += [
-            f"{name} ended with code {code} when asked to end: {self.last_words(name)}"
+            f"{name} ended with code {code} when asked to end: {self.log_tail(name)}"
             for name, code in codes.items()
-            if code not in {0, -signal.SIGTERM}  # that is who was still starting
+            if code not in {0, -signal.SIGTERM}  # SIGTERM ends a process that is still starting.
         ]
 
     def pause(self, *names: str) -> None:
-        """Let these stand still."""
-        self.say(f"pause {' '.join(names)}")
+        """Suspend the named validators with SIGSTOP."""
+        self.log_action(f"pause {' '.join(names)}")
         self._stopped.update(names)
         for name in names:
             self.devnet.signal(name, signal.SIGSTOP)
 
     def resume(self, *names: str) -> None:
-        """Let these go on."""
-        self.say(f"resume {' '.join(names)}")
+        """Resume the named validators with SIGCONT."""
+        self.log_action(f"resume {' '.join(names)}")
         for name in names:
             self.devnet.signal(name, signal.SIGCONT)
         self._stopped.difference_update(names)
@@ -180,7 +178,7 @@ class FaultNetwork:
     # Links
 
     def links(self, *names: str, outgoing: bool = True, incoming: bool = True) -> list[Pair]:
-        """Return the directed links that join these to the others, or all links."""
+        """Return the directed links between the named validators and the rest, or all links."""
         pairs = list(itertools.permutations(self.names, 2))
         if not names:
             return pairs
@@ -192,51 +190,51 @@ class FaultNetwork:
         ]
 
     def set_links(self, pairs: Iterable[Pair], state: LinkState) -> None:
-        """Make these links good or bad."""
+        """Apply a link state to the given links."""
         chosen = list(pairs)
-        self.say(f"links {' '.join(f'{a}>{b}' for a, b in chosen)}: {state}")
+        self.log_action(f"links {' '.join(f'{a}>{b}' for a, b in chosen)}: {state}")
         for pair in chosen:
             self._relays[pair].set(state)
 
     # Disks
 
     def fill_disk(self, name: str, room: int) -> None:
-        """No file of this validator grows longer than its log is now, and a little."""
-        # the log grows with each block; the database writes over its own
+        """Simulate a full disk: limit files to the write-ahead log's size plus `room` bytes."""
+        # The write-ahead log grows with each block, whereas the database reuses its own log.
         limit = replica.wal_path(self.devnet.homes[name], self.engine).stat().st_size + room
-        self.say(f"files of {name} end at {limit} bytes")
+        self.log_action(f"files of {name} end at {limit} bytes")
         _, hard = resource.prlimit(self.devnet.pid(name), resource.RLIMIT_FSIZE)
         resource.prlimit(self.devnet.pid(name), resource.RLIMIT_FSIZE, (limit, hard))
 
     def lose_ledger(self, name: str) -> None:
-        """Remove the ledger of a validator that does not run."""
-        self.say(f"remove the ledger of {name}")
+        """Delete the ledger of a stopped validator."""
+        self.log_action(f"remove the ledger of {name}")
         shutil.rmtree(self.devnet.ledger(name), ignore_errors=True)
 
     async def until_ended(self, name: str, wait_s: float) -> int | None:
-        """Exit code of a validator that is expected to end; None when it does not in time."""
+        """Wait for a validator to exit and return its exit code, or None on timeout."""
         self._down.add(name)
         return await asyncio.to_thread(self.devnet.wait, name, wait_s)
 
     # Clocks
 
     def start_ahead(self, name: str, ahead_s: int) -> None:
-        """Start one whose clock is ahead, or behind; `set_clock` makes it jump."""
+        """Start a validator with a clock offset, which `set_clock` can change later."""
         self.set_clock(name, ahead_s)
         usual, self.devnet.program = self.devnet.program, CLOCKED
         self.start(name)
         self.devnet.program = usual
 
     def set_clock(self, name: str, ahead_s: int) -> None:
-        """Set what a clock is ahead."""
-        self.say(f"clock of {name} {ahead_s:+d} s")
+        """Set a validator's clock offset."""
+        self.log_action(f"clock of {name} {ahead_s:+d} s")
         set_clock(self.devnet.homes[name], ahead_s)
 
-    # Afterwards
+    # Recovery and diagnosis
 
     def heal(self) -> None:
-        """Links are good, all run again."""
-        self.say("heal")
+        """Restore all links, and resume or restart all validators."""
+        self.log_action("heal")
         for relay in self._relays.values():
             relay.set(HEALTHY)
         if self._stopped:
@@ -244,34 +242,34 @@ class FaultNetwork:
         if self._down:
             self.start(*sorted(self._down))
 
-    def blame(self, text: str) -> None:
-        """Note what a validator did wrong."""
+    def record_failure(self, text: str) -> None:
+        """Record a validator failure."""
         self._faults.append(text)
 
-    def complaints(self) -> list[str]:
-        """Who ended by itself, and what is new in the logs that may not be there."""
+    def collect_failures(self) -> list[str]:
+        """Return new failures: recorded ones, unexpected exits and forbidden log entries."""
         running = set(self.devnet.running)
-        found, self._faults = self._faults, []
-        found += [
-            f"{name} ended by itself: {self.last_words(name)}"
+        failures, self._faults = self._faults, []
+        failures += [
+            f"{name} ended by itself: {self.log_tail(name)}"
             for name in self.names
             if name not in running and name not in self._down
         ]
         for name, home in self.devnet.homes.items():
             data = (home / "validator.log").read_bytes()
-            new, self._looked_at[name] = data[self._looked_at[name] :], len(data)
+            new, self._scanned_bytes[name] = data[self._scanned_bytes[name] :], len(data)
             if (bad := LOG_BAD.search(new)) is not None:
-                said = new[bad.start() :].decode(errors="replace").strip()
-                found.append(f"{name} wrote into its log: {said[:2000]}")
-        return found
+                excerpt = new[bad.start() :].decode(errors="replace").strip()
+                failures.append(f"{name} wrote into its log: {excerpt[:2000]}")
+        return failures
 
-    def last_words(self, name: str) -> str:
+    def log_tail(self, name: str) -> str:
         """Return the end of a validator's log."""
         data = (self.devnet.homes[name] / "validator.log").read_bytes()
         return data.decode(errors="replace").strip()[-400:]
 
     async def close(self) -> None:
-        """End all that runs."""
+        """Stop all validators and relays."""
         for name in tuple(self._stopped):
             self.resume(name)
         await asyncio.to_thread(self.devnet.stop)
@@ -280,4 +278,4 @@ class FaultNetwork:
 
 
 Pair = tuple[str, str]
-"""(who dials, who is reached)"""
+"""(dialling validator, target validator)"""

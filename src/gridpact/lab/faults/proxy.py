@@ -1,9 +1,9 @@
-"""Links between validators that can be made bad: a relay for each directed pair.
+"""TCP relays that inject network faults, one for each directed pair of validators.
 
-A relay listens where one validator believes that another one is, and forwards bytes both ways. It
-knows nothing of what they mean, since the validators encrypt end to end. What it can do to a link
-is a `LinkState`; bytes are never lost inside a connection nor reordered, as TCP does neither: loss
-shows as a connection that is reset, or as one on which nothing comes any more.
+A relay listens at the address that one validator has configured for another and forwards bytes in
+both directions. It cannot interpret them, because validators encrypt end to end. A `LinkState`
+describes the injected faults. As in TCP, bytes within a connection are never dropped or reordered:
+loss appears as a reset or a stalled connection.
 """
 
 from __future__ import annotations
@@ -17,52 +17,52 @@ from random import Random
 from typing import cast
 
 HELD_BYTES_MAX = 2**20
-"""On a link; a sender of more waits, as TCP makes it."""
+"""Buffer limit of a link; beyond it the sender is blocked by TCP flow control."""
 PIECE_BYTES = 2**16
 _RESET = struct.pack("ii", 1, 0)
-"""Linger for no time: the socket's end is a reset."""
+"""SO_LINGER with a zero timeout, which makes closing the socket send a reset."""
 
 Pieces = asyncio.Queue[tuple[float, bytes]]
-"""On their way in one direction, each with the time of its arrival; an empty one is the end."""
+"""Chunks in flight in one direction, each with its delivery time; an empty chunk marks the end."""
 
 
 @dataclass(frozen=True, slots=True)
 class LinkState:
-    """What happens to bytes on a link."""
+    """The faults that currently affect a link."""
 
     held: bool = False
-    """Nothing arrives until this ends; then all of it does, and new connections are made."""
+    """Whether the link is stalled; buffered data and new connections wait for its release."""
     cut: bool = False
-    """Connections are reset, and new ones too."""
+    """Whether existing and new connections are reset."""
     delay_ms: int = 0
     jitter_ms: int = 0
-    """Up to this much is added to the delay, by chance."""
+    """Maximum random addition to the delay."""
     reset_chance: float = 0.0
-    """That a piece of data ends its connection with a reset instead of arriving."""
+    """Probability that a chunk resets its connection instead of being delivered."""
     bytes_per_s: int = 0
-    """How fast it is; 0 for no limit."""
+    """Bandwidth limit; 0 means unlimited."""
 
 
 HEALTHY = LinkState()
 
 
 class Relay:
-    """One directed link: what one validator dials to reach another one, at `host` and `port`."""
+    """A directed link, which one validator dials to reach another at `host` and `port`."""
 
-    def __init__(self, host: str, port: int, chance: Random) -> None:
+    def __init__(self, host: str, port: int, rng: Random) -> None:
         self.held_bytes = 0
-        """That came in and have not gone out yet."""
-        self._state, self._host, self._port, self._chance = HEALTHY, host, port, chance
+        """Number of bytes received but not yet forwarded."""
+        self._state, self._host, self._port, self._rng = HEALTHY, host, port, rng
         self._server: asyncio.Server | None = None
         self._free = asyncio.Event()
         """Set while the link is not held."""
         self._free.set()
         self._connections: set[asyncio.Task[None]] = set()
-        """Cancelling one resets it."""
+        """Tasks of the open connections; cancelling a task resets its connection."""
 
     async def open(self, host: str) -> int:
         """Listen, and return the port."""
-        self._server = await asyncio.start_server(self._accepted, host, 0)
+        self._server = await asyncio.start_server(self._serve_connection, host, 0)
         port: int = self._server.sockets[0].getsockname()[1]
         return port
 
@@ -75,7 +75,7 @@ class Relay:
         await asyncio.gather(*self._connections)
 
     def set(self, state: LinkState) -> None:
-        """Make the link good or bad from now on."""
+        """Apply a new link state to existing and future connections."""
         self._state = state
         if state.held:
             self._free.clear()
@@ -85,24 +85,29 @@ class Relay:
             for connection in self._connections:
                 connection.cancel()
 
-    async def _accepted(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Forward bytes both ways until one end has closed, and all that it had sent is through."""
-        there, back, ends = Pieces(), Pieces(), [writer]
+    async def _serve_connection(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
+        """Forward bytes both ways until one end has closed and all its data is delivered."""
+        outbound, inbound, ends = Pieces(), Pieces(), [writer]
         connection = cast("asyncio.Task[None]", asyncio.current_task())
         self._connections.add(connection)
-        tasks = [asyncio.create_task(self._take(reader, there, connection))]
+        tasks = [asyncio.create_task(self._receive(reader, outbound, connection))]
         try:
             await self._free.wait()
             if self._state.cut:
                 raise ConnectionResetError("the link is cut")
             far_reader, far_writer = await asyncio.open_connection(self._host, self._port)
             ends.append(far_writer)
-            giving = [
-                asyncio.create_task(self._give(there, far_writer)),
-                asyncio.create_task(self._give(back, writer)),
+            deliveries = [
+                asyncio.create_task(self._deliver(outbound, far_writer)),
+                asyncio.create_task(self._deliver(inbound, writer)),
             ]
-            tasks += [*giving, asyncio.create_task(self._take(far_reader, back, connection))]
-            await asyncio.wait(giving, return_when=asyncio.FIRST_COMPLETED)
+            tasks += [
+                *deliveries,
+                asyncio.create_task(self._receive(far_reader, inbound, connection)),
+            ]
+            await asyncio.wait(deliveries, return_when=asyncio.FIRST_COMPLETED)
             for end in ends:
                 end.close()
         except (OSError, asyncio.CancelledError):
@@ -111,19 +116,19 @@ class Relay:
         finally:
             for task in tasks:
                 task.cancel()
-            for pieces in (there, back):
+            for pieces in (outbound, inbound):
                 while not pieces.empty():
                     self.held_bytes -= len(pieces.get_nowait()[1])
             self._connections.discard(connection)
 
-    async def _take(
+    async def _receive(
         self, source: asyncio.StreamReader, pieces: Pieces, connection: asyncio.Task[None]
     ) -> None:
-        """Take what comes from one end, and note when it arrives at the other one."""
+        """Read chunks from one end and queue each with its delivery time."""
         due_s = 0.0
         with suppress(OSError):
             while data := await source.read(PIECE_BYTES):
-                if self._chance.random() < self._state.reset_chance:
+                if self._rng.random() < self._state.reset_chance:
                     connection.cancel()
                     return
                 due_s = max(due_s, asyncio.get_running_loop().time() + self._delay_s(len(data)))
@@ -134,13 +139,13 @@ class Relay:
         pieces.put_nowait((due_s, b""))
 
     def _delay_s(self, size: int) -> float:
-        """Return how long a piece of data takes."""
+        """Return the transit time of a chunk of `size` bytes."""
         state = self._state
-        delay_s = (state.delay_ms + state.jitter_ms * self._chance.random()) / 1000
+        delay_s = (state.delay_ms + state.jitter_ms * self._rng.random()) / 1000
         return delay_s + (size / state.bytes_per_s if state.bytes_per_s else 0.0)
 
-    async def _give(self, pieces: Pieces, target: asyncio.StreamWriter) -> None:
-        """Deliver pieces when they are due and the link is not held."""
+    async def _deliver(self, pieces: Pieces, target: asyncio.StreamWriter) -> None:
+        """Deliver chunks when they are due and the link is not stalled."""
         with suppress(OSError):
             while True:
                 due_s, data = await pieces.get()
@@ -157,7 +162,7 @@ class Relay:
 
 
 def _reset(end: asyncio.StreamWriter) -> None:
-    found: socket.socket | None = end.get_extra_info("socket")
-    if found is not None and found.fileno() >= 0:
-        found.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET)
+    sock: socket.socket | None = end.get_extra_info("socket")
+    if sock is not None and sock.fileno() >= 0:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET)
     end.transport.abort()

@@ -1,1 +1,1 @@
-"""Broken bytes for every place that reads bytes."""
+"""Fuzzers for transactions, consensus frames and clearing certificates."""

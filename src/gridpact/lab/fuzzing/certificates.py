@@ -1,8 +1,8 @@
-"""Tamper with clearing certificates as a cheating leader may, and judge what replicas answer.
+"""Fuzzer that corrupts clearing certificates as a cheating leader might.
 
-Every corruption is judged twice: by `verify`, and number by number by `accepted_plain`, which says
-whether it does any harm. A dual that is a little off still proves the gap, and a plan that is a
-little dearer is still within it: those are accepted, and counted apart.
+Each corruption is checked by `verify` and by the reference implementation `accepted_plain`, which
+determines whether it is harmful. A slightly wrong dual still proves the optimality gap, and a
+slightly costlier plan is still within it; such corruptions are accepted and counted separately.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import msgspec
 import numpy as np
 
 from gridpact.core.model.microgrids import Certificate, Column
-from gridpact.lab.fuzzing.corruption import careless
+from gridpact.lab.fuzzing.corruption import mutate_bytes
 from gridpact.lab.studies.microgrids.windows import Solved, opened, random_bids, solved
 from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
@@ -41,42 +41,42 @@ Progress = Callable[[int, int], None]
 
 @dataclass(slots=True)
 class CertificateReport:
-    """Corruptions by what came of them."""
+    """Counts of corruptions by outcome."""
 
     tried: int = 0
     refused: dict[str, int] = field(default_factory=dict)
-    """By what was tried and the verdict: `transfer_nano: TRANSFERS_WRONG`."""
+    """Rejections per corruption and verdict, such as `transfer_nano: TRANSFERS_WRONG`."""
     harmless: dict[str, int] = field(default_factory=dict)
-    """Accepted, and rightly so: still feasible, exact and proved within the gap."""
+    """Correctly accepted corruptions: still feasible, exact and proved within the gap."""
     unchanged: int = 0
-    """Left the certificate as it was."""
+    """Number of corruptions that left the certificate unchanged."""
     violations: list[str] = field(default_factory=list)
-    """Accepted though harmful, or refused though harmless, with what reproduces it."""
+    """Harmful corruptions accepted or harmless ones rejected, each with its seed and number."""
 
 
 def fuzz_certificates(count: int, seed: int, progress: Progress | None = None) -> CertificateReport:
     """Try `count` corruptions, each kind in turn, on certificates of `WINDOWS` small windows."""
-    chance = Random(seed)
+    rng = Random(seed)
     report = CertificateReport()
     goods = [solved(*random_bids(MICROGRIDS, PERIODS, seed + n)) for n in range(WINDOWS)]
     for number in range(count):
         good = goods[number // len(KINDS) % WINDOWS]
         name, kind = KINDS[number % len(KINDS)]
-        bad = kind(good, chance)
+        bad = kind(good, rng)
         if bad == good.certificate:
             report.unchanged += 1
         else:
-            _judge(report, good, bad, name, f"seed {seed}, corruption {number}")
+            _check_corruption(report, good, bad, name, f"seed {seed}, corruption {number}")
         report.tried += 1
         if progress is not None and report.tried % 500 == 0:
             progress(report.tried, count)
     return report
 
 
-def _judge(
+def _check_corruption(
     report: CertificateReport, good: Solved, bad: Certificate, name: str, where: str
 ) -> None:
-    """Count a corruption by what both judgements say."""
+    """Count a corruption and record a violation if the two verifiers disagree."""
     verdict = verify(good.terms, good.bids, WEIGHTS, bad, GAP_PPB_DEFAULT)
     accepted = verdict is ClearingVerdict.ACCEPTED
     counted, key = report.harmless, name
@@ -84,20 +84,20 @@ def _judge(
         counted, key = report.refused, f"{name}: {verdict.name}"
     counted[key] = counted.get(key, 0) + 1
     harmless = accepted_plain(good.terms, good.bids, WEIGHTS, bad, GAP_PPB_DEFAULT)
-    # Whole numbers of any size can do what 64 bits refuse to try.
+    # The reference uses unbounded integers, so it may accept where 64 bits overflow.
     if accepted != harmless and verdict is not ClearingVerdict.OVERFLOW:
         report.violations.append(f"{where}, {name}: {verdict.name}, harmless: {harmless}")
 
 
-def _amount(chance: Random) -> int:
-    """Mostly small, at times huge, never zero."""
-    return chance.choice((-1, 1)) * chance.randrange(1, 1 << chance.choice((1, 4, 16, 40)))
+def _draw_amount(rng: Random) -> int:
+    """Draw a nonzero amount that is usually small and occasionally huge."""
+    return rng.choice((-1, 1)) * rng.randrange(1, 1 << rng.choice((1, 4, 16, 40)))
 
 
-def _number_in(name: str) -> Callable[[Solved, Random], Certificate]:
-    """Change one number of a packed field."""
+def _corrupt_number(name: str) -> Callable[[Solved, Random], Certificate]:
+    """Return a corruption that changes one number of a packed field."""
 
-    def kind(good: Solved, chance: Random) -> Certificate:
+    def kind(good: Solved, rng: Random) -> Certificate:
         joint, alone = opened(good.window, good.certificate)
         numbers = {
             "plan": joint.plan,
@@ -106,29 +106,29 @@ def _number_in(name: str) -> Callable[[Solved, Random], Certificate]:
             "alone_plan": alone.plan[list(COLUMNS_ALONE)],
             "alone_duals": alone.duals,
         }[name]
-        numbers.flat[chance.randrange(numbers.size)] += _amount(chance)
+        numbers.flat[rng.randrange(numbers.size)] += _draw_amount(rng)
         return msgspec.structs.replace(good.certificate, **{name: pack(numbers)})
 
     return kind
 
 
-def _bytes_in(name: str) -> Callable[[Solved, Random], Certificate]:
-    """Change a packed field without looking at what it holds."""
+def _corrupt_bytes(name: str) -> Callable[[Solved, Random], Certificate]:
+    """Return a corruption that mutates the raw bytes of a packed field."""
 
-    def kind(good: Solved, chance: Random) -> Certificate:
-        data = careless(getattr(good.certificate, name), b"", chance)
+    def kind(good: Solved, rng: Random) -> Certificate:
+        data = mutate_bytes(getattr(good.certificate, name), b"", rng)
         return msgspec.structs.replace(good.certificate, **{name: data})
 
     return kind
 
 
-def _amount_in(name: str) -> Callable[[Solved, Random], Certificate]:
-    """Move money from one microgrid to another in a list, or claim another cost."""
+def _corrupt_amount(name: str) -> Callable[[Solved, Random], Certificate]:
+    """Return a corruption that moves money between microgrids or misstates a cost."""
 
-    def kind(good: Solved, chance: Random) -> Certificate:
+    def kind(good: Solved, rng: Random) -> Certificate:
         numbers = list(getattr(good.certificate, name))
-        amount = _amount(chance)
-        giver, taker = chance.sample(range(len(numbers)), 2)
+        amount = _draw_amount(rng)
+        giver, taker = rng.sample(range(len(numbers)), 2)
         numbers[giver] -= amount
         if "transfer" in name:
             numbers[taker] += amount
@@ -137,46 +137,46 @@ def _amount_in(name: str) -> Callable[[Solved, Random], Certificate]:
     return kind
 
 
-def _dearer(name: str) -> Callable[[Solved, Random], Certificate]:
-    """Make a feasible plan that costs more, with costs and transfers honestly stated.
+def _raise_cost(name: str) -> Callable[[Solved, Random], Certificate]:
+    """Return a corruption that yields a costlier feasible plan with matching costs and transfers.
 
-    In the place of a microgrid's plan without trade it would raise what is paid to that microgrid.
+    Applied to a microgrid's no-trade plan, it would increase the payment to that microgrid.
     """
     swaps = ((Column.TURBINE, Column.BUY), (Column.EXPORT, Column.CURTAIL))
 
-    def kind(good: Solved, chance: Random) -> Certificate:
+    def kind(good: Solved, rng: Random) -> Certificate:
         parts = opened(good.window, good.certificate)
         plan = parts[name == "alone_plan"].plan
-        one, other = chance.choice(swaps)
-        at = chance.randrange(plan.shape[1]), chance.randrange(plan.shape[2])
+        first, second = rng.choice(swaps)
+        at = rng.randrange(plan.shape[1]), rng.randrange(plan.shape[2])
         upper = good.window.upper
-        room = min(int(plan[one][at]), int(upper[other][at] - plan[other][at]))
-        back = min(int(plan[other][at]), int(upper[one][at] - plan[one][at]))
-        moved = chance.choice((room, -back))
-        if chance.random() < 0.5:
+        headroom = min(int(plan[first][at]), int(upper[second][at] - plan[second][at]))
+        back = min(int(plan[second][at]), int(upper[first][at] - plan[first][at]))
+        moved = rng.choice((headroom, -back))
+        if rng.random() < 0.5:
             moved = max(-1, min(1, moved))
-        plan[one][at] -= moved
-        plan[other][at] += moved
-        return _restated(good, *parts)
+        plan[first][at] -= moved
+        plan[second][at] += moved
+        return _replace_plans(good, *parts)
 
     return kind
 
 
-def _unmatched(good: Solved, chance: Random) -> Certificate:
-    """Sell what was exported, or the reverse, with nobody to purchase it."""
+def _unbalance_trade(good: Solved, rng: Random) -> Certificate:
+    """Turn exports into sales, or the reverse, without a matching purchase."""
     together, alone = opened(good.window, good.certificate)
     plan, upper = together.plan, good.window.upper
-    at = chance.randrange(plan.shape[1]), chance.randrange(plan.shape[2])
-    source, target = chance.sample((Column.SELL, Column.EXPORT), 2)
+    at = rng.randrange(plan.shape[1]), rng.randrange(plan.shape[2])
+    source, target = rng.sample((Column.SELL, Column.EXPORT), 2)
     room = min(int(plan[source][at]), int(upper[target][at] - plan[target][at]))
-    moved = chance.randint(0, room)
+    moved = rng.randint(0, room)
     plan[source][at] -= moved
     plan[target][at] += moved
-    return _restated(good, together, alone)
+    return _replace_plans(good, together, alone)
 
 
-def _restated(good: Solved, together: Solution, alone: Solution) -> Certificate:
-    """Return the certificate with other plans and all that follows from them."""
+def _replace_plans(good: Solved, together: Solution, alone: Solution) -> Certificate:
+    """Return the certificate with new plans and recomputed costs and transfers."""
     account = account_of(good.window, together)
     apart = account_of(without_trade(good.window), alone)
     bargain = bargain_of(apart, account, WEIGHTS)
@@ -194,10 +194,10 @@ def _restated(good: Solved, together: Solution, alone: Solution) -> Certificate:
 PACKED = ("plan", "duals", "balance_duals", "alone_plan", "alone_duals")
 LISTS = ("cost_nano", "alone_cost_nano", "transfer_nano", "first_transfer_nano")
 KINDS: tuple[tuple[str, Callable[[Solved, Random], Certificate]], ...] = (
-    *((name, _number_in(name)) for name in PACKED),
-    *((f"{name} bytes", _bytes_in(name)) for name in PACKED),
-    *((name, _amount_in(name)) for name in LISTS),
-    *((f"{name} dearer", _dearer(name)) for name in ("plan", "alone_plan")),
-    ("plan unmatched", _unmatched),
+    *((name, _corrupt_number(name)) for name in PACKED),
+    *((f"{name} bytes", _corrupt_bytes(name)) for name in PACKED),
+    *((name, _corrupt_amount(name)) for name in LISTS),
+    *((f"{name} dearer", _raise_cost(name)) for name in ("plan", "alone_plan")),
+    ("plan unmatched", _unbalance_trade),
 )
-"""What is tried, by name."""
+"""The corruptions to try, each with its name."""

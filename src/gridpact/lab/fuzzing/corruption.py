@@ -1,4 +1,4 @@
-"""Good encodings with one thing wrong, which no decoder may take. Nothing here knows a type."""
+"""Type-agnostic corruptions of MessagePack encodings, which every decoder must reject."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import msgspec
 
 pack, unpack = msgspec.msgpack.encode, msgspec.msgpack.decode
 
-NEVER_VALUES = {
+INVALID_VALUES = {
     "float": pack(1.5),
     "number beyond 64 bits": pack(2**63),
     "map": pack({}),
@@ -19,44 +19,46 @@ NEVER_VALUES = {
     "false length": b"\xdd\xff\xff\xff\xff",
     "deep nesting": b"\x91" * 1_500 + b"\xc0",
 }
-"""What no field of any struct takes."""
+"""Encoded values that are invalid in every field of every struct."""
 
 
-def broken(data: bytes, chance: Random) -> tuple[str, bytes]:
-    """Return (what is wrong, bytes) of an encoded struct that is none any more."""
+def corrupt_struct(data: bytes, rng: Random) -> tuple[str, bytes]:
+    """Make an encoded struct invalid and return (name of the defect, corrupted bytes)."""
     values = unpack(data)
-    match chance.randrange(6):
+    match rng.randrange(6):
         case 0:
-            return "truncated", data[: chance.randrange(len(data))]
+            return "truncated", data[: rng.randrange(len(data))]
         case 1:
-            return "trailing bytes", data + chance.randbytes(chance.randint(1, 8))
+            return "trailing bytes", data + rng.randbytes(rng.randint(1, 8))
         case 2:
-            place = chance.randint(0, len(values))
-            return "surplus field", pack([*values[:place], 0, *values[place:]])
+            index = rng.randint(0, len(values))
+            return "surplus field", pack([*values[:index], 0, *values[index:]])
         case 3 if values:
-            del values[chance.randrange(len(values))]
+            del values[rng.randrange(len(values))]
             return "missing field", pack(values)
         case 4 if values:
-            how, raw = chance.choice(list(NEVER_VALUES.items()))
-            return how, _with(raw, values, chance)
-    return "longer form", _with(None, values, chance) if values else _longer(values)
+            how, raw = rng.choice(list(INVALID_VALUES.items()))
+            return how, _encode_replacing(raw, values, rng)
+    return "longer form", _encode_replacing(None, values, rng) if values else _encode_non_minimal(
+        values
+    )
 
 
-def _with(raw: bytes | None, values: list[Any], chance: Random) -> bytes:
-    """Encode values with `raw` in the place of one, or one of them in a longer form."""
-    place = chance.randrange(len(values))
-    value = values[place]
-    parts = [pack(each) for each in values]
-    if isinstance(value, list) and value and chance.random() < 0.7:
-        parts[place] = _with(raw, value, chance)
+def _encode_replacing(raw: bytes | None, values: list[Any], rng: Random) -> bytes:
+    """Encode `values` with one replaced by `raw`, or in a non-minimal form if `raw` is None."""
+    index = rng.randrange(len(values))
+    value = values[index]
+    parts = [pack(item) for item in values]
+    if isinstance(value, list) and value and rng.random() < 0.7:
+        parts[index] = _encode_replacing(raw, value, rng)
     else:
-        parts[place] = raw or _longer(value)
+        parts[index] = raw or _encode_non_minimal(value)
     header = pack([None] * len(values))[: -len(values)]
     return header + b"".join(parts)
 
 
-def _longer(value: Any) -> bytes:
-    """Encode a value in more bytes than it needs; what has no such form becomes an extension."""
+def _encode_non_minimal(value: Any) -> bytes:
+    """Encode a value non-minimally, or return an extension type if it has no such form."""
     match value:
         case int() if not isinstance(value, bool) and -(2**31) <= value < 2**63:
             return b"\xd3" + value.to_bytes(8, "big", signed=True)
@@ -66,25 +68,25 @@ def _longer(value: Any) -> bytes:
             return b"\xc6" + len(value).to_bytes(4, "big") + value
         case list():
             return b"\xdd" + len(value).to_bytes(4, "big") + b"".join(map(pack, value))
-    return NEVER_VALUES["extension type"]
+    return INVALID_VALUES["extension type"]
 
 
-def careless(data: bytes, other: bytes, chance: Random) -> bytes:
-    """Return `data` after one change that knows nothing of it, perhaps with the end of `other`."""
+def mutate_bytes(data: bytes, other: bytes, rng: Random) -> bytes:
+    """Return `data` after one blind byte-level mutation, which may splice in the end of `other`."""
     changed = bytearray(data)
     while changed in (data, other):
-        start = chance.randrange(len(data) + 1)
-        end = min(len(data), start + chance.randint(1, 16))
-        match chance.randrange(5):
+        start = rng.randrange(len(data) + 1)
+        end = min(len(data), start + rng.randint(1, 16))
+        match rng.randrange(5):
             case 0:
-                for _ in range(chance.randint(1, 8)):
-                    bit = chance.randrange(8 * len(data) or 1)
+                for _ in range(rng.randint(1, 8)):
+                    bit = rng.randrange(8 * len(data) or 1)
                     if changed:
                         changed[bit >> 3] ^= 1 << (bit & 7)
             case 1:
                 del changed[start:end]
             case 2:
-                changed[start:start] = chance.randbytes(chance.randint(1, 16))
+                changed[start:start] = rng.randbytes(rng.randint(1, 16))
             case 3:
                 changed[start:start] = changed[start:end]
             case _:

@@ -1,10 +1,10 @@
-"""Broken frames to a replica: each is suspected by name and changes nothing.
+"""Fuzzer for the frames that a Raft replica receives.
 
-One replica in every role is sent what damaged links, strangers, other chains and lying members may
-send. What is broken must end in one `Suspect` with an expected reason, every field of the replica
-as before. What is well-formed may be answered, but never raises, takes a term or a decision back,
-or makes more than stated limits allow. The same seed and count send the same bytes, so that a
-mutant's number finds it again.
+A replica in each role receives frames as they might come from damaged links, unknown senders, other
+chains and Byzantine members. An invalid frame must produce exactly one `Suspect` with an expected
+reason and leave the replica unchanged. A well-formed frame may get a response, but must never
+raise, regress the term or commit index, or exceed the stated limits. The same seed and count
+produce the same bytes, so a mutant's number reproduces it.
 """
 
 from __future__ import annotations
@@ -52,40 +52,40 @@ from gridpact.consensus.state_machine import (
     Suspect,
     TimerFired,
 )
-from gridpact.lab.fuzzing.corruption import broken, careless, pack
+from gridpact.lab.fuzzing.corruption import corrupt_struct, mutate_bytes, pack
 from gridpact.lab.fuzzing.strategies import Shapes, examples
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.orders.fingerprints import memory_hash
 
 Progress = Callable[[int, int], None]
-"""Told (mutants sent, mutants in all)."""
+"""Callback that receives (mutants sent, total mutants)."""
 MEMBERS = ("a", "b", "c", "d", "e")
-DRAWN = 100
-"""Messages of one draw."""
-BROKEN_EACH = 7
-"""Mutants made of each of them."""
+MESSAGES_PER_DRAW = 100
+"""Number of messages drawn at a time."""
+MUTANTS_PER_MESSAGE = 7
+"""Number of mutants derived from each drawn message."""
 VIOLATIONS_MAX = 50
-"""A run that has found this many stops."""
+"""A run stops after this many violations."""
 EFFECTS_MAX = 1_000
-"""One message makes no more than these."""
+"""Maximum number of effects that one message may cause."""
 FRESH_EVERY = 200
-"""Well-formed messages that one replica takes before another takes its place."""
+"""Number of well-formed messages after which a replica is replaced by a fresh one."""
 NOW_MS = 100_000
-"""The host's clock, which stands still."""
+"""The host's clock, which does not advance."""
 _CHAIN = bytes(range(32))
 _KEYS = Keyring(_CHAIN)
 
 
 @dataclass(slots=True)
 class FrameReport:
-    """What a run sent and what was wrong."""
+    """Counts and violations of a frame-fuzzing run."""
 
     sent: int = 0
     by_reason: dict[str, int] = field(default_factory=dict)
-    """How often the replica gave each reason; "answered" where it suspected nobody."""
+    """Number of frames per suspicion reason; "answered" counts frames that raised no suspicion."""
     by_mutation: dict[str, int] = field(default_factory=dict)
     violations: list[str] = field(default_factory=list)
-    """Each with the seed and the number of the mutant that reproduces it."""
+    """Violation messages, each with the seed and mutant number that reproduce it."""
     seconds: float = 0.0
     per_second: float = 0.0
 
@@ -95,55 +95,55 @@ def _framing(name: str, chain: bytes = _CHAIN, grammar: object = RaftMessage) ->
 
 
 def _frame(sender: str, body: bytes, *, receiver: str = "a", chain: bytes = _CHAIN) -> bytes:
-    """Seal any bytes as a member's message."""
+    """Sign arbitrary bytes as a member's message."""
     return _framing(sender, chain, None).seal(msgspec.Raw(body), receiver)
 
 
-# The replica under fire
+# The replica under test
 
 
-def _told(replica: RaftReplica, peer: str, message: RaftMessage) -> None:
-    _do(replica, replica.step(Received(peer, _framing(peer).seal(message, "a")), 0))
+def _deliver(replica: RaftReplica, peer: str, message: RaftMessage) -> None:
+    _apply_effects(replica, replica.step(Received(peer, _framing(peer).seal(message, "a")), 0))
 
 
-def _do(replica: RaftReplica, effects: list[Effect]) -> None:
-    """Do effects with a disk that is never slow and links that lead nowhere."""
+def _apply_effects(replica: RaftReplica, effects: list[Effect]) -> None:
+    """Complete all writes immediately and drop all other effects."""
     for effect in effects:
         if isinstance(effect, Persist):
-            _do(replica, replica.step(Persisted(effect.token), 0))
+            _apply_effects(replica, replica.step(Persisted(effect.token), 0))
 
 
 def _replica(role: str) -> RaftReplica:
-    """Make `a` of five in this role, its clock where it stays."""
+    """Create replica `a` of five in the given role, with its clock at `NOW_MS`."""
     replica = _in_role(role)
     replica.step(TimerFired("none"), NOW_MS)
     return replica
 
 
 def _in_role(role: str) -> RaftReplica:
-    """Bring `a` to term 3, with two decided entries and one that is not."""
+    """Bring `a` to term 3, with two committed entries and one uncommitted entry."""
     profile = Profile.HARDENED if role == "trial" else Profile.PAPER
     stored = first_start(configuration_of(0, dict.fromkeys(MEMBERS, 1)))
     framing = _framing("a")
     replica = RaftReplica("a", stored, raft(profile, Timing(1)), Random(1), framing)
     replica.start(0)
     entries = [Entry(term, configuration=False, payload=b"x") for term in (1, 2, 2)]
-    _told(replica, "b", Append(2, 0, 0, entries, 2, 0))
+    _deliver(replica, "b", Append(2, 0, 0, entries, 2, 0))
     if role == "snapshot":
-        _do(replica, replica.step(Compact(2, b"state"), 0))
+        _apply_effects(replica, replica.step(Compact(2, b"state"), 0))
     if role in ("follower", "snapshot"):
-        _told(replica, "b", Append(3, 3, 2, [], 2, 0))
+        _deliver(replica, "b", Append(3, 3, 2, [], 2, 0))
         return replica
-    _do(replica, replica.step(TimerFired("election"), NOW_MS))
+    _apply_effects(replica, replica.step(TimerFired("election"), NOW_MS))
     if role in ("leader", "joint"):
         for peer in ("c", "d"):
-            _told(replica, peer, VoteReply(3, granted=True, trial=False))
+            _deliver(replica, peer, VoteReply(3, granted=True, trial=False))
         for peer in ("c", "d"):
-            _told(replica, peer, AppendReply(3, accepted=True, index=4, question=0))
-        _do(replica, replica.step(Propose(1, b"y"), 0))
+            _deliver(replica, peer, AppendReply(3, accepted=True, index=4, question=0))
+        _apply_effects(replica, replica.step(Propose(1, b"y"), 0))
     if role == "joint":
         weights = tuple((name, 1) for name in ("a", "x", "y", "z"))
-        _do(replica, replica.step(Reconfigure(2, weights), 0))
+        _apply_effects(replica, replica.step(Reconfigure(2, weights), 0))
     return replica
 
 
@@ -173,7 +173,7 @@ CONTRADICTIONS: tuple[RaftMessage, ...] = (
     InstallSnapshot(4, 9, 4, configuration_of(0, {}), b"", 0),
     TimeoutNow(0),
 )
-"""What no member that follows the protocol sends to the replicas here."""
+"""Messages that no correct member could send to the replicas built here."""
 OTHERS: tuple[RaftMessage, ...] = (
     Append(3, 3, 2, [_ENTRY], 2, 1),
     AppendReply(3, accepted=True, index=4, question=1),
@@ -184,7 +184,7 @@ OTHERS: tuple[RaftMessage, ...] = (
 
 @dataclass(frozen=True, slots=True)
 class FrameMutant:
-    """Bytes over the link of a peer, and the reasons that they may be given; none: any answer."""
+    """A frame from a peer and its expected suspicion reasons; an empty set allows any response."""
 
     mutation: str
     peer: str
@@ -193,63 +193,63 @@ class FrameMutant:
 
 
 def mutants(seed: int) -> Iterator[FrameMutant]:
-    """Make mutants without end: of each message that is drawn, the good frame and broken ones."""
-    shapes, chance = Shapes(), Random(seed)
+    """Yield mutants forever: for each drawn message, its valid frame and several corrupted ones."""
+    shapes, rng = Shapes(), Random(seed)
     for message in (*CONTRADICTIONS, *OTHERS):
         shapes.learn(type(message), pack(message))
     strategy, draws = shapes.of(RaftMessage), seed << 32
     while True:
-        for body in examples(strategy, DRAWN, draws):
-            peer = chance.choice(MEMBERS[1:])
+        for body in examples(strategy, MESSAGES_PER_DRAW, draws):
+            peer = rng.choice(MEMBERS[1:])
             yield FrameMutant("strange", peer, _frame(peer, body))
-            for _ in range(BROKEN_EACH):
-                yield _mutant(body, chance)
-        draws += DRAWN
+            for _ in range(MUTANTS_PER_MESSAGE):
+                yield _mutant(body, rng)
+        draws += MESSAGES_PER_DRAW
 
 
-def _mutant(body: bytes, chance: Random) -> FrameMutant:
-    """Break one thing of a message, or of the frame around it."""
-    peer, other = chance.sample(MEMBERS[1:], 2)
+def _mutant(body: bytes, rng: Random) -> FrameMutant:
+    """Introduce one defect into a message or into its frame."""
+    peer, other = rng.sample(MEMBERS[1:], 2)
     good = _frame(peer, body)
     frame = msgspec.msgpack.decode(good, type=Frame)
     replace, reasons = msgspec.structs.replace, {Reason.MALFORMED}
-    match name := chance.choice(FAULTS):
+    match name := rng.choice(FAULTS):
         case "damaged":
-            data = careless(good, _frame(other, body), chance)
+            data = mutate_bytes(good, _frame(other, body), rng)
             reasons |= {Reason.FORGED, Reason.FOREIGN_CHAIN, Reason.UNKNOWN_SENDER}
         case "frame":
-            data = broken(good, chance)[1]
+            data = corrupt_struct(good, rng)[1]
         case "body":
             how, data = "longer form", b""
-            while how == "longer form":  # who signs a message may write it as long as it likes
-                how, data = broken(body, chance)
+            while how == "longer form":  # A signer may encode its message non-minimally.
+                how, data = corrupt_struct(body, rng)
             data = _frame(peer, data)
         case "forged":
             reasons = {Reason.FORGED}
-            data = chance.choice(
+            data = rng.choice(
                 (
                     _frame(other, body),
                     _frame(peer, body, receiver=other),
                     _frame(peer, body, chain=_CHAIN[:8] + bytes(24)),
                     pack(replace(frame, sender=other)),
-                    pack(replace(frame, signature=chance.randbytes(16))),
+                    pack(replace(frame, signature=rng.randbytes(16))),
                 )
             )
         case "foreign":
-            data, reasons = _frame(peer, body, chain=chance.randbytes(32)), {Reason.FOREIGN_CHAIN}
+            data, reasons = _frame(peer, body, chain=rng.randbytes(32)), {Reason.FOREIGN_CHAIN}
         case "stranger":
-            peer = chance.choice(("stranger", "", "b\x00", "A", "b" * 60))
+            peer = rng.choice(("stranger", "", "b\x00", "A", "b" * 60))
             data, reasons = pack(replace(frame, sender=peer)), {Reason.UNKNOWN_SENDER}
         case "future":
             message = msgspec.msgpack.decode(body, type=RaftMessage)
-            later = replace(message, term=chance.choice((200_000, 2**40, 2**62)))
+            later = replace(message, term=rng.choice((200_000, 2**40, 2**62)))
             data, reasons = _frame(peer, pack(later)), {Reason.FUTURE_TERM}
         case "contradiction":
-            data = _frame(peer, pack(chance.choice(CONTRADICTIONS)))
+            data = _frame(peer, pack(rng.choice(CONTRADICTIONS)))
             reasons = {Reason.CONTRADICTION}
         case _:
             large = replace(_ENTRY, payload=bytes(PAYLOAD_MAX + 1))
-            entries = chance.choice(([_ENTRY] * (ENTRIES_MAX + 1), [large], [large] * 4))
+            entries = rng.choice(([_ENTRY] * (ENTRIES_MAX + 1), [large], [large] * 4))
             data = _frame(peer, pack(Append(4, 3, 2, entries, 0, 0)))
             reasons = {Reason.OVERSIZED if len(data) > FRAME_MAX else Reason.MALFORMED}
     return FrameMutant(name, peer, data, frozenset(reasons))
@@ -266,34 +266,34 @@ FAULTS = (
 
 
 def fuzz_frames(count: int, seed: int, progress: Progress | None = None) -> FrameReport:
-    """Send broken frames to a replica of Raft in every role.
+    """Send corrupted frames to a Raft replica in every role.
 
     Returns:
-        A report without violations when nothing raised, and every mutant met a reason that it may
-        meet and changed nothing, or was answered within bounds.
+        A report. It has no violations if nothing raised and every mutant either was suspected for
+        an expected reason without changing the replica, or got a response within the limits.
     """
     started = perf_counter()
     report = FrameReport()
     reasons: Counter[str] = Counter()
     mutations: Counter[str] = Counter()
-    quiet = {role: _replica(role) for role in ROLES}
-    before = {role: memory_hash(replica) for role, replica in quiet.items()}
-    loud = {role: _replica(role) for role in ROLES}
+    pristine = {role: _replica(role) for role in ROLES}
+    before = {role: memory_hash(replica) for role, replica in pristine.items()}
+    evolving = {role: _replica(role) for role in ROLES}
     for mutant in mutants(seed):
         role = ROLES[report.sent % len(ROLES)]
         report.sent += 1
         mutations[mutant.mutation] += 1
         if mutant.reasons:
-            said, wrong = _send_broken(quiet[role], mutant, before[role])
+            outcome, violation = _send_broken(pristine[role], mutant, before[role])
         else:
             if mutations[mutant.mutation] % FRESH_EVERY == 0:
-                loud[role] = _replica(role)
-            said, wrong = _send_well_formed(loud[role], mutant)
-        reasons[said] += 1
-        if wrong:
+                evolving[role] = _replica(role)
+            outcome, violation = _send_well_formed(evolving[role], mutant)
+        reasons[outcome] += 1
+        if violation:
             where = f"seed {seed}, mutant {report.sent} ({mutant.mutation}, to a {role})"
-            report.violations.append(f"{where}: {wrong}")
-            quiet[role], loud[role] = _replica(role), _replica(role)
+            report.violations.append(f"{where}: {violation}")
+            pristine[role], evolving[role] = _replica(role), _replica(role)
         if progress is not None and report.sent % 1_000 == 0:
             progress(report.sent, count)
         if report.sent >= count or len(report.violations) >= VIOLATIONS_MAX:
@@ -305,7 +305,7 @@ def fuzz_frames(count: int, seed: int, progress: Progress | None = None) -> Fram
 
 
 def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tuple[str, str]:
-    """(reason, what is wrong): one suspicion of the peer, and nothing else."""
+    """Expect only a suspicion of the peer; return (reason, violation or empty string)."""
     try:
         effects = replica.step(Received(mutant.peer, mutant.data), NOW_MS)
     except Exception as error:  # noqa: BLE001 - that nothing escapes is what is being tested
@@ -315,7 +315,7 @@ def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tu
         return "answered", f"answered with {repr(effects)[:200]}"
     reason = suspect.reason
     if reason not in mutant.reasons:
-        return reason.value, f"called {reason.value}"
+        return reason.value, f"gave the unexpected reason {reason.value}"
     if suspect.peer != mutant.peer or suspect.evidence != mutant.data[:EVIDENCE_MAX]:
         return reason.value, "the evidence is not what was sent"
     if memory_hash(replica) != before:
@@ -324,24 +324,30 @@ def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tu
 
 
 def _send_well_formed(replica: RaftReplica, mutant: FrameMutant) -> tuple[str, str]:
-    """(reason or "answered", what is wrong): neither a term nor a decision goes back."""
-    term, commit, decided = replica.term, replica.commit, replica.log.snapshot.index
+    """Expect no regression; return (reason or "answered", violation or empty string)."""
+    term, commit, snapshot_index = replica.term, replica.commit, replica.log.snapshot.index
     vote = replica.voted_for
     try:
         effects = replica.step(Received(mutant.peer, mutant.data), NOW_MS)
-        _do(replica, effects)
+        _apply_effects(replica, effects)
     except Exception as error:  # noqa: BLE001 - that nothing escapes is what is being tested
         return "raised", f"raised {error!r}"
-    said = next((each.reason.value for each in effects if isinstance(each, Suspect)), "answered")
-    if replica.term < term or replica.commit < commit or replica.log.snapshot.index < decided:
-        return said, "took a term or a decision back"
+    outcome = next(
+        (effect.reason.value for effect in effects if isinstance(effect, Suspect)), "answered"
+    )
+    if (
+        replica.term < term
+        or replica.commit < commit
+        or replica.log.snapshot.index < snapshot_index
+    ):
+        return outcome, "regressed its term, commit index or snapshot"
     if vote and replica.term == term and replica.voted_for != vote:
-        return said, "voted twice in a term"
+        return outcome, "voted twice in a term"
     if len(effects) > EFFECTS_MAX:
-        return said, f"made {len(effects)} effects"
-    heights = [each.height for each in effects if isinstance(each, Decide)]
+        return outcome, f"made {len(effects)} effects"
+    heights = [effect.height for effect in effects if isinstance(effect, Decide)]
     if any(not commit < height <= replica.commit for height in heights):
-        return said, "decided a height twice"
-    if any(isinstance(each, Send) and len(each.data) > FRAME_MAX for each in effects):
-        return said, "sends a frame that nobody takes"
-    return said, ""
+        return outcome, "decided a height twice"
+    if any(isinstance(effect, Send) and len(effect.data) > FRAME_MAX for effect in effects):
+        return outcome, "sent an oversized frame"
+    return outcome, ""

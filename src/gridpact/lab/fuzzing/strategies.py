@@ -1,6 +1,6 @@
-"""Hypothesis strategies that follow msgspec types: good encodings, and bytes that are none.
+"""Hypothesis strategies that generate encodings of msgspec types.
 
-They read fields and limits from the types, so that a new type needs nothing here.
+Fields and limits are read from the types, so a new type needs no change here.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from gridpact.core.units import INT64_MAX, INT64_MIN
 
 Drawn = TypeVar("Drawn")
 Plain = Any
-"""What MessagePack decodes to without a type: numbers, bytes, text and lists of them."""
+"""Result of untyped MessagePack decoding: numbers, bytes, strings and lists of them."""
 
 RUN = 8
-"""Examples of one run of Hypothesis. Most that come later are variations of the one before."""
+"""Examples per Hypothesis run. Longer runs mostly produce variations of earlier examples."""
 KEPT = 12
-"""Latest values of each field that are drawn again."""
+"""Number of recent values of each field that are remembered for reuse."""
 BYTES_MAX, ITEMS_MAX = 80, 3
-"""Where a type has no limit of its own."""
+"""Default size limits for types that declare none."""
 EDGES = (0, 1, 2, 127, 128, 2**31 - 1, 2**31, 2**32, 2**62, 2**62 + 1, INT64_MAX, -1, INT64_MIN)
-"""Integers where some field ends, or some encoding."""
+"""Integers at the boundaries of fields and of encodings."""
 
 pack = msgspec.msgpack.encode
 
@@ -51,19 +51,20 @@ def examples(strategy: st.SearchStrategy[Drawn], count: int, seed: int) -> list[
     while len(drawn) < count:
         before = len(drawn)
         hypothesis.seed(seed + before)(draw)()
-        del drawn[before]  # every run begins with the simplest value
+        del drawn[before]  # Every run starts with the simplest value.
     return drawn[:count]
 
 
 class Shapes:
-    """Strategies for encoded structs, with a memory of values that a ledger knows.
+    """Strategies for encoded structs that reuse values known to a ledger.
 
-    Chance alone is refused for the first name in it; known names and times lead further.
+    Purely random input is rejected at its first unknown name; known names and times reach deeper
+    code.
     """
 
     def __init__(self) -> None:
         self._known: defaultdict[str, deque[Plain]] = defaultdict(lambda: deque(maxlen=KEPT))
-        """By type and name of the field that held them, and by type alone."""
+        """Recent values, keyed by field name and type, and also by type alone."""
 
     def learn(self, struct: type[msgspec.Struct], data: bytes) -> None:
         """Remember all values in an encoded struct."""
@@ -82,11 +83,11 @@ class Shapes:
                 self._learn(shape.item_type, name, item)
 
     def of(self, struct: Any) -> st.SearchStrategy[bytes]:
-        """Draw good encodings of a struct, or of one out of a union."""
+        """Return a strategy for valid encodings of a struct or a union of structs."""
         decode = msgspec.msgpack.Decoder(struct).decode
 
         def is_good(data: bytes) -> bool:
-            # some types look at several fields together
+            # Some types validate several fields together.
             try:
                 decode(data)
             except msgspec.ValidationError:
@@ -96,7 +97,7 @@ class Shapes:
         return self._of(inspect.type_info(struct), "").map(pack).filter(is_good)
 
     def _of(self, shape: inspect.Type, name: str) -> st.SearchStrategy[Plain]:
-        """Draw values of a field: often a known one, or one beside it."""
+        """Return a strategy for a field that favours known values and their neighbours."""
         drawn = self._any(shape, name)
         known = list(self._known.get(f"{name} {shape}") or self._known.get(f" {shape}") or ())
         if not known:
@@ -110,14 +111,14 @@ class Shapes:
         if isinstance(shape, inspect.StructType) and shape.fields:
             parts = [self._of(field.type, field.name) for field in shape.fields]
             changes = [
-                st.tuples(st.just(place), part) for place, part in enumerate(parts, -len(parts))
+                st.tuples(st.just(index), part) for index, part in enumerate(parts, -len(parts))
             ]
-            changed = st.builds(_replaced, again, st.one_of(changes))
+            changed = st.builds(_replace_item, again, st.one_of(changes))
             return st.one_of(changed, changed, changed, again, drawn)
         return st.one_of(*[again] * 6, drawn)
 
     def _any(self, shape: inspect.Type, name: str) -> st.SearchStrategy[Plain]:
-        """Draw from all that a type allows."""
+        """Return a strategy for all values that a type allows."""
         match shape:
             case inspect.IntType():
                 low, high = _limits(shape)
@@ -126,19 +127,21 @@ class Shapes:
             case inspect.StrType():
                 return st.from_regex(shape.pattern or r"\A[a-z]*\Z", alphabet=_ASCII)
             case inspect.BytesType():
-                most = shape.max_length or BYTES_MAX
-                return st.binary(min_size=shape.min_length or 0, max_size=most)
+                max_size = shape.max_length or BYTES_MAX
+                return st.binary(min_size=shape.min_length or 0, max_size=max_size)
             case inspect.ListType():
-                least = shape.min_length or 0
-                most = min(least + ITEMS_MAX, shape.max_length or INT64_MAX)
-                return st.lists(self._of(shape.item_type, name), min_size=least, max_size=most)
+                min_size = shape.min_length or 0
+                max_size = min(min_size + ITEMS_MAX, shape.max_length or INT64_MAX)
+                return st.lists(
+                    self._of(shape.item_type, name), min_size=min_size, max_size=max_size
+                )
             case inspect.StructType():
                 tag = [] if shape.tag is None else [st.just(shape.tag)]
-                return st.tuples(*tag, *(self._of(one.type, one.name) for one in shape.fields))
+                return st.tuples(*tag, *(self._of(part.type, part.name) for part in shape.fields))
             case inspect.TupleType():
                 return st.tuples(*(self._of(item, name) for item in shape.item_types))
             case inspect.UnionType():
-                return st.one_of([self._of(one, name) for one in shape.types])
+                return st.one_of([self._of(option, name) for option in shape.types])
             case inspect.EnumType():
                 return st.sampled_from([member.value for member in shape.cls])
             case inspect.LiteralType():
@@ -158,7 +161,7 @@ def _limits(shape: inspect.IntType) -> tuple[int, int]:
     return low, high
 
 
-def _replaced(values: Sequence[Plain], change: tuple[int, Plain]) -> list[Plain]:
+def _replace_item(values: Sequence[Plain], change: tuple[int, Plain]) -> list[Plain]:
     changed = list(values)
     changed[change[0]] = change[1]
     return changed

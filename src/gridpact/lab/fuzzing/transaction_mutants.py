@@ -1,7 +1,7 @@
-"""Transactions for a fuzzer: well-formed ones of every kind, and mutants with one fault each.
+"""Fuzzer inputs: well-formed transactions of every kind, and mutants with one defect each.
 
-Hypothesis draws the well-formed ones from the shapes in the table of kinds. A new kind needs
-nothing here.
+Hypothesis draws the well-formed ones from the types in the table of transaction kinds, so a new
+kind needs no change here.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from nacl.bindings import crypto_sign
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import FIRST_RULE_VERDICT, OPERATOR, Role, Verdict
 from gridpact.core.units import INT64_MAX
-from gridpact.lab.fuzzing.corruption import broken, careless, pack
+from gridpact.lab.fuzzing.corruption import corrupt_struct, mutate_bytes, pack
 from gridpact.lab.fuzzing.strategies import Shapes, examples
 from gridpact.lab.workload import Signed, Workload
 from gridpact.ledger.app.transaction_types import KINDS
@@ -27,9 +27,9 @@ from gridpact.ledger.kernel.envelope import ENVELOPE_VERSION, SALT_BYTES, Envelo
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 
 SILENT = "silent"
-"""Party in whose name nothing good is sent, so that its first nonce stays unused."""
+"""Party that never sends a valid transaction, so that its first nonce stays unused."""
 WRONG = "wrong"
-"""Party that sends payloads that are none. Each uses a nonce."""
+"""Party that sends malformed payloads, each of which consumes a nonce."""
 SMALL_ORDER_KEYS = {
     f"small-order-{number}": bytes.fromhex(text)
     for number, text in enumerate(
@@ -42,20 +42,20 @@ SMALL_ORDER_KEYS = {
         )
     )
 }
-"""By party: keys under which a careless check accepts a signature without any secret."""
+"""Small-order public keys per party, for which a lax verifier accepts forged signatures."""
 GROUP_ORDER = 2**252 + 27742317777372353535851937790883648493
-"""Of Ed25519: S and S + GROUP_ORDER satisfy the same equation; only the smaller one counts."""
+"""Order of the Ed25519 group. S + GROUP_ORDER satisfies the same equation as S, but is invalid."""
 ENVELOPE_VERDICTS = frozenset(
     verdict for verdict in Verdict if Verdict.ACCEPTED < verdict < FIRST_RULE_VERDICT
 )
-"""Given without the rules: nothing is used, nothing changes."""
+"""Verdicts given before the rules run; they consume no nonce and change no state."""
 
 
 KINDS_KNOWN, KINDS_ANY, DRAWN_EACH = 14, 4, 7
-"""Of a batch: kinds of which the ledger has accepted some, any kinds, transactions of each."""
+"""Batch composition: previously accepted kinds, arbitrary kinds, and transactions per kind."""
 
 
-class Written(NamedTuple):
+class UnsignedTransaction(NamedTuple):
     """A well-formed transaction before it is signed."""
 
     kind: int
@@ -66,7 +66,7 @@ class Written(NamedTuple):
 
 @dataclass(slots=True)
 class Mutant:
-    """A transaction on its way, and what became of it."""
+    """A fuzzed transaction and its outcome."""
 
     mutation: str
     envelope: bytes
@@ -74,7 +74,7 @@ class Mutant:
     expected: frozenset[Verdict] = frozenset(Verdict)
     number: int = 0
     verdict: Verdict | None = None
-    """By the engine; None when it said nothing."""
+    """The engine's verdict; None if it gave none."""
     in_block: bool = False
 
 
@@ -88,116 +88,118 @@ FAULTS = (
 )
 BAD_NAMES = ("", "Upper", "a/b", "-a", "a b", "a\n", "\u00e4", "\x00", "x" * 49)
 FIELD_FAULTS: tuple[tuple[int, Verdict, Callable[[Random], object]], ...] = (
-    (VERSION, Verdict.UNKNOWN_VERSION, lambda chance: chance.choice([0, 2, 255, INT64_MAX])),
-    (KIND, Verdict.UNKNOWN_KIND, lambda chance: chance.choice([250, 22_000, INT64_MAX])),
-    (SENDER, Verdict.MALFORMED_ENVELOPE, lambda chance: chance.choice(BAD_NAMES)),
-    (SENDER, Verdict.UNKNOWN_SENDER, lambda chance: f"nobody-{chance.randrange(10**6)}"),
-    (NONCE, Verdict.MALFORMED_ENVELOPE, lambda chance: chance.choice([0, -1, 2**62 + 1])),
-    (NONCE, Verdict.NONCE_AHEAD, lambda chance: chance.choice([2, 3, 2**31, 2**62])),
-    (EXPIRY, Verdict.EXPIRED, lambda chance: chance.randrange(10**6)),
-    (PUBLIC, Verdict.OVERSIZED, lambda chance: bytes(chance.randint(2**12, 2**13))),
-    (PAYLOAD_HASH, Verdict.MALFORMED_ENVELOPE, lambda chance: chance.randbytes(33)),
-    (PAYLOAD_HASH, Verdict.PAYLOAD_MISMATCH, lambda chance: chance.randbytes(32)),
-    (PAYLOAD_HASH, Verdict.PAYLOAD_MISMATCH, lambda chance: chance.randbytes(31)),
+    (VERSION, Verdict.UNKNOWN_VERSION, lambda rng: rng.choice([0, 2, 255, INT64_MAX])),
+    (KIND, Verdict.UNKNOWN_KIND, lambda rng: rng.choice([250, 22_000, INT64_MAX])),
+    (SENDER, Verdict.MALFORMED_ENVELOPE, lambda rng: rng.choice(BAD_NAMES)),
+    (SENDER, Verdict.UNKNOWN_SENDER, lambda rng: f"nobody-{rng.randrange(10**6)}"),
+    (NONCE, Verdict.MALFORMED_ENVELOPE, lambda rng: rng.choice([0, -1, 2**62 + 1])),
+    (NONCE, Verdict.NONCE_AHEAD, lambda rng: rng.choice([2, 3, 2**31, 2**62])),
+    (EXPIRY, Verdict.EXPIRED, lambda rng: rng.randrange(10**6)),
+    (PUBLIC, Verdict.OVERSIZED, lambda rng: bytes(rng.randint(2**12, 2**13))),
+    (PAYLOAD_HASH, Verdict.MALFORMED_ENVELOPE, lambda rng: rng.randbytes(33)),
+    (PAYLOAD_HASH, Verdict.PAYLOAD_MISMATCH, lambda rng: rng.randbytes(32)),
+    (PAYLOAD_HASH, Verdict.PAYLOAD_MISMATCH, lambda rng: rng.randbytes(31)),
 )
-"""(field, verdict, values that it must not have) of a transaction whose sender has sent nothing."""
+"""(field, expected verdict, generator of invalid values) for a sender's first transaction."""
 
 
 class Forge:
-    """Signs transactions, good ones and mutants, for the parties of a workload."""
+    """Signs valid transactions and mutants for the parties of a workload."""
 
-    def __init__(self, load: Workload, chance: Random) -> None:
-        self._load, self._chance = load, chance
+    def __init__(self, load: Workload, rng: Random) -> None:
+        self._load, self._rng = load, rng
         self._hash = load.wallet.genesis_hash
         self._last = b""
 
-    def good(self, written: Written) -> Signed:
-        """Sign a transaction as its sender's next."""
+    def good(self, unsigned: UnsignedTransaction) -> Signed:
+        """Sign a transaction with its sender's next nonce."""
         wallet = self._load.wallet
-        nonce = wallet.next_nonce(written.sender)
-        wallet.resume(written.sender, nonce)
-        fields, sealed = self._fields(written, nonce)
-        return self._signed(fields), sealed
+        nonce = wallet.next_nonce(unsigned.sender)
+        wallet.resume(unsigned.sender, nonce)
+        fields, sealed = self._fields(unsigned, nonce)
+        return self._sign(fields), sealed
 
-    def _fields(self, written: Written, nonce: int) -> tuple[list[Any], bytes]:
-        kind, sender, public, payload = written
-        sealed = b"" if payload is None else self._chance.randbytes(SALT_BYTES) + payload
+    def _fields(self, unsigned: UnsignedTransaction, nonce: int) -> tuple[list[Any], bytes]:
+        kind, sender, public, payload = unsigned
+        sealed = b"" if payload is None else self._rng.randbytes(SALT_BYTES) + payload
         hashed = sha256(sealed) if sealed else b""
         return [ENVELOPE_VERSION, kind, sender, nonce, INT64_MAX, public, hashed], sealed
 
-    def _signed(self, fields: Sequence[Any], signer: str = "", genesis_hash: bytes = b"") -> bytes:
+    def _sign(self, fields: Sequence[Any], signer: str = "", genesis_hash: bytes = b"") -> bytes:
         raw = pack([*fields, bytes(64)])
         key = self._load.keys.pair(signer or fields[SENDER])[1]
         return raw[:-64] + crypto_sign(signing_digest(genesis_hash or self._hash, raw), key)[:64]
 
-    def mutant(self, written: Written) -> Mutant:
-        """Break one thing of a transaction by somebody who has never sent one."""
-        chance = self._chance
-        fields, sealed = self._fields(written._replace(sender=SILENT), 1)
-        envelope, verdict = self._signed(fields), Verdict.MALFORMED_ENVELOPE
-        match name := chance.choice(FAULTS):
+    def mutant(self, unsigned: UnsignedTransaction) -> Mutant:
+        """Introduce one defect into the first transaction of an otherwise silent party."""
+        rng = self._rng
+        fields, sealed = self._fields(unsigned._replace(sender=SILENT), 1)
+        envelope, verdict = self._sign(fields), Verdict.MALFORMED_ENVELOPE
+        match name := rng.choice(FAULTS):
             case "blind":
                 other, self._last = self._last, envelope
-                if sealed and chance.random() < 0.2:
-                    sealed = careless(sealed, b"", chance)
+                if sealed and rng.random() < 0.2:
+                    sealed = mutate_bytes(sealed, b"", rng)
                 else:
-                    envelope = careless(envelope, other, chance)
+                    envelope = mutate_bytes(envelope, other, rng)
                 return Mutant(name, envelope, sealed, ENVELOPE_VERDICTS)
             case "envelope":
-                how, envelope = broken(envelope, chance)
+                how, envelope = corrupt_struct(envelope, rng)
             case "body":
-                how, fields[PUBLIC] = broken(written.public, chance)
-                envelope, verdict = self._signed(fields), Verdict.MALFORMED_BODY
-            case "payload" if written.payload is not None:
-                how, payload = broken(written.payload, chance)
-                envelope, sealed = self.good(written._replace(sender=WRONG, payload=payload))
+                how, fields[PUBLIC] = corrupt_struct(unsigned.public, rng)
+                envelope, verdict = self._sign(fields), Verdict.MALFORMED_BODY
+            case "payload" if unsigned.payload is not None:
+                how, payload = corrupt_struct(unsigned.payload, rng)
+                envelope, sealed = self.good(unsigned._replace(sender=WRONG, payload=payload))
                 verdict = Verdict.MALFORMED_PAYLOAD
             case "other payload":
-                missing = sealed and chance.random() < 0.3
+                missing = sealed and rng.random() < 0.3
                 how, verdict = "missing" if missing else "longer", Verdict.PAYLOAD_MISMATCH
-                sealed = b"" if missing else sealed + chance.randbytes(1)
+                sealed = b"" if missing else sealed + rng.randbytes(1)
             case "signature":
-                how, envelope = self._badly_signed(fields)
+                how, envelope = self._sign_badly(fields)
                 verdict = Verdict.BAD_SIGNATURE
             case "used nonce":
                 fields[SENDER], fields[NONCE] = OPERATOR, 1
-                how, envelope, verdict = OPERATOR, self._signed(fields), Verdict.NONCE_USED
+                how, envelope, verdict = OPERATOR, self._sign(fields), Verdict.NONCE_USED
             case _:
-                place, verdict, values = chance.choice(FIELD_FAULTS)
-                fields[place] = values(chance)
-                name, how = "field", Envelope.__struct_fields__[place]
-                envelope = self._signed(fields)
+                index, verdict, values = rng.choice(FIELD_FAULTS)
+                fields[index] = values(rng)
+                name, how = "field", Envelope.__struct_fields__[index]
+                envelope = self._sign(fields)
         if len(envelope) > self._load.genesis.limits.envelope_bytes:
             verdict = Verdict.OVERSIZED
         return Mutant(f"{name}: {how}", envelope, sealed, frozenset({verdict}))
 
-    def _badly_signed(self, fields: list[Any]) -> tuple[str, bytes]:
-        """Return (what is wrong, envelope) with a signature that is not the sender's."""
-        chance, good = self._chance, self._signed(fields)
-        match chance.randrange(6):
+    def _sign_badly(self, fields: list[Any]) -> tuple[str, bytes]:
+        """Return (name of the defect, envelope) with an invalid signature."""
+        rng, good = self._rng, self._sign(fields)
+        match rng.randrange(6):
             case 0:
-                return "another's", self._signed(fields, signer="somebody-else")
+                return "another's", self._sign(fields, signer="somebody-else")
             case 1:
-                return "for another chain", self._signed(fields, genesis_hash=chance.randbytes(32))
+                return "for another chain", self._sign(fields, genesis_hash=rng.randbytes(32))
             case 2:
                 return "zeros", good[:-64] + bytes(64)
             case 3:
                 s = int.from_bytes(good[-32:], "little") + GROUP_ORDER
                 return "S + L", good[:-32] + s.to_bytes(32, "little")
             case 4:
-                fields[SENDER], key = chance.choice(list(SMALL_ORDER_KEYS.items()))
-                point = chance.choice([SMALL_ORDER_KEYS["small-order-0"], key])
+                fields[SENDER], key = rng.choice(list(SMALL_ORDER_KEYS.items()))
+                point = rng.choice([SMALL_ORDER_KEYS["small-order-0"], key])
                 return "of small order", pack([*fields, point + bytes(32)])
-        number = int.from_bytes(good[-64:], "big") ^ 1 << chance.randrange(8 * 64)
+        number = int.from_bytes(good[-64:], "big") ^ 1 << rng.randrange(8 * 64)
         return "flipped", good[:-64] + number.to_bytes(64, "big")
 
 
 class Memory:
-    """Strategies for all kinds, which lean on what a ledger has accepted."""
+    """Strategies for all transaction kinds, biased towards transactions that were accepted."""
 
     def __init__(self) -> None:
         self._shapes = Shapes()
-        self._sent: defaultdict[int, deque[Written]] = defaultdict(lambda: deque(maxlen=12))
+        self._sent: defaultdict[int, deque[UnsignedTransaction]] = defaultdict(
+            lambda: deque(maxlen=12)
+        )
 
     def learn(self, envelope: bytes, sealed: bytes) -> None:
         """Remember an accepted transaction."""
@@ -207,10 +209,10 @@ class Memory:
         self._shapes.learn(rule.body, public)
         if rule.payload is not None and payload is not None:
             self._shapes.learn(rule.payload, payload)
-        self._sent[read.kind].append(Written(read.kind, read.sender, public, payload))
+        self._sent[read.kind].append(UnsignedTransaction(read.kind, read.sender, public, payload))
 
-    def drawn(self, parties: Mapping[str, Role], phase: int, seed: int) -> list[Written]:
-        """Draw well-formed transactions of kinds by chance, mostly of those that were accepted.
+    def draw(self, parties: Mapping[str, Role], phase: int, seed: int) -> list[UnsignedTransaction]:
+        """Draw well-formed transactions of random kinds, mostly kinds that were accepted before.
 
         Args:
             phase: number of the next phase.
@@ -220,15 +222,15 @@ class Memory:
             public = encode(msgspec.structs.replace(body, number=phase))
             self._shapes.learn(MovePhase, public)
             self._sent[Kind.PHASE].append(move._replace(public=public))
-        chance = Random(seed)
-        found = []
-        accepted = chance.sample(list(self._sent), min(KINDS_KNOWN, len(self._sent)))
-        for turn, kind in enumerate(accepted + chance.sample(list(KINDS), KINDS_ANY)):
-            found += examples(self._of(kind, parties), DRAWN_EACH, seed + turn)
-        return found
+        rng = Random(seed)
+        transactions = []
+        accepted = rng.sample(list(self._sent), min(KINDS_KNOWN, len(self._sent)))
+        for turn, kind in enumerate(accepted + rng.sample(list(KINDS), KINDS_ANY)):
+            transactions += examples(self._of(kind, parties), DRAWN_EACH, seed + turn)
+        return transactions
 
-    def _of(self, kind: int, parties: Mapping[str, Role]) -> st.SearchStrategy[Written]:
-        """Draw from one kind: anew, or one that was accepted with another part."""
+    def _of(self, kind: int, parties: Mapping[str, Role]) -> st.SearchStrategy[UnsignedTransaction]:
+        """Return a strategy for one kind: new transactions, or accepted ones with one change."""
         rule = KINDS[kind]
         anybody = st.sampled_from(list(parties))
         entitled = [name for name, role in parties.items() if role & rule.roles]
@@ -236,7 +238,7 @@ class Memory:
         payload = st.none() if rule.payload is None else self._shapes.of(rule.payload)
         sender = st.sampled_from(entitled) if entitled else anybody
         if kind not in self._sent:
-            return st.builds(Written, st.just(kind), sender, public, payload)
+            return st.builds(UnsignedTransaction, st.just(kind), sender, public, payload)
         changes: list[tuple[str, st.SearchStrategy[Any]]]
         changes = [("sender", anybody), ("public", public)]
         changes += [("payload", payload)] * 3 if rule.payload is not None else []
@@ -247,5 +249,5 @@ class Memory:
         return st.one_of(changed)
 
 
-def _with_part(written: Written, name: str, part: Any) -> Written:
-    return written._replace(**{name: part})
+def _with_part(unsigned: UnsignedTransaction, name: str, part: Any) -> UnsignedTransaction:
+    return unsigned._replace(**{name: part})

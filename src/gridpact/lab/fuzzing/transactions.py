@@ -1,9 +1,9 @@
-"""Broken and strange transactions: each is refused by name and changes nothing but its nonce.
+"""Transaction fuzzer: a rejected transaction gets a specific verdict and changes at most a nonce.
 
-Hypothesis draws well-formed ones from the types of each kind, and most are then broken in one
-place. All go to an engine, as anybody's do, and one by one into blocks that a faulty proposer got
-decided. Both ways must give the same verdicts and the same state. The same seed and count send the
-same bytes, so that a mutant's number finds it again.
+Hypothesis draws well-formed transactions from the types of each kind, and most then get one defect.
+Each is submitted to an engine in the normal way, and is also executed in a block of its own, as if
+a faulty proposer had committed it. Both paths must give the same verdicts and the same state. The
+same seed and count produce the same bytes, so a mutant's number reproduces it.
 """
 
 from __future__ import annotations
@@ -53,46 +53,47 @@ from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.engine.candidates import Checked
 
 Progress = Callable[[int, int], None]
-"""Told (mutants sent, mutants in all)."""
+"""Callback that receives (mutants sent, total mutants)."""
 
-BROKEN_EACH = 2
-"""Mutants made of each transaction that is drawn."""
+MUTANTS_PER_TRANSACTION = 2
+"""Number of mutants derived from each drawn transaction."""
 BATCHES = 10
-"""Batches on one ledger. Then a new one begins, before strange transactions have ended it."""
+"""Batches per ledger; it is then replaced, before random transactions make it unusable."""
 SLOTS = 9
 SAME = {(verdict, verdict) for verdict in Verdict} | {(Verdict.NONCE_USED, Verdict.BAD_SIGNATURE)}
-"""(by the engine, in a block) that agree. The engine spends no check on a used nonce."""
+"""Consistent (engine, block) verdicts. The engine skips the signature check for a used nonce."""
 WELL_FORMED = frozenset(
     verdict for verdict in Verdict if not verdict.name.startswith(("MALFORMED", "PAYLOAD"))
 )
-"""What may be said of a transaction of the right shape."""
+"""Verdicts that a well-formed transaction may receive."""
 HELD_BACK = (Verdict.UNKNOWN_VERSION, Verdict.PATHS_WRONG)
-"""Well-formed, and still no honest proposer takes it: no block is made of it here either."""
+"""Verdicts of well-formed transactions that no honest proposer includes; they get no block here."""
 
 
 @dataclass(slots=True)
 class FuzzReport:
-    """What a run sent and what was wrong."""
+    """Counts and violations of a transaction-fuzzing run."""
 
     sent: int = 0
     by_verdict: dict[str, int] = field(default_factory=dict)
-    """What the engine said, by the verdict's name."""
+    """Number of engine verdicts, keyed by verdict name."""
     by_mutation: dict[str, int] = field(default_factory=dict)
-    """How often each mutation was sent, by the part before the colon."""
+    """Number of mutants sent, keyed by the mutation name up to the colon."""
     violations: list[str] = field(default_factory=list)
-    """Each with the seed and the number of the mutant that reproduces it."""
+    """Violation messages, each with the seed and mutant number that reproduce it."""
     seconds: float = 0.0
     per_second: float = 0.0
 
 
 def fuzz_transactions(count: int, seed: int, progress: Progress | None = None) -> FuzzReport:
-    """Send broken and strange transactions to new ledgers.
+    """Send corrupted and unusual transactions to new ledgers.
 
     Args:
-        count: mutants to send at least.
+        count: minimum number of mutants to send.
+
     Returns:
-        A report without violations when every mutant met a verdict that it may meet, no exception
-        escaped, and no state changed beyond what the verdict says.
+        A report. It has no violations if every mutant got an expected verdict, no exception
+        escaped, and the state changed only as the verdict allows.
     """
     started = perf_counter()
     report = FuzzReport()
@@ -102,10 +103,10 @@ def fuzz_transactions(count: int, seed: int, progress: Progress | None = None) -
     while report.sent < count and not report.violations:
         run = _Run(seed, ledgers, report, verdicts, mutations)
         with TemporaryDirectory() as folder:
-            place = Path(folder) / "ledger"
+            ledger = Path(folder) / "ledger"
             try:
-                root = asyncio.run(run.campaign(count, place, progress))
-                report.violations += _left_behind(place, root)
+                root = asyncio.run(run.campaign(count, ledger, progress))
+                report.violations += _check_ledger(ledger, root)
             except Exception as error:  # noqa: BLE001 - that nothing escapes is being tested
                 text = f"seed {seed}, mutant {report.sent}: run ended by {error!r}"
                 report.violations.append(text)
@@ -117,11 +118,11 @@ def fuzz_transactions(count: int, seed: int, progress: Progress | None = None) -
     return report
 
 
-def _left_behind(folder: Path, root: bytes) -> list[str]:
-    """Return what is wrong with a ledger after its run: it must audit, and open where it was."""
-    found = [f"audit: {text}" for text in audit_ledger(folder).violations]
+def _check_ledger(folder: Path, root: bytes) -> list[str]:
+    """Return the violations of a finished ledger, which must audit and reopen at the same root."""
+    violations = [f"audit: {text}" for text in audit_ledger(folder).violations]
 
-    async def reopened() -> bytes:
+    async def reopen() -> bytes:
         engine = await EmbeddedEngine.start(LedgerStore.open(folder))
         try:
             return engine.application.state_map.root
@@ -129,15 +130,15 @@ def _left_behind(folder: Path, root: bytes) -> list[str]:
             await engine.close()
 
     try:
-        if asyncio.run(reopened()) != root:
-            found.append("opened again, the ledger has another market root")
+        if asyncio.run(reopen()) != root:
+            violations.append("opened again, the ledger has another market root")
     except GridpactError as error:
-        found.append(f"the ledger cannot be opened again: {error}")
-    return found
+        violations.append(f"the ledger cannot be opened again: {error}")
+    return violations
 
 
 class _Run:
-    """One ledger, and a second application that executes the same in blocks of one."""
+    """A ledger, and a mirror application that executes each transaction in its own block."""
 
     def __init__(
         self,
@@ -163,19 +164,23 @@ class _Run:
         self._next_slot = SLOTS
 
     async def campaign(self, count: int, folder: Path, progress: Progress | None) -> bytes:
-        """Send batches until there are enough, or the ledger has had its share.
+        """Send batches until `count` mutants are sent or this ledger has had `BATCHES` batches.
 
         Returns:
             The market root at the end.
         """
-        # A header time at the end of time, so that no phase is early and waits for ever.
+        # The maximum header time ensures that no phase transaction is deferred as too early.
         self._engine = await EmbeddedEngine.create(folder, self._genesis, lambda: INT64_MAX)
         try:
-            for batch in self._beginning():
-                invariant(await self._honest(batch), "a transaction of the beginning is refused")
-            of = self._engine.application
-            self._mirror = Application(of.genesis, of.engine, of.verify_signature)
-            self._mirror.restore(of.state.entries.items(), of.height, of.last_hash)
+            for batch in self._setup_batches():
+                invariant(await self._send_valid(batch), "a setup transaction was rejected")
+            application = self._engine.application
+            self._mirror = Application(
+                application.genesis, application.engine, application.verify_signature
+            )
+            self._mirror.restore(
+                application.state.entries.items(), application.height, application.last_hash
+            )
             for _ in range(BATCHES):
                 await self._batch()
                 if progress is not None:
@@ -183,17 +188,19 @@ class _Run:
                 ended = self._report.sent >= count or bool(self._report.violations)
                 if ended or not await self._barrier():
                     break
-            return of.state_map.root
+            return application.state_map.root
         finally:
             await self._engine.close()
 
     # Honest transactions
 
-    def _beginning(self) -> Iterator[list[Signed]]:
-        """Bring a new ledger to where its slots are in all phases."""
+    def _setup_batches(self) -> Iterator[list[Signed]]:
+        """Yield batches that leave a new ledger with a slot in every phase."""
         load = self._load
         yield load.registrations() + self._tariffs(0, SLOTS)
-        yield [load.move(Phase.OPEN, 0, SLOTS, market=each.market) for each in load.genesis.markets]
+        yield [
+            load.move(Phase.OPEN, 0, SLOTS, market=market.market) for market in load.genesis.markets
+        ]
         yield load.orders(60)
         for fewer, phase in enumerate(OPEN_PHASES[1:], 1):
             if phase == Phase.METERED:
@@ -201,7 +208,7 @@ class _Run:
             yield [load.move(phase, 0, SLOTS - fewer)]
             if phase == Phase.CLOSED:
                 yield [load.move(phase, 0, market=SEALED_MARKET)]
-        # Last, since what is latest is drawn again: into slots that are still open.
+        # Orders for open slots come last, because the most recent values are drawn again.
         yield load.orders(20) + load.cancels(3) + load.withdrawals(2)
 
     def _tariffs(self, first: int, slots: int) -> list[Signed]:
@@ -209,20 +216,20 @@ class _Run:
             self._load.sign(
                 PRICE_AUTHORITY,
                 Kind.TARIFF,
-                SetTariff(each.market, start_of(first), slots, TARIFF, 0),
+                SetTariff(market.market, start_of(first), slots, TARIFF, 0),
             )
-            for each in self._load.genesis.markets
+            for market in self._load.genesis.markets
         ]
 
-    async def _honest(self, batch: Sequence[Signed]) -> bool:
-        """Send transactions that are in order, and learn from them; False when one is refused."""
-        told = await send(self._engine, batch)
+    async def _send_valid(self, batch: Sequence[Signed]) -> bool:
+        """Send valid transactions and learn from them; return False if any is rejected."""
+        verdicts = await send(self._engine, batch)
         for signed in batch:
             self._memory.learn(*signed)
-        return set(told) == {Verdict.ACCEPTED}
+        return set(verdicts) == {Verdict.ACCEPTED}
 
     def _resume(self) -> dict[str, Role]:
-        """Count on from the ledger's phase and nonces; return the roles of all who can sign."""
+        """Resume the ledger's phase and nonces, and return the roles of all signing parties."""
         self._load.phase = self._engine.application.phase
         parties = {}
         for key, entry in self._engine.application.state.entries.items():
@@ -234,11 +241,11 @@ class _Run:
         return parties
 
     async def _barrier(self) -> bool:
-        """Open one more slot, so that all that waits takes effect; False when that is refused."""
+        """Open another slot to apply all deferred transactions; return False on rejection."""
         self._resume()
         slot, self._next_slot = self._next_slot, self._next_slot + 1
         batch = [*self._tariffs(slot, 1), self._load.move(Phase.OPEN, slot)]
-        accepted = await self._honest(batch)
+        accepted = await self._send_valid(batch)
         for envelope, sealed in batch:
             self._execute(Mutant("honest", envelope, sealed))
         return accepted
@@ -246,17 +253,20 @@ class _Run:
     # Mutants
 
     async def _batch(self) -> None:
-        """Send mutants both ways and compare."""
+        """Send a batch of mutants along both paths and compare the results."""
         parties = self._resume()
         self._draws += 1 << 8
-        drawn = self._memory.drawn(parties, self._load.phase + 1, self._draws)
-        # Bytes that wait already are refused for that, so each comes once.
+        drawn = self._memory.draw(parties, self._load.phase + 1, self._draws)
+        # A duplicate of a pending transaction is rejected as such, so send each only once.
         mutants: dict[bytes, Mutant] = {}
-        for written in drawn:
-            name = f"strange: {Kind(written.kind).name}"
-            strange = Mutant(name, *self._forge.good(written), WELL_FORMED)
-            for one in (strange, *(self._forge.mutant(written) for _ in range(BROKEN_EACH))):
-                mutants.setdefault(one.envelope, one)
+        for unsigned in drawn:
+            name = f"strange: {Kind(unsigned.kind).name}"
+            strange = Mutant(name, *self._forge.good(unsigned), WELL_FORMED)
+            for variant in (
+                strange,
+                *(self._forge.mutant(unsigned) for _ in range(MUTANTS_PER_TRANSACTION)),
+            ):
+                mutants.setdefault(variant.envelope, variant)
         first = self._report.sent + 1
         for mutant in mutants.values():
             self._report.sent += 1
@@ -267,43 +277,45 @@ class _Run:
             try:
                 self._execute(mutant)
             except Exception as error:  # noqa: BLE001 - see fuzz_transactions
-                self._wrong(mutant, f"a block with it raised {error!r}")
+                self._report_violation(mutant, f"a block with it raised {error!r}")
         if self._mirror.state_map.root != self._engine.application.state_map.root:
-            text = f"mutants {first} to {self._report.sent} lead to another state one by one"
+            text = (
+                f"mutants {first} to {self._report.sent} give a different state in separate blocks"
+            )
             self._report.violations.append(f"seed {self._seed}: {text}")
 
-    def _wrong(self, mutant: Mutant, text: str) -> None:
+    def _report_violation(self, mutant: Mutant, text: str) -> None:
         where = f"seed {self._seed}, mutant {mutant.number} ({mutant.mutation})"
         self._report.violations.append(f"{where}: {text}")
 
     async def _submit(self, mutants: list[Mutant]) -> None:
-        """Send all to the engine, wait for all, and note what each was told."""
-        waiting = []
-        for one in mutants:
+        """Submit all mutants to the engine, then record and check their verdicts."""
+        pending = []
+        for mutant in mutants:
             try:
-                verdict = await self._engine.submit(one.envelope, one.sealed)
+                verdict = await self._engine.submit(mutant.envelope, mutant.sealed)
             except Exception as error:  # noqa: BLE001 - see fuzz_transactions
-                self._wrong(one, f"submit raised {error!r}")
+                self._report_violation(mutant, f"submit raised {error!r}")
                 continue
             if verdict == Verdict.ACCEPTED:
-                waiting.append(one)
+                pending.append(mutant)
             else:
-                one.verdict = verdict
-        outcomes = await self._engine.receipts([sha256(one.envelope) for one in waiting])
-        for one, outcome in zip(waiting, outcomes, strict=True):
-            one.verdict = Verdict(outcome.verdict)
-            one.in_block = isinstance(outcome, Receipt)
-            if one.verdict == Verdict.ACCEPTED:
-                self._memory.learn(one.envelope, one.sealed)
-        for one in mutants:
-            if one.verdict is not None:
-                self._verdicts[one.verdict.name] += 1
-                if one.verdict not in one.expected:
-                    names = " or ".join(sorted(verdict.name for verdict in one.expected))
-                    self._wrong(one, f"told {one.verdict.name}, not {names}")
+                mutant.verdict = verdict
+        outcomes = await self._engine.receipts([sha256(mutant.envelope) for mutant in pending])
+        for mutant, outcome in zip(pending, outcomes, strict=True):
+            mutant.verdict = Verdict(outcome.verdict)
+            mutant.in_block = isinstance(outcome, Receipt)
+            if mutant.verdict == Verdict.ACCEPTED:
+                self._memory.learn(mutant.envelope, mutant.sealed)
+        for mutant in mutants:
+            if mutant.verdict is not None:
+                self._verdicts[mutant.verdict.name] += 1
+                if mutant.verdict not in mutant.expected:
+                    names = " or ".join(sorted(verdict.name for verdict in mutant.expected))
+                    self._report_violation(mutant, f"got {mutant.verdict.name}, not {names}")
 
     def _execute(self, mutant: Mutant) -> None:
-        """Execute a mutant as a decided block of its own, and compare verdict and state."""
+        """Execute a mutant in a committed block of its own, and check its verdict and the state."""
         application = self._mirror
         candidate = self._candidate(mutant)
         if isinstance(candidate, Candidate) and mutant.verdict in HELD_BACK and not mutant.in_block:
@@ -315,9 +327,13 @@ class _Run:
         result = application.finalize_block(proposal, [candidate])
         verdict = Verdict(result.receipts[0].verdict)
         if mutant.verdict is not None and (mutant.verdict, verdict) not in SAME:
-            self._wrong(mutant, f"told {mutant.verdict.name} alone and {verdict.name} in a block")
+            self._report_violation(
+                mutant, f"got {mutant.verdict.name} alone and {verdict.name} in a block"
+            )
         if honest == (verdict in ENVELOPE_VERDICTS | {Verdict.EXPIRED}):
-            self._wrong(mutant, f"process_proposal says {honest}, the receipt {verdict.name}")
+            self._report_violation(
+                mutant, f"process_proposal says {honest}, the receipt {verdict.name}"
+            )
         if verdict != Verdict.ACCEPTED:
             expected = dict(before)
             if uses_nonce(verdict) and isinstance(candidate, Candidate):
@@ -328,25 +344,31 @@ class _Run:
                 changed = {
                     key for key in {*state, *expected} if state.get(key) != expected.get(key)
                 }
-                self._wrong(mutant, f"{verdict.name}, but it changed {', '.join(sorted(changed))}")
+                self._report_violation(
+                    mutant, f"{verdict.name}, but it changed {', '.join(sorted(changed))}"
+                )
         if verdict == Verdict.EXPIRED and not mutant.in_block:
-            # Only a faulty proposer has its nonce used, so the engine's state is as before.
+            # Only a faulty proposer consumes this nonce, so undo it to match the engine's state.
             for key in result.changes:
                 application.state.put(key, before[key])
         else:
             application.commit(result)
 
     def _candidate(self, mutant: Mutant) -> Candidate | Unreadable:
-        """Read a mutant as a host reads it from a decided block, signature checked."""
-        found = Checked(lambda: self._mirror).candidate(mutant.envelope, mutant.sealed)
-        if isinstance(found, Unreadable):
-            return found
-        verdict = judge_payload(found.transaction, mutant.sealed, self._mirror.rules)
-        return found if verdict == Verdict.ACCEPTED else Unreadable(found.transaction.id, verdict)
+        """Decode a mutant and check its signature, as a host does for a committed block."""
+        candidate = Checked(lambda: self._mirror).candidate(mutant.envelope, mutant.sealed)
+        if isinstance(candidate, Unreadable):
+            return candidate
+        verdict = judge_payload(candidate.transaction, mutant.sealed, self._mirror.rules)
+        return (
+            candidate
+            if verdict == Verdict.ACCEPTED
+            else Unreadable(candidate.transaction.id, verdict)
+        )
 
 
 def _use_nonce(entries: dict[str, Entry], sender: str, phase: int) -> None:
-    """Change what a refusal by the rules may change."""
+    """Increment the sender's nonce, the only change that a rejection by the rules may make."""
     key = party_key(sender)
     entry = entries[key]
     if isinstance(entry.value, Party):

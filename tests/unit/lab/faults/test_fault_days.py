@@ -1,4 +1,4 @@
-"""Days that end while faults strike: each step is accepted, and each day changes the weights."""
+"""The day client's transactions are accepted, and each day changes the voting weights."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A relay between two sockets on this machine, good and bad."""
+"""A relay between two local sockets, with and without injected faults."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from gridpact.lab.faults.proxy import HELD_BYTES_MAX, LinkState, Relay
 
 HOST = "127.0.0.1"
 LARGE = bytes(range(256)) * 16 * 1024
-"""More than sockets hold, and more than a relay does."""
+"""A payload that exceeds the socket buffers and the relay's buffer."""
 
 
 class Rig:
-    """A server that sends back what it gets, and a relay to it."""
+    """An echo server and a relay to it."""
 
     def __init__(self) -> None:
         self.port = 0
         self.accepted = 0
         self.heard = b""
         self.over = asyncio.Event()
-        """The server has seen the end of a connection."""
+        """Set when the server has seen a connection close."""
         self._server: asyncio.Server | None = None
         self._writers: list[asyncio.StreamWriter] = []
 
@@ -43,7 +43,7 @@ class Rig:
         await asyncio.gather(*waiting, return_exceptions=True)
 
     def leave(self) -> None:
-        """The server is not there any more."""
+        """Stop the server from accepting connections."""
         if self._server is not None:
             self._server.close()
 
@@ -70,129 +70,129 @@ class Rig:
         return reader, writer
 
     async def holds(self, size: int) -> None:
-        """Wait until so much has come in."""
+        """Wait until the relay has buffered `size` bytes."""
         while self.relay.held_bytes < size:  # noqa: ASYNC110 - it tells nobody
             await asyncio.sleep(0)
 
 
 @asynccontextmanager
 async def rig() -> AsyncIterator[Rig]:
-    made = Rig()
-    await made.start()
+    link = Rig()
+    await link.start()
     try:
         async with asyncio.timeout(30):
-            yield made
+            yield link
     finally:
-        await made.close()
+        await link.close()
 
 
 def run(test: Callable[[Rig], Awaitable[None]]) -> None:
     async def main() -> None:
-        async with rig() as made:
-            await test(made)
+        async with rig() as link:
+            await test(link)
 
     asyncio.run(main())
 
 
-async def ends(reader: asyncio.StreamReader) -> bytes:
-    """What still comes before the end, whatever kind of end it is."""
-    found = b""
+async def read_to_end(reader: asyncio.StreamReader) -> bytes:
+    """Read all remaining data until the connection is closed or reset."""
+    received = b""
     try:
         while data := await reader.read(2**16):
-            found += data
+            received += data
     except ConnectionError:
         pass
-    return found
+    return received
 
 
 def test_a_good_link_carries_all_bytes_both_ways() -> None:
-    async def test(made: Rig) -> None:
-        reader, writer = await made.connect()
+    async def test(link: Rig) -> None:
+        reader, writer = await link.connect()
         writer.write(LARGE)
         assert await reader.readexactly(len(LARGE)) == LARGE
 
     run(test)
 
 
-def test_a_held_link_delivers_when_it_is_mended() -> None:
-    async def test(made: Rig) -> None:
-        reader, writer = await made.connect()
+def test_a_stalled_link_delivers_after_release() -> None:
+    async def test(link: Rig) -> None:
+        reader, writer = await link.connect()
         writer.write(b"one")
         assert await reader.readexactly(3) == b"one"
-        made.set(held=True)
+        link.set(held=True)
         writer.write(b"two")
-        await made.holds(3)
+        await link.holds(3)
         waits = asyncio.create_task(reader.readexactly(3))
-        assert made.relay.held_bytes == 3
+        assert link.relay.held_bytes == 3
         assert not waits.done()
-        made.set()
+        link.set()
         assert await waits == b"two"
 
     run(test)
 
 
-def test_a_held_link_takes_no_more_than_it_may() -> None:
-    async def test(made: Rig) -> None:
-        made.set(held=True)
-        reader, writer = await made.connect()
+def test_a_stalled_link_has_a_bounded_buffer() -> None:
+    async def test(link: Rig) -> None:
+        link.set(held=True)
+        reader, writer = await link.connect()
         writer.write(LARGE)
-        await made.holds(HELD_BYTES_MAX)
-        assert made.accepted == 0
-        assert made.relay.held_bytes < len(LARGE)
-        made.set()
+        await link.holds(HELD_BYTES_MAX)
+        assert link.accepted == 0
+        assert link.relay.held_bytes < len(LARGE)
+        link.set()
         assert await reader.readexactly(len(LARGE)) == LARGE
 
     run(test)
 
 
 def test_a_cut_link_ends_connections_and_takes_no_new_ones() -> None:
-    async def test(made: Rig) -> None:
-        reader, writer = await made.connect()
+    async def test(link: Rig) -> None:
+        reader, writer = await link.connect()
         writer.write(b"one")
         await reader.readexactly(3)
-        made.set(cut=True)
-        assert await ends(reader) == b""
-        reader, writer = await made.connect()
-        assert await ends(reader) == b""
-        assert made.accepted == 1
-        made.set()
-        reader, writer = await made.connect()
+        link.set(cut=True)
+        assert await read_to_end(reader) == b""
+        reader, writer = await link.connect()
+        assert await read_to_end(reader) == b""
+        assert link.accepted == 1
+        link.set()
+        reader, writer = await link.connect()
         writer.write(b"two")
         assert await reader.readexactly(3) == b"two"
 
     run(test)
 
 
-def test_a_link_that_is_cut_while_it_is_held_loses_what_it_held() -> None:
-    async def test(made: Rig) -> None:
-        made.set(held=True)
-        reader, writer = await made.connect()
+def test_cutting_a_stalled_link_drops_its_buffer() -> None:
+    async def test(link: Rig) -> None:
+        link.set(held=True)
+        reader, writer = await link.connect()
         writer.write(b"lost")
-        await made.holds(4)
-        made.set(cut=True)
-        assert await ends(reader) == b""
-        made.set()
-        assert made.relay.held_bytes == 0
-        assert made.accepted == 0
+        await link.holds(4)
+        link.set(cut=True)
+        assert await read_to_end(reader) == b""
+        link.set()
+        assert link.relay.held_bytes == 0
+        assert link.accepted == 0
 
     run(test)
 
 
-def test_resets_come_by_chance() -> None:
-    async def test(made: Rig) -> None:
-        made.set(reset_chance=1.0)
-        reader, writer = await made.connect()
+def test_random_resets_close_the_connection() -> None:
+    async def test(link: Rig) -> None:
+        link.set(reset_chance=1.0)
+        reader, writer = await link.connect()
         writer.write(b"never")
-        assert await ends(reader) == b""
+        assert await read_to_end(reader) == b""
 
     run(test)
 
 
 @pytest.mark.parametrize("state", [{"delay_ms": 5, "jitter_ms": 20}, {"bytes_per_s": 2**20}])
 def test_a_slow_link_keeps_the_order(state: dict[str, float]) -> None:
-    async def test(made: Rig) -> None:
-        made.set(**state)
-        reader, writer = await made.connect()
+    async def test(link: Rig) -> None:
+        link.set(**state)
+        reader, writer = await link.connect()
         pieces = [bytes([number]) * 100 for number in range(50)]
         for piece in pieces:
             writer.write(piece)
@@ -202,24 +202,24 @@ def test_a_slow_link_keeps_the_order(state: dict[str, float]) -> None:
     run(test)
 
 
-def test_nobody_there_ends_the_connection() -> None:
-    async def test(made: Rig) -> None:
-        made.leave()
-        reader, _ = await made.connect()
-        assert await ends(reader) == b""
+def test_an_unreachable_target_closes_the_connection() -> None:
+    async def test(link: Rig) -> None:
+        link.leave()
+        reader, _ = await link.connect()
+        assert await read_to_end(reader) == b""
 
     run(test)
 
 
-def test_what_was_sent_before_the_end_arrives() -> None:
-    async def test(made: Rig) -> None:
-        made.set(held=True)
-        _, writer = await made.connect()
+def test_data_sent_before_closing_is_delivered() -> None:
+    async def test(link: Rig) -> None:
+        link.set(held=True)
+        _, writer = await link.connect()
         writer.write(b"last words")
         writer.write_eof()
-        await made.holds(10)
-        made.set()
-        await made.over.wait()
-        assert made.heard == b"last words"
+        await link.holds(10)
+        link.set()
+        await link.over.wait()
+        assert link.heard == b"last words"
 
     run(test)

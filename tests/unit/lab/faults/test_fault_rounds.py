@@ -1,4 +1,4 @@
-"""Which faults come, and clocks that can be set."""
+"""The order in which faults are drawn, and adjustable clocks."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import pytest
 
 from gridpact.lab.faults.clock import clock_of, set_clock
 from gridpact.lab.faults.fault_types import FAULTS
-from gridpact.lab.faults.rounds import drawn
+from gridpact.lab.faults.rounds import draw_fault
 
 
-def test_all_faults_come_before_one_comes_again() -> None:
-    names = [drawn(FAULTS, 1, number).name for number in range(3 * len(FAULTS))]
+def test_all_faults_occur_before_any_repeats() -> None:
+    names = [draw_fault(FAULTS, 1, number).name for number in range(3 * len(FAULTS))]
     for turn in range(3):
         part = names[turn * len(FAULTS) : (turn + 1) * len(FAULTS)]
         assert sorted(part) == sorted(fault.name for fault in FAULTS)
@@ -20,8 +20,12 @@ def test_all_faults_come_before_one_comes_again() -> None:
 
 
 def test_a_round_repeats_by_seed_and_number() -> None:
-    assert [drawn(FAULTS, 7, n) for n in range(50)] == [drawn(FAULTS, 7, n) for n in range(50)]
-    assert [drawn(FAULTS, 7, n) for n in range(50)] != [drawn(FAULTS, 8, n) for n in range(50)]
+    assert [draw_fault(FAULTS, 7, n) for n in range(50)] == [
+        draw_fault(FAULTS, 7, n) for n in range(50)
+    ]
+    assert [draw_fault(FAULTS, 7, n) for n in range(50)] != [
+        draw_fault(FAULTS, 8, n) for n in range(50)
+    ]
 
 
 def test_names_are_unique() -> None:
@@ -36,6 +40,6 @@ def test_a_clock_jumps(tmp_path: Path) -> None:
     assert now() == 800.5
 
 
-def test_a_clock_that_nobody_set_is_an_error(tmp_path: Path) -> None:
+def test_a_missing_clock_file_is_an_error(tmp_path: Path) -> None:
     with pytest.raises(FileNotFoundError):
         clock_of(tmp_path, lambda: 0.0)()

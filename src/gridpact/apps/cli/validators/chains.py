@@ -54,9 +54,9 @@ def chains_of(
     Raises:
         InputError: the folder holds another number of them, or something else.
     """
-    from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, found_communities, make_communities
+    from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, find_communities, make_communities
 
-    there = found_communities(out)
+    there = find_communities(out)
     count = chains or (len(there.slaves) if there is not None else 0)
     if not 1 <= count <= CHAINS_MAX:
         raise InputError([Problem("--chains", f"{count} is not in 1..{CHAINS_MAX}")])

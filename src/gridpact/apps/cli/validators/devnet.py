@@ -75,7 +75,7 @@ def devnet(
 
     Example: `gridpact devnet --validators 4 --engine weighted-raft`
     """
-    from gridpact.lab.load import found_network, load_network
+    from gridpact.lab.load import find_network, load_network
 
     typed = _given(context)
     if chains or (out / "master").is_dir():
@@ -90,7 +90,7 @@ def devnet(
         run_chains(communities, seconds, scenario, quiet=as_json)
         return
     # Refuses a folder of anything else, so that --replace never deletes one.
-    there = found_network(out) if out.exists() and any(out.iterdir()) else None
+    there = find_network(out) if out.exists() and any(out.iterdir()) else None
     network = None if replace else there
     problems = _wrong_options(engine, validators, seconds)
     if trade is not None:

@@ -55,9 +55,9 @@ def load(
 
     Example: `gridpact load out/devnet --orders 50000`
     """
-    from gridpact.lab.load import found_network, put_load, workload_of
+    from gridpact.lab.load import find_network, put_load, workload_of
 
-    found = found_network(network)
+    found = find_network(network)
 
     async def run() -> dict[str, object]:
         from gridpact.node.rpc import RemoteEngine
