@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import runpy
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -265,3 +266,39 @@ def test_the_index_of_decision_records_is_complete():
     index = (folder / "README.md").read_text(encoding="utf-8")
     listed = set(re.findall(r"\]\((\d{3}-[\w-]+\.md)\)", index))
     assert listed == {path.name for path in folder.glob("*.md")} - {"README.md"}
+
+
+def list_architecture_paths():
+    """Yield the possible locations of each path that docs/architecture.md and its diagrams name."""
+    source = ROOT / "src" / "gridpact"
+    page = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
+    for section in re.split(r"^#+ ", page, flags=re.MULTILINE):
+        package = re.match(r"`(\w+)/`", section)
+        bases = [ROOT, source, *([source / package[1]] if package else [])]
+        for path in re.findall(r"`([^`]*/[^`]*|\w+\.py)`", section):
+            yield [base / path for base in bases]
+    for picture in re.findall(r"\]\((pictures/[\w-]+\.svg)\)", page):
+        svg = (ROOT / "docs" / picture).read_text(encoding="utf-8")
+        for path in re.findall(r'class="file"[^>]*>([^<]+)<', svg):
+            yield [source / path]
+
+
+def test_every_path_on_the_architecture_page_exists():
+    paths = list(list_architecture_paths())
+    assert [ROOT / "src/gridpact/markets/auction/matching.py"] in paths
+    assert [options[-1] for options in paths if not any(map(Path.exists, options))] == []
+
+
+def test_the_diagrams_are_up_to_date():
+    diagrams = runpy.run_path(str(ROOT / "tools" / "draw_diagrams.py"))["draw_diagrams"]()
+    files = (ROOT / "docs" / "pictures").glob("*.svg")
+    stored = {path.name: path.read_text(encoding="utf-8") for path in files}
+    assert stored == diagrams, "Run `python tools/draw_diagrams.py` or `make pictures`."
+
+
+def test_the_make_targets_of_the_readme_exist():
+    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    documented = set(re.findall(r"(?m)(?:^|`)make ([a-z-]+)", text))
+    targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
+    assert "test" in documented
+    assert documented <= set(targets)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.support.tutorials import follow, runner, shell
+from tests.support.tutorials import BLOCK, DOCS, follow, runner, shell
 
 
 @pytest.mark.usefixtures("quick_keys")
@@ -27,7 +27,16 @@ def test_first_steps_of_a_researcher(tmp_path: Path) -> None:
 
 
 @pytest.mark.studies
-def test_what_the_readme_shows_of_the_demonstration(tmp_path: Path) -> None:
+def test_the_demo_day_prints_the_documented_figures(tmp_path):
+    page = (DOCS / "start-demo.md").read_text(encoding="utf-8")
+    [excerpt] = [text for kind, _, text in BLOCK.findall(page) if kind == "text"]
     with shell(tmp_path) as run:
-        run("gridpact run --out out/demo")
+        output = " ".join(run("gridpact run --out out/demo").split())
+        assert [line for line in excerpt.splitlines() if " ".join(line.split()) not in output] == []
+        follow("start-demo.md", tmp_path, run)
+
+
+@pytest.mark.studies
+def test_the_commands_of_the_readme(tmp_path):
+    with shell(tmp_path) as run:
         follow("../README.md", tmp_path, run)

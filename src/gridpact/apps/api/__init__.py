@@ -1,6 +1,6 @@
 """gridpact from Python: whole runs as data frames, one clearing on arrays, proofs and audits.
 
-`import gridpact` offers the same names and loads this room when the first of them is used.
+`import gridpact` offers the same names and loads this package when the first of them is used.
 """
 
 from gridpact.apps.api.clearing import Clearing, clear_auction

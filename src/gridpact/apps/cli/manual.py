@@ -67,6 +67,6 @@ def _write_site(pages: Mapping[str, Path], folder: Path) -> None:
         message = f"{folder} has other files than this manual; name another folder"
         raise InputError([Problem("--site", message)])
     with written_aside(folder) as aside:
-        for name, text in files.items():
-            (aside / name).write_text(text, encoding="utf-8")
+        for name, content in files.items():
+            (aside / name).write_bytes(content)
     typer.echo(f"open {folder / 'index.html'}")

@@ -25,7 +25,7 @@ _CONTENTS_FROM = 3
 """Headings from which on a page begins with a list of them."""
 
 
-def site_of(sources: Mapping[str, Path]) -> dict[str, str]:
+def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
     """Write the whole site.
 
     Args:
@@ -34,20 +34,22 @@ def site_of(sources: Mapping[str, Path]) -> dict[str, str]:
         Content by file name, all in one folder.
     """
     names = {source: _file_name(source) for source in sources}
-    texts = {source: read_text(path) for source, path in sources.items()}
-    pages = [
-        read_page(source, text, names) for source, text in texts.items() if source.endswith(".md")
-    ]
+    pages, pictures = [], {}
+    for source, path in sources.items():
+        if source.endswith(".md"):
+            pages.append(read_page(source, read_text(path), names))
+        else:
+            pictures[names[source]] = path.read_bytes()
     start = next(page for page in pages if page.name == _START)
     groups = [section for section in start.sections[1:] if section.links]
     assets = files(__package__)
-    return {
+    texts = {
         **{page.name: _page(page, groups) for page in pages},
-        **{names[source]: text for source, text in texts.items() if source.endswith(".svg")},
         "manual.css": css_variables() + (assets / "manual.css").read_text(encoding="utf-8"),
         "manual.js": (assets / "manual.js").read_text(encoding="utf-8"),
         "search-index.js": _search_index(pages),
     }
+    return {name: text.encode() for name, text in texts.items()} | pictures
 
 
 def _file_name(source: str) -> str:
@@ -57,7 +59,7 @@ def _file_name(source: str) -> str:
     ('adr-readme.html', 'raft-protocol.html')
     """
     short = source.removeprefix("docs/").removeprefix("src/gridpact/consensus/")
-    return short.replace("/", "-").lower().replace(".md", ".html")
+    return short.removeprefix("pictures/").replace("/", "-").lower().replace(".md", ".html")
 
 
 def _page(page: Page, groups: Sequence[Section]) -> str:

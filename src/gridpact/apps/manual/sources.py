@@ -6,6 +6,7 @@ from pathlib import Path
 
 _PACKAGE = Path(__file__).parents[2]
 _SHIPPED = _PACKAGE / "manual"
+_SUFFIXES = {".md", ".png", ".svg"}
 
 
 def manual_pages() -> dict[str, Path]:
@@ -17,10 +18,10 @@ def manual_pages() -> dict[str, Path]:
     docs, readme = checkout / "docs", checkout / "README.md"
     if _SHIPPED.is_dir():
         docs, readme = _SHIPPED, _SHIPPED / "README.md"
-    found = [path for end in ("md", "svg") for path in sorted(docs.rglob(f"*.{end}"))]
+    files = sorted(path for path in docs.rglob("*") if path.suffix in _SUFFIXES)
     protocols = sorted((_PACKAGE / "consensus").rglob("PROTOCOL.md"))
     return {
         "README.md": readme,
-        **{f"docs/{path.relative_to(docs).as_posix()}": path for path in found if path != readme},
+        **{f"docs/{path.relative_to(docs).as_posix()}": path for path in files if path != readme},
         **{f"src/gridpact/{path.relative_to(_PACKAGE).as_posix()}": path for path in protocols},
     }

@@ -1,4 +1,4 @@
-"""The shared nouns: what every room may know about, and nothing that decides anything."""
+"""Data types that all packages share. They hold no rules."""
 
 from gridpact.core.model.allowances import (
     ALLOWANCE_AUTHORITY,

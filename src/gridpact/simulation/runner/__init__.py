@@ -1,4 +1,4 @@
-"""A run from top to bottom. `day.py` is the file to read first."""
+"""A run from top to bottom. `trader.py` is the file to read first."""
 
 from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.runner.run import run_scenario

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import runpy
 from html.parser import HTMLParser
 from pathlib import Path
 
@@ -37,13 +36,13 @@ class Found(HTMLParser):
 
 
 @pytest.fixture(scope="module")
-def site() -> dict[str, str]:
+def site() -> dict[str, bytes]:
     return site_of(manual_pages())
 
 
 @pytest.fixture(scope="module")
-def pages(site: dict[str, str]) -> dict[str, Found]:
-    return {name: Found(text) for name, text in site.items() if name.endswith(".html")}
+def pages(site: dict[str, bytes]) -> dict[str, Found]:
+    return {name: Found(data.decode()) for name, data in site.items() if name.endswith(".html")}
 
 
 def test_every_link_leads_somewhere(pages: dict[str, Found]) -> None:
@@ -59,11 +58,11 @@ def test_every_link_leads_somewhere(pages: dict[str, Found]) -> None:
     assert not dead, "\n".join(dead)
 
 
-def test_nothing_is_loaded_from_elsewhere(site: dict[str, str], pages: dict[str, Found]) -> None:
+def test_nothing_is_loaded_from_elsewhere(site: dict[str, bytes], pages: dict[str, Found]) -> None:
     loaded = {address for page in pages.values() for address in page.loads}
     assert {"manual.css", "manual.js"} <= loaded
     assert loaded - {"data:,"} <= set(site)
-    assert not re.search(r"https?://|@import", site["manual.css"] + site["manual.js"])
+    assert not re.search(rb"https?://|@import", site["manual.css"] + site["manual.js"])
 
 
 def test_markdown_becomes_text_anchors_and_links_of_the_site() -> None:
@@ -77,6 +76,6 @@ def test_markdown_becomes_text_anchors_and_links_of_the_site() -> None:
     assert "<kbd><span>a</span> <span>&lt;</span> <span>b</span></kbd>\n<samp>c</samp>" in page.html
 
 
-def test_the_picture_is_as_its_script_draws_it() -> None:
-    drawn = runpy.run_path(str(ROOT / "tools" / "draw_way.py"))
-    assert drawn["PICTURE"].read_text(encoding="utf-8") == drawn["picture"]()
+def test_the_screenshot_of_the_readme_is_copied_unchanged(site, pages):
+    [name] = [address for address in pages["readme.html"].loads if address.endswith(".png")]
+    assert site[name] == (ROOT / "docs" / "pictures" / "demo.png").read_bytes()

@@ -1,6 +1,6 @@
 """Clearing with floats: plans of least cost, the duals that prove it, and what is bargained.
 
-The only room that solves quadratic programmes. What leaves it for a ledger is rounded elsewhere
+The only package that solves quadratic programmes. What leaves it for a ledger is rounded elsewhere
 and checked exactly against its duals.
 """
 

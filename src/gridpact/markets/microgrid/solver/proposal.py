@@ -1,4 +1,4 @@
-"""From a solver's floats to a certificate that every replica accepts: the door of this room."""
+"""Convert a solver's floats to a certificate that every replica accepts."""
 
 from __future__ import annotations
 
