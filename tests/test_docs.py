@@ -273,7 +273,7 @@ def list_architecture_paths():
     source = ROOT / "src" / "gridpact"
     page = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
     for section in re.split(r"^#+ ", page, flags=re.MULTILINE):
-        package = re.match(r"`(\w+)/`", section)
+        package = re.match(r"(\w+)/\n", section)
         bases = [ROOT, source, *([source / package[1]] if package else [])]
         for path in re.findall(r"`([^`]*/[^`]*|\w+\.py)`", section):
             yield [base / path for base in bases]

@@ -19,7 +19,7 @@ PACKAGE = ROOT / "src" / "gridpact"
 PICTURES = ROOT / "docs" / "pictures"
 
 WIDTH, PADDING, LINE_HEIGHT, GAP = 400, 11, 20, 22
-CHARACTER_WIDTH = 7.4
+CHARACTER_WIDTH = 7.8
 """Average width of a character in the widest common system font, in pixels."""
 STYLE = """
 svg{background:var(--paper)}
@@ -152,7 +152,8 @@ def _read_packages() -> list[Box]:
     boxes = []
     for name in reversed(layers):
         module = ast.parse((PACKAGE / name / "__init__.py").read_text(encoding="utf-8"))
-        boxes.append(Box(name, (ast.get_docstring(module) or "").partition("\n")[0]))
+        summary = (ast.get_docstring(module) or "").partition("\n")[0]
+        boxes.append(Box(name, summary.replace("`", "")))
     return boxes
 
 

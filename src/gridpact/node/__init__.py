@@ -1,4 +1,4 @@
-"""Hosts: where the pure parts meet disks, processes and networks.
+"""Engines, storage, signing and networking: the programs that run the ledger.
 
 What is listed here loads when it is first used: a signer needs none of it, and starts sooner.
 """
