@@ -295,12 +295,7 @@ def test_every_module_is_used():
     entry_points = {script.partition(":")[0] for script in project["scripts"].values()}
     released = {f"gridpact.{path}" for path in MOVED.values() if path.startswith("compat.")}
     # These packages are used through released imports, or started with `python -m`.
-    packages = {
-        "gridpact.node.cometbft",
-        "gridpact.market",
-        "gridpact.market.solvers",
-        "gridpact.sim",
-    }
+    packages = {"gridpact.node.cometbft"}
     assert find_dead_modules(read_sources(), entry_points | released | packages) == []
 
 

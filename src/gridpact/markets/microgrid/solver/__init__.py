@@ -6,6 +6,7 @@ and checked exactly against its duals.
 
 from gridpact.markets.microgrid.solver.bargain import MicrogridClearing, clear_microgrids
 from gridpact.markets.microgrid.solver.model import Programme, programme_of
+from gridpact.markets.microgrid.solver.pairs import Pairs, PairSolution, solve_pairs
 from gridpact.markets.microgrid.solver.prices import pair_prices, proportional_flows
 from gridpact.markets.microgrid.solver.rolling_horizon import RollingDay, roll
 from gridpact.markets.microgrid.solver.solution import Solution, SolveError
@@ -13,6 +14,8 @@ from gridpact.markets.microgrid.solver.solve import solve_alone, solve_together
 
 __all__ = [
     "MicrogridClearing",
+    "PairSolution",
+    "Pairs",
     "Programme",
     "RollingDay",
     "Solution",
@@ -23,5 +26,6 @@ __all__ = [
     "proportional_flows",
     "roll",
     "solve_alone",
+    "solve_pairs",
     "solve_together",
 ]

@@ -1,0 +1,1 @@
+"""`gridpact.market` of version 0.1; the markets are now in `gridpact.markets`."""

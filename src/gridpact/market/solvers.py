@@ -1,1 +1,0 @@
-"""Clearing of microgrids under the name of version 0.1."""

@@ -1,1 +1,0 @@
-"""The simulator under the name of version 0.1; it lives in `gridpact.lab.simulator`."""

@@ -1,0 +1,85 @@
+"""Every Python name of every release still resolves and accepts the calls that it did.
+
+`<commit>/names.json` maps each name to its parameters, as (name, positional, required), and to the
+public members of a class.
+"""
+
+from __future__ import annotations
+
+import inspect
+import json
+import pkgutil
+from pathlib import Path
+
+import pytest
+
+RECORDS = sorted(Path(__file__).parent.glob("*/names.json"))
+
+
+def find_call_problems(target, released_parameters):
+    """List the changes of a signature that would break a call written for the release."""
+    signature = inspect.signature(target)
+    names = [name for name, _, _ in released_parameters]
+    positional = [name for name, is_positional, _ in released_parameters if is_positional]
+    required = [name for name, _, is_required in released_parameters if is_required]
+    current = signature.parameters
+    problems = [f"lost the parameter {name}" for name in names if name not in current]
+    variadic = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
+    named = [parameter for parameter in current.values() if parameter.kind not in variadic]
+    problems += [
+        f"now requires {parameter.name}"
+        for parameter in named
+        if parameter.default is parameter.empty and parameter.name not in required
+    ]
+    order = [parameter.name for parameter in named if parameter.kind != parameter.KEYWORD_ONLY]
+    if order[: len(positional)] != positional:
+        problems.append(f"takes {order} by position instead of {positional}")
+    return problems
+
+
+def has_member(cls, name):
+    """Look for a class attribute, a field or an attribute that a method assigns."""
+    bases = [base for base in cls.__mro__ if base.__module__.startswith("gridpact")]
+    return (
+        hasattr(cls, name)
+        or any(name in inspect.get_annotations(base) for base in cls.__mro__)
+        or any(f"self.{name} =" in inspect.getsource(base) for base in bases)
+    )
+
+
+def find_problems(name, record):
+    try:
+        target = pkgutil.resolve_name(name)
+    except (ImportError, AttributeError):
+        return ["does not resolve"]
+    members = record.get("members", ())
+    problems = [f"lost the member {member}" for member in members if not has_member(target, member)]
+    if record.get("parameters") is not None:
+        problems += find_call_problems(target, record["parameters"])
+    return problems
+
+
+def test_every_release_has_a_record():
+    assert {"6c60bda", "583b1d35"} <= {path.parent.name for path in RECORDS}
+
+
+@pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.parent.name)
+def test_released_names_accept_the_released_calls(path):
+    records = json.loads(path.read_text(encoding="utf-8"))
+    problems = {name: find_problems(name, record) for name, record in records.items()}
+    assert {name: texts for name, texts in problems.items() if texts} == {}
+
+
+@pytest.mark.parametrize(
+    ("name", "record", "problem"),
+    [
+        ("gridpact.no_such_module.name", {}, "does not resolve"),
+        ("gridpact.sim.no_such_name", {}, "does not resolve"),
+        ("gridpact.sim.Plan", {"members": ["colour"]}, "lost the member colour"),
+        ("gridpact.sim.plan_of", {"parameters": [["x", False, False]]}, "lost the parameter x"),
+        ("gridpact.sim.plan_of", {"parameters": [["seed", False, False]]}, "now requires seed"),
+        ("gridpact.sim.plan_of", {"parameters": [["seed", True, True]]}, "instead of ['seed']"),
+    ],
+)
+def test_the_checker_detects_each_kind_of_break(name, record, problem):
+    assert any(problem in text for text in find_problems(name, record))
