@@ -13,12 +13,13 @@ from pathlib import Path
 
 import pytest
 import structlog
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
-# The first call of compiled code takes seconds, so single examples have no deadline. A test run is
-# the same for everybody; `make explore` draws other examples each time.
-settings.register_profile("gridpact", deadline=None, derandomize=True)
-settings.register_profile("random", deadline=None)
+# Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
+# A test run is the same for everybody; `make explore` draws other examples each time.
+UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("gridpact", UNTIMED, derandomize=True)
+settings.register_profile("random", UNTIMED, derandomize=False)
 settings.load_profile("gridpact")
 
 pytest.register_assert_rewrite("tests.support")

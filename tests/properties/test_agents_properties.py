@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import astuple, replace
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from gridpact.core.model import Slot, SlotRow
@@ -35,7 +35,7 @@ LENGTH_S = 900
 START_S = 1_711_839_600  # 2024-03-31 00:00 in Berlin, the day of 23 hours
 EVEN = SlotRow(START_S, LENGTH_S)
 SOLVER = LinearSolver()
-SLOW = settings(max_examples=60, suppress_health_check=[HealthCheck.too_slow])
+SLOW = settings(max_examples=60)
 
 
 @st.composite

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from random import Random
 
 import pytest
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     RuleBasedStateMachine,
@@ -44,7 +44,6 @@ MEMBER = st.sampled_from(MEMBERS)
 QUICK = settings(
     max_examples=8,
     stateful_step_count=14,
-    suppress_health_check=[HealthCheck.too_slow],
     deadline=None,
 )
 Certificate = tuple[str, str, int, int]

@@ -480,7 +480,7 @@ PGM = json.loads((CASES / "power_grid_model" / "input.json").read_text())
     ids=["pandapower", "power-grid-model"],
 )
 @given(data=st.data())
-@settings(max_examples=150, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=150)
 def test_any_file_is_a_network_or_a_list_of_problems(
     file: dict[str, Any], load: Callable[[str, str], Network], data: st.DataObject
 ) -> None:
@@ -496,7 +496,10 @@ def test_any_file_is_a_network_or_a_list_of_problems(
 
 
 @given(data=st.data())
-@settings(max_examples=100, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=100,
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+)
 def test_any_folder_is_a_network_or_a_list_of_problems(
     data: st.DataObject, tmp_path_factory: pytest.TempPathFactory
 ) -> None:

@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, sync_playwright
+from tests.support.waiting import HANG_S, extend_deadlines
 
+from gridpact.apps.web.validator import health
 from gridpact.core.errors import InputError
+from gridpact.node import devnet
+from gridpact.node.client import submission
 from gridpact.node.cometbft import find_program
+
+HANG_MS = 1000 * HANG_S
 
 
 @pytest.fixture
@@ -32,6 +39,25 @@ def browser() -> Iterator[Browser]:
         pytest.skip("chromium is missing; install it")
     quiet = ["--disable-background-networking", "--disable-component-update", "--disable-sync"]
     with sync_playwright() as driver:
-        found = driver.chromium.launch(executable_path=program, args=quiet)
-        yield found
-        found.close()
+        chromium = driver.chromium.launch(executable_path=program, args=quiet, timeout=HANG_MS)
+        # Playwright has no timeout setting for a whole browser.
+        chromium.new_context = _with_hang_timeout(chromium.new_context)
+        chromium.new_page = _with_hang_timeout(chromium.new_page)
+        yield chromium
+        chromium.close()
+
+
+def _with_hang_timeout(create: Callable[..., Any]) -> Callable[..., Any]:
+    def create_patient(**options: Any) -> Any:
+        context_or_page = create(**options)
+        context_or_page.set_default_timeout(HANG_MS)
+        return context_or_page
+
+    return create_patient
+
+
+@pytest.fixture(autouse=True)
+def _generous_deadlines() -> Iterator[None]:
+    """Wait for validator processes however slow they are."""
+    with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S"), (health, "WAITS_S")):
+        yield

@@ -8,6 +8,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 from tests.unit.simulation.outsourcing.test_jobs import share_of
 
@@ -19,7 +20,6 @@ from gridpact.node.verification.anchoring import compare_anchors
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
-WAIT_S = 60.0
 PHYSICS = """
 [network]
 reference = "simbench:1-LV-rural2--0-sw"
@@ -50,7 +50,7 @@ async def trade(communities: Communities, above: dict[str, int]) -> dict[str, in
             await door.close()
         anchorers = await begin_anchoring(communities, engine)
         heights = await anchorers.anchor()
-        async with asyncio.timeout(WAIT_S):  # the next decision proves a block
+        async with asyncio.timeout(HANG_S):  # the next decision proves a block
             while any(height <= above[name] for name, height in heights.items()):
                 await asyncio.sleep(0.2)
                 heights = await anchorers.anchor()

@@ -21,6 +21,7 @@ from typing import Self
 import msgspec
 import pytest
 from tests.support.ledger_harness import LENGTH_S, SLOT, WAY, Bench, Signed, decided_by
+from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
 from gridpact.core.codec import decode, sha256
@@ -58,7 +59,6 @@ pytestmark = [
 TIMING = Timing(commit_ms=100, propose_ms=1000)
 SLOT_LENGTH_S = 4 * 3600
 """A day of six slots: each takes half a dozen blocks."""
-AGREE_WAITS_S = 60.0
 SILENCE_S = 3.0
 """Many times what a block takes."""
 
@@ -141,12 +141,12 @@ class Others:
         for process in self.processes.values():
             process.terminate()
         for process in self.processes.values():
-            assert process.wait(30) == 0
+            assert process.wait(HANG_S) == 0
 
 
 async def until_at(store: LedgerStore, home: Path) -> None:
     """Wait until another validator's ledger is as far as this one."""
-    async with asyncio.timeout(AGREE_WAITS_S):
+    async with asyncio.timeout(HANG_S):
         while height_of(home) < store.height():  # noqa: ASYNC110  (another process's file)
             await asyncio.sleep(0.1)
 
@@ -212,7 +212,7 @@ async def taken(validator: CometbftValidator, signed: Signed) -> asyncio.Task[li
 
 
 async def decided(*waiting: asyncio.Task[list[Outcome]]) -> None:
-    async with asyncio.timeout(AGREE_WAITS_S):
+    async with asyncio.timeout(HANG_S):
         for told in await asyncio.gather(*waiting):
             assert [receipt.verdict for receipt in told] == [Verdict.ACCEPTED]
 
@@ -254,7 +254,7 @@ def test_a_phase_that_waits_for_its_time_leaves_cometbft_at_rest(
             in_an_hour = int(time.time()) + 3600
             early = await taken(validator, bench.phase(Phase.OPEN, not_before_s=in_an_hour))
             await decided(await taken(validator, bench.tariff()))
-            async with asyncio.timeout(AGREE_WAITS_S):  # it counts the decided one for a moment
+            async with asyncio.timeout(HANG_S):  # it counts the decided one for a moment
                 while (await rpc.call("num_unconfirmed_txs"))["total"] != "0":  # noqa: ASYNC110
                     await asyncio.sleep(0.01)
             assert not early.done()
@@ -280,7 +280,7 @@ def test_a_cometbft_older_than_the_ledger_is_told_to_the_operator(
                 shutil.copytree(data, backup)
         shutil.rmtree(data)
         backup.rename(data)
-        async with alone(home) as validator, asyncio.timeout(AGREE_WAITS_S):
+        async with alone(home) as validator, asyncio.timeout(HANG_S):
             while "ended" not in validator.health().reason:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
             assert "is higher than core" in validator.health().reason

@@ -15,6 +15,7 @@ from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 from tests.support.ledger_harness import SLOT
 from tests.support.market_server import serving
+from tests.support.waiting import HANG_S
 
 from gridpact.apps.meter.home_assistant import ENTITIES
 from gridpact.apps.meter.registers import Limits
@@ -99,10 +100,10 @@ def test_home_assistant_finds_a_meter_and_its_surplus(broker, tmp_path):
     with Panel(broker) as panel, running(tmp_path) as process:
         panel.client.on_message = take
         panel.client.subscribe([("homeassistant/#", 1), ("gridpact/#", 1)])
-        assert complete.wait(60)
+        assert complete.wait(HANG_S)
         process.kill()
         process.wait()
-        assert gone.wait(60)  # the broker says so as soon as it notices
+        assert gone.wait(HANG_S)  # the broker says so as soon as it notices
     state = json.loads(received.pop("gridpact/meter"))
     assert received.pop("gridpact/meter/status") == "offline"
     assert state["import"] > 1000
@@ -131,7 +132,7 @@ def test_a_meter_killed_again_and_again_reports_each_slot_once(broker, tmp_path)
             said = process.stdout.readline()
             server.wait_for(len(server.readings()) + 1)
             process.send_signal(signal.SIGINT)
-            out, _ = process.communicate(timeout=20)
+            out, _ = process.communicate(timeout=HANG_S)
             assert process.returncode == 0, out
         readings = server.readings()
     assert said == "connected with Sonnfeld\n"

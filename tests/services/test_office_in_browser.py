@@ -37,7 +37,6 @@ def november(tmp_path: Path) -> Path:
 @pytest.fixture
 def phone(folder: Path, browser: Browser) -> Page:
     context = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844})
-    context.set_default_timeout(120_000)  # ms, as machines that test are busy
     yield context.new_page()
     context.close()
 

@@ -39,7 +39,6 @@ def scenario(tmp_path: Path):
 @pytest.fixture
 def phone(scenario, folder, browser: Browser) -> Page:
     context = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844})
-    context.set_default_timeout(120_000)  # ms, as machines that test are busy
     yield context.new_page()
     context.close()
 

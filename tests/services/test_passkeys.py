@@ -32,7 +32,6 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
     site = community_site(folder)
     invitation = site.accounts.invite("ada@example.org", Role.MEMBER, "m1", site.now_s())
     phone = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844}).new_page()
-    phone.set_default_timeout(120_000)  # ms, as machines that test are busy
     tools = phone.context.new_cdp_session(phone)
     tools.send("WebAuthn.enable")
     device = tools.send("WebAuthn.addVirtualAuthenticator", {"options": DEVICE})

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import Bench, decided_by
+from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import sha256
 from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -32,7 +33,6 @@ pytestmark = [
 ]
 
 TIMING = Timing(commit_ms=50, propose_ms=300)
-WAITS_S = 60.0
 SILENCE_S = 3.0
 """Many times what a block takes."""
 
@@ -60,7 +60,7 @@ class Chain:
     async def decide(self, validator: CometbftValidator, blocks: int) -> None:
         """Let so many blocks with a transaction be made."""
         for _ in range(blocks):
-            async with asyncio.timeout(WAITS_S):
+            async with asyncio.timeout(HANG_S):
                 (receipt,) = await (await self.begin(validator))
             assert isinstance(receipt, Receipt)
             assert receipt.verdict == Verdict.ACCEPTED
@@ -116,7 +116,7 @@ def test_without_its_signer_a_validator_ends(tmp_path: Path) -> None:
             signer = validator._signer
             assert signer is not None
             os.kill(signer.pid, signal.SIGKILL)
-            async with asyncio.timeout(WAITS_S):
+            async with asyncio.timeout(HANG_S):
                 with pytest.raises(SignerGoneError, match="the signer has ended"):
                     await validator.until_over()
         finally:

@@ -7,6 +7,7 @@ import json
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -36,7 +37,7 @@ async def trade(network: Devnet) -> str:
         workload = await workload_of(network, engine)
         orders = workload.orders(ORDERS)
         load = asyncio.create_task(put_load(engine, orders, clients=2, batch=100))
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(HANG_S):
             while True:
                 status = await network.status(next(iter(network.homes)))
                 if status is not None and status.leader and status.height >= KILL_AT:

@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import StoreError
@@ -182,7 +183,7 @@ def test_killed_worker_is_replaced_and_none_is_left(tmp_path: Path, workers: Wor
         for _ in range(100):
             await asyncio.sleep(0)
         workers.started[0].kill()
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(HANG_S):
             assert set(await waiting) == {Verdict.ACCEPTED}
             assert set(await send(engine, load.orders(10))) == {Verdict.ACCEPTED}
             await engine.close()
@@ -207,7 +208,7 @@ def test_closing_a_busy_engine_leaves_no_task_or_worker(tmp_path: Path, workers:
         for _ in range(100):
             await asyncio.sleep(0)
         workers.started[0].send_signal(signal.SIGCONT)
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(HANG_S):
             await engine.close()
             with pytest.raises(StoreError, match="stopped"):
                 await waiting

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, Bench, Signed
+from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import Phase, SlotReadings, Verdict
@@ -69,7 +70,7 @@ class MarketServer(ThreadingHTTPServer):
                 found[number] = (one.version, int(one.quality), one.import_wh, one.export_wh)
         return found
 
-    def wait_for(self, count: int, timeout_s: float = 60) -> None:
+    def wait_for(self, count: int, timeout_s: float = HANG_S) -> None:
         """Return when so many slots have a reading."""
         with self.changed:
             assert self.changed.wait_for(lambda: len(self.readings()) >= count, timeout_s)

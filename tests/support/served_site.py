@@ -9,6 +9,7 @@ from threading import Event, Thread
 from typing import Any
 
 import uvicorn
+from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.site import Site
@@ -33,7 +34,7 @@ class Served(uvicorn.Server):
 
     def call(self, work: Coroutine[Any, Any, Any]) -> Any:
         """Let the server's loop do something, and wait for it."""
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result(60)
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result(HANG_S)
 
 
 @contextmanager
@@ -42,7 +43,7 @@ def serving(site: Site) -> Iterator[Served]:
     server = Served(site)
     thread = Thread(target=server.run)
     thread.start()
-    assert server.begun.wait(60)
+    assert server.begun.wait(HANG_S)
     try:
         yield server
     finally:  # also when the test fails, or its process would never end

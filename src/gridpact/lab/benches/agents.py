@@ -22,6 +22,7 @@ from gridpact.simulation.agents import (
     LinearSolver,
     expected_prices,
     forecast_errors,
+    quotes,
     seasonal_path,
 )
 from gridpact.simulation.scenario import builtin_scenario, load_profiles, slot_prices
@@ -44,6 +45,14 @@ BATTERY = Battery(
 TRAINING_FIRST_DAY = date(2016, 12, 1)
 """Forecasts are measured on the days from here, learned from the eleven months before."""
 SEASON_DAYS = 7
+LIMITS = {
+    "self_consumption": ("day_s", 1.0),
+    "arbitrage": ("day_s", 1.0),
+    "optimised": ("plan_ms", 10.0),
+    "forecast": ("train_s", 20.0),
+    "quotes": ("day_s", 0.3),
+}
+"""For each case, a figure and its largest acceptable value at default sizes on an idle machine."""
 
 
 def bench_agents(
@@ -58,7 +67,8 @@ def bench_agents(
         per way of planning `plan_ms` (median of a home and day), `day_s` for plans and all slots
         of all homes; for the linear programme also `ours_s`, `baseline_s` and `ratio` of its plans
         against building each anew; under `forecast` `train_s` (with the first day), `day_s` and
-        the errors in Wh.
+        the errors in Wh; under `quotes` `day_s` for all members. Each case also has its entry of
+        `LIMITS` and `within_limit`.
     """
     scenario = builtin_scenario()
     past = load_profiles(scenario)
@@ -66,7 +76,22 @@ def bench_agents(
         planning.name.lower(): _day(planning, scenario, past, homes) for planning in Planning
     }
     figures["forecast"] = _forecast(scenario, history_days, forecast_days)
+    figures["quotes"] = _time_quotes(scenario, past)
+    for case, (name, limit) in LIMITS.items():
+        figures[case] |= {f"limit_{name}": limit, "within_limit": figures[case][name] <= limit}
     return figures
+
+
+def _time_quotes(scenario: Scenario, past: Profiles) -> dict[str, float | int]:
+    """Time the forecasts, prices and quotes of all members for one day."""
+    season_days = [member.agent.season_days for member in scenario.members]
+    slots, orders = len(past.slots), 0
+    started = perf_counter()
+    for index, slot in enumerate(past.slots):
+        net_wh = seasonal_path(past, slots, season_days, index, 1)[:, 0]
+        prices = slot_prices(scenario.tariff, scenario.time_zone, slot)
+        orders += len(quotes(scenario.members, net_wh, prices, slot, scenario.seed))
+    return {"members": len(scenario.members), "orders": orders, "day_s": perf_counter() - started}
 
 
 def _planners(planning: Planning, past: Profiles, homes: int) -> list[HomePlanner]:

@@ -11,6 +11,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from tests.support.waiting import HANG_S
 
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.service import Runner
@@ -31,7 +32,7 @@ def first(source, act=None, count=1):
 
     async def listen():
         found = []
-        async with asyncio.timeout(20):
+        async with asyncio.timeout(HANG_S):
             stream = source.readings(Broker())
             following = asyncio.ensure_future(anext(stream))
             if act is not None:
@@ -120,7 +121,7 @@ def test_messages_without_a_known_register_are_told_once(tmp_path):
     told = []
 
     async def listen():
-        async with asyncio.timeout(20):
+        async with asyncio.timeout(HANG_S):
             running = asyncio.ensure_future(Runner(read_meter(settings), told.append).run())
             while len(told) < 2:
                 await asyncio.sleep(0.01)

@@ -8,11 +8,14 @@ from pathlib import Path
 import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import KEY, TODAY, day_file, month, new_office, take, unlock
+from tests.support.waiting import extend_deadlines
 
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.app import make_app
+from gridpact.apps.web.community.office import progress
 from gridpact.apps.web.site import Site
 from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.validator import engine, health
 from gridpact.community.periods.close import close
 
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
@@ -61,3 +64,10 @@ def ada(visitor: TestClient) -> TestClient:
     """A member that takes energy."""
     assert sign_in(visitor, NAMES["m1"]).headers["location"] == "/me"
     return visitor
+
+
+@pytest.fixture(autouse=True)
+def _generous_deadlines() -> Iterator[None]:
+    """Let pages wait for jobs and validators however slow they are."""
+    with extend_deadlines((progress, "FIRST_S"), (engine, "PATIENCE_S"), (health, "WAITS_S")):
+        yield

@@ -9,6 +9,7 @@ from zipfile import ZipFile
 
 import pytest
 from tests.support.community_folder import KEY, new_office, unlock
+from tests.support.waiting import HANG_S
 from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.office_client import clicking
 
@@ -61,7 +62,7 @@ def test_a_replay_names_what_is_wrong(tmp_path):
     db.close()
     replays = Replays(office.folder)
     replays.begin(lambda: 5)
-    replays.wait(60)
+    replays.wait(HANG_S)
     assert replays.last is not None
     assert replays.last.ended_s == 5
     assert "transaction" in replays.last.violations[0]

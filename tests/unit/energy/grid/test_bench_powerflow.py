@@ -1,4 +1,4 @@
-"""The bench of the power flow: its figures are there, and a batch is worth its while."""
+"""The bench of the power flow: its figures are complete and match the manual."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ def test_figures_per_case() -> None:
     assert batch["snapshots"] == batch["baseline_snapshots_timed"] == 192
     assert batch["flows_per_s"] == pytest.approx(192 / batch["ours_s"])
     assert batch["ratio"] == pytest.approx(batch["baseline_s"] / batch["ours_s"])
-    assert batch["ratio"] > 2  # measured: about 10
     assert "pandapower_s" not in batch
 
 

@@ -201,7 +201,7 @@ def test_labels(text: str, label: str, expected: int) -> None:
 ZONES = ["Europe/Berlin", "Australia/Lord_Howe", "America/Sao_Paulo", "Asia/Kathmandu", "UTC"]
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(
     st.sampled_from(ZONES),
     st.sampled_from(list(IntervalLabel)),

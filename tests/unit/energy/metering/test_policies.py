@@ -277,7 +277,10 @@ def test_a_file_of_nothing_but_problems_is_not_read_to_its_end(
 # Everything at once
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=40)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=40,
+)
 @given(st.integers(0, 2**32), st.integers(0, 40))
 def test_mended_files_against_a_dumb_reader(tmp_path: Path, seed: int, faults: int) -> None:
     """Random gaps and absurd values after the first eight days; a dictionary does the rest."""

@@ -268,7 +268,10 @@ def test_ausgrid_needs_its_columns(tmp_path: Path) -> None:
     assert found.startswith("solar.csv:2: lacks the columns '23:30'; the second line of Ausgrid's")
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=40)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=40,
+)
 @given(
     st.sampled_from(["uci", "ausgrid"]),
     st.lists(st.tuples(st.floats(0, 1), st.integers(0, 80), st.text(max_size=4)), max_size=4),

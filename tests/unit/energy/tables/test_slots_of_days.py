@@ -136,7 +136,10 @@ def edges(profiles: Profiles) -> list[int]:
     return [first_s, *(first_s + np.cumsum(lengths)).tolist()]
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=60)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=60,
+)
 @given(st.data(), st.sampled_from([900, HOUR, 2 * HOUR, 4 * HOUR, 8 * HOUR, 24 * HOUR]))
 def test_slots_are_the_sums_of_their_rows(tmp_path: Path, data: st.DataObject, slot_s: int) -> None:
     zone = data.draw(st.sampled_from(sorted(set(CHANGES) - {"Pacific/Apia"})))
@@ -154,7 +157,10 @@ def test_slots_are_the_sums_of_their_rows(tmp_path: Path, data: st.DataObject, s
     assert (profiles.quality == Quality.MEASURED).all()
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=40)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=40,
+)
 @given(st.data(), st.sampled_from([HOUR, 4 * HOUR, 24 * HOUR]), st.sampled_from([0, 600, 1800]))
 def test_intervals_that_slots_cut_are_divided(
     tmp_path: Path, data: st.DataObject, slot_s: int, offset_s: int

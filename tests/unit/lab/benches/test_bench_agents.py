@@ -10,7 +10,7 @@ from gridpact.lab.benches.agents import bench_agents
 @pytest.mark.slow
 def test_figures_per_way_of_planning() -> None:
     figures = bench_agents(homes=4, history_days=21, forecast_days=2)
-    assert list(figures) == ["self_consumption", "arbitrage", "optimised", "forecast"]
+    assert list(figures) == ["self_consumption", "arbitrage", "optimised", "forecast", "quotes"]
     for planning in ("self_consumption", "arbitrage", "optimised"):
         assert figures[planning]["homes"] == 4
         assert figures[planning]["day_s"] > 0
@@ -19,3 +19,6 @@ def test_figures_per_way_of_planning() -> None:
     )
     assert figures["forecast"]["members"] == 99
     assert figures["forecast"]["skill"] > 0
+    quotes = figures["quotes"]
+    assert quotes["orders"] > 9_000
+    assert quotes["within_limit"] == (quotes["day_s"] <= quotes["limit_day_s"])

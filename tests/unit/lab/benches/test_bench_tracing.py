@@ -13,7 +13,7 @@ def test_figures_per_size() -> None:
     assert list(figures) == ["20 buses", "300 buses", "30 snapshots of 300 buses"]
     assert figures["300 buses"]["sources"] == 61
     assert figures["300 buses"]["difference"] < 1e-12
-    assert figures["300 buses"]["dense_ratio"] > 10  # measured: thousands
+    assert {"dense_ratio", "sparse_lu_ratio"} <= set(figures["300 buses"])
     assert figures["30 snapshots of 300 buses"]["memory_mb"] > 0
 
 

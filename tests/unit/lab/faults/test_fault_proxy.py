@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from random import Random
 
 import pytest
+from tests.support.waiting import HANG_S
 
 from gridpact.lab.faults.proxy import HELD_BYTES_MAX, LinkState, Relay
 
@@ -80,7 +81,7 @@ async def rig() -> AsyncIterator[Rig]:
     link = Rig()
     await link.start()
     try:
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(HANG_S):
             yield link
     finally:
         await link.close()

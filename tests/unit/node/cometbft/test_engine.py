@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import MARKET, OPERATOR, PRICES, SLOT, Bench, Signed
+from tests.support.waiting import HANG_S, run_on_idle_clock
 from tests.unit.node.cometbft.dialogue import Dialogue
 
 from gridpact.core.codec import sha256
@@ -21,8 +22,6 @@ from gridpact.node.cometbft import engine as engine_module
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.rpc import RpcError
-
-WAITS_S = 5.0
 
 
 class Node:
@@ -89,13 +88,13 @@ def run(tmp_path: Path) -> Callable[[Callable[[CometbftEngine, Node], Awaitable[
             node = Node(dialogue)
             engine = CometbftEngine(node.adapter, node, node, node.now)  # type: ignore[arg-type]
             try:
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(engine, node)
             finally:
                 await engine.close()
                 node.adapter.close()
 
-        asyncio.run(whole())
+        run_on_idle_clock(whole())
 
     return started
 

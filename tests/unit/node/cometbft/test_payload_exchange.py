@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Collection
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S, run_on_idle_clock
 from tests.unit.node.p2p.stations import Place, left, place, stranger
 
 from gridpact.core.codec import encode, sha256
@@ -24,8 +25,9 @@ from gridpact.node.p2p import Reason
 from gridpact.node.p2p.connection import GREETING, Hello, frame_on
 
 CHAIN = b"\x01" * 32
+FETCH_S = 0.4
+"""Timeout of a fetch on the idle clock. The request is repeated after each quarter of it."""
 ITEMS = [(b"one", b"payload of one"), (b"two", b"payload of two")]
-WAITS_S = 5.0
 HELLO = frame_on(GREETING, encode(Hello(LINK_VERSION, CHAIN, "x")))
 
 
@@ -68,13 +70,13 @@ def linked(tmp_path: Path) -> Callable[..., None]:
             try:
                 for name, link in zip(names, links, strict=True):
                     await link.mesh.start(here.listeners[name])
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(links, shelves, here)
             finally:
                 for link in links:
                     await link.mesh.close()
 
-    return lambda work, *shelves: asyncio.run(run(work, list(shelves)))
+    return lambda work, *shelves: run_on_idle_clock(run(work, list(shelves)))
 
 
 Linked = Callable[..., None]
@@ -82,8 +84,8 @@ Linked = Callable[..., None]
 
 def test_what_is_pushed_comes_to_all(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
-        await links[0].fetch([sha256(b"greeting")], WAITS_S)  # from the last one to be reached
-        await links[0].fetch([sha256(b"farewell")], WAITS_S)
+        await links[0].fetch([sha256(b"greeting")], FETCH_S)  # from the last one to be reached
+        await links[0].fetch([sha256(b"farewell")], FETCH_S)
         links[0].push([*ITEMS, (b"three", b"")])
         for shelf in shelves[1:]:
             await shelf.came.wait()
@@ -95,7 +97,7 @@ def test_what_is_pushed_comes_to_all(linked: Linked) -> None:
 
 def test_what_is_asked_for_comes_from_whoever_has_it(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
-        await links[0].fetch([sha256(envelope) for envelope, _ in ITEMS], WAITS_S)
+        await links[0].fetch([sha256(envelope) for envelope, _ in ITEMS], FETCH_S)
         assert shelves[0].items == dict(ITEMS)
 
     linked(work, Shelf(), Shelf(ITEMS[0]), Shelf(ITEMS[1]))
@@ -103,7 +105,7 @@ def test_what_is_asked_for_comes_from_whoever_has_it(linked: Linked) -> None:
 
 def test_asking_ends_after_its_time(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
-        await links[0].fetch([sha256(b"nobody has it"), sha256(b"one")], 0.3)
+        await links[0].fetch([sha256(b"nobody has it"), sha256(b"one")], FETCH_S)
         assert shelves[0].items == dict(ITEMS[:1])
 
     linked(work, Shelf(), Shelf(ITEMS[0]))

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Self
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.node.cometbft.wire import read_response, write_request
 
 from gridpact.core.codec import sha256
@@ -22,8 +23,6 @@ from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.protobuf import Message, encode, read_varint, varint
 from gridpact.node.cometbft.server import CONNECTIONS_MAX, REQUESTS_WAITING_MAX, AbciServer
 
-SAID_BEFORE_ITS_END = 5.0
-"""Seconds that a server on the same machine may take for anything."""
 BLOCK = abci.RequestBlock((b"one", b"two" * 60), b"h" * 32, 9, abci.Timestamp(17, 5))
 ASKED: list[tuple[int, Message]] = [
     (abci.ECHO, abci.Echo("hello")),
@@ -103,7 +102,7 @@ class Client:
         """What the server says to these bytes until it ends the connection."""
         reader, writer = await self.connect()
         writer.write(data)
-        said = await asyncio.wait_for(reader.read(-1), SAID_BEFORE_ITS_END)
+        said = await asyncio.wait_for(reader.read(-1), HANG_S)
         writer.close()
         return responses(said)
 
@@ -136,7 +135,7 @@ def test_the_answers_are_the_same_wherever_the_stream_is_cut(tmp_path: Path) -> 
                 writer.write(part)
                 await asyncio.sleep(0)
                 await asyncio.sleep(0)
-            said = await asyncio.wait_for(reader.readexactly(len(EXPECTED)), SAID_BEFORE_ITS_END)
+            said = await asyncio.wait_for(reader.readexactly(len(EXPECTED)), HANG_S)
             assert said == EXPECTED, place
             writer.close()
             await writer.wait_closed()
@@ -219,11 +218,11 @@ def test_connections_do_not_wait_for_each_other_and_keep_their_order(tmp_path: P
         first[1].write(framed(abci.ECHO, abci.Echo("slow")) + framed(abci.ECHO, abci.Echo("a")))
         second[1].write(framed(abci.ECHO, abci.Echo("b")))
         answer = framed(abci.ECHO, abci.Echo("b"))
-        said = await asyncio.wait_for(second[0].readexactly(len(answer)), SAID_BEFORE_ITS_END)
+        said = await asyncio.wait_for(second[0].readexactly(len(answer)), HANG_S)
         assert responses(said) == [(abci.ECHO + 1, abci.Echo("b"))]
         held.set()
         size = len(framed(abci.ECHO, abci.Echo("slow")) + answer)
-        said = await asyncio.wait_for(first[0].readexactly(size), SAID_BEFORE_ITS_END)
+        said = await asyncio.wait_for(first[0].readexactly(size), HANG_S)
         words = [message for _, message in responses(said)]
         assert words == [abci.Echo("slow"), abci.Echo("a")]
         for _, writer in (first, second):
@@ -240,7 +239,7 @@ def test_a_flood_is_read_no_faster_than_it_is_answered(tmp_path: Path) -> None:
         answer = abci.write_response(abci.ECHO, told(abci.ECHO, abci.Echo("again and again")))
         writer.write(one * count)
         size = count * len(varint(len(answer)) + answer)
-        said = await asyncio.wait_for(reader.readexactly(size), 6 * SAID_BEFORE_ITS_END)
+        said = await asyncio.wait_for(reader.readexactly(size), HANG_S)
         assert said == (varint(len(answer)) + answer) * count
         writer.close()
 
@@ -256,7 +255,7 @@ def test_one_connection_too_many_is_refused(tmp_path: Path) -> None:
         reader, refused = await client.connect()
         open_ones.append((reader, refused))
         with pytest.raises((ConnectionResetError, asyncio.IncompleteReadError)):
-            await asyncio.wait_for(reader.readexactly(1), SAID_BEFORE_ITS_END)
+            await asyncio.wait_for(reader.readexactly(1), HANG_S)
         for _, writer in open_ones:
             writer.close()
 

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 import msgspec
 import pytest
 from tests.support.ledger_harness import NEVER, SLOT, Bench, Signed
+from tests.support.waiting import HANG_S
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, StoreError
@@ -23,7 +24,6 @@ from gridpact.node.engine.candidates import Checked
 from gridpact.node.engine.intake import EARLY_MAX_S, Intake
 
 NOW_S = 1_700_000_000
-WAITS_S = 5.0
 
 
 class Rig:
@@ -57,7 +57,7 @@ def receipt_of(signed: Signed) -> Receipt:
 
 def run(work: Callable[[Rig], Awaitable[None]]) -> None:
     async def whole() -> None:
-        async with asyncio.timeout(WAITS_S):
+        async with asyncio.timeout(HANG_S):
             await work(Rig())
 
     asyncio.run(whole())

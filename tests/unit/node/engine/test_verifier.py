@@ -10,6 +10,7 @@ import sys
 
 import pytest
 from nacl.bindings import crypto_sign, crypto_sign_keypair
+from tests.support.waiting import HANG_S
 
 from gridpact.node.engine.verifier import VerifierProcess
 
@@ -43,7 +44,7 @@ def test_ctrl_c_is_not_for_the_worker() -> None:
         assert process.stdout is not None
         assert process.stdout.readline() == b"[False]\n"
         os.killpg(process.pid, signal.SIGINT)
-        assert process.communicate(timeout=30) == (b"interrupted\n", b"")
+        assert process.communicate(timeout=HANG_S) == (b"interrupted\n", b"")
 
 
 def test_a_killed_worker_is_replaced_and_asked_again() -> None:

@@ -1,4 +1,7 @@
-"""Validators on real sockets of this machine, and strangers who speak to them byte by byte."""
+"""Validators on real sockets of this machine, and strangers who speak to them byte by byte.
+
+The short limits here are safe only on the idle clock: run tests with `run_on_idle_clock`.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,8 @@ from collections import Counter
 from collections.abc import AsyncIterator, Callable, Sequence
 from pathlib import Path
 
+from tests.support.waiting import HANG_S
+
 from gridpact.core.codec import encode
 from gridpact.node.p2p import Limits, Member, Mesh, Reason, make_identity, write_key
 from gridpact.node.p2p.connection import GREETING, Connection, Hello, frame_on
@@ -19,8 +24,6 @@ from gridpact.node.p2p.identity import client_context, server_context
 HOST = "127.0.0.1"
 CHAIN = b"\x01" * 32
 VERSION = 7
-WAITS_S = 10.0
-"""Anything on one machine comes before this."""
 QUICK = Limits(
     greeting_s=0.8, frame_s=0.3, unknown_max=4, retry_first_s=0.02, retry_most_s=0.1, close_s=1.0
 )
@@ -92,7 +95,7 @@ class Station:
 
     async def until(self, happened: Callable[[], object]) -> None:
         """Wait until something holds that a frame, a connection or a refusal changes."""
-        async with asyncio.timeout(WAITS_S):
+        async with asyncio.timeout(HANG_S):
             while not happened():
                 self.changed.clear()
                 await self.changed.wait()
@@ -159,7 +162,7 @@ async def place(folder: Path, names: str = "abcx") -> AsyncIterator[Place]:
     """A place for the time of a test."""
     found = Place(folder, names)
     try:
-        async with asyncio.timeout(6 * WAITS_S):
+        async with asyncio.timeout(HANG_S):
             yield found
     finally:
         await found.close()

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from structlog.typing import EventDict
+from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.p2p.stations import (
     PATIENT,
     Place,
@@ -47,7 +48,7 @@ def test_three_exchange_frames_of_all_sizes(tmp_path: Path) -> None:
             assert not a.mesh.counts.refusals
             assert set(a.mesh.peers) == {"b", "c"}
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_who_is_away_is_sent_nothing_and_nobody_waits(tmp_path: Path) -> None:
@@ -63,7 +64,7 @@ def test_who_is_away_is_sent_nothing_and_nobody_waits(tmp_path: Path) -> None:
             await a.until(lambda: not a.is_up("b"))
             assert not a.mesh.send("b", 1, b"lost")
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_who_comes_back_is_found_again(tmp_path: Path) -> None:
@@ -80,7 +81,7 @@ def test_who_comes_back_is_found_again(tmp_path: Path) -> None:
                 await a.until(lambda: not a.is_up("b"))
             assert a.mesh.counts.connected == 2
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_who_is_not_there_is_named_once_with_the_reason(
@@ -92,7 +93,7 @@ def test_who_is_not_there_is_named_once_with_the_reason(
             a = await here.station("a", knows="ab")
             missing = a.mesh.counts.missing
             while a.mesh.counts.unreached < 8:  # noqa: ASYNC110 - it tells nobody
-                await asyncio.sleep(0)
+                await asyncio.sleep(0.01)
             assert missing == {"b": f"127.0.0.1:{here.ports['b']}: Connection refused"}
             events = [one for one in logged if one["event"] == "peer is not reached"]
             assert [(one["peer"], one["reason"]) for one in events] == list(missing.items())
@@ -101,7 +102,7 @@ def test_who_is_not_there_is_named_once_with_the_reason(
             assert missing == {}
             assert logged[-1]["event"] == "peer is reached again"
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 @pytest.mark.parametrize(
@@ -128,7 +129,7 @@ def test_a_name_that_does_not_resolve_is_the_reason(
         return Member(name, host, here.ports[name], here.certificates[name])
 
     monkeypatch.setattr(socket, "getaddrinfo", unknown)
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_frame_cut_at_every_byte_arrives_whole(tmp_path: Path) -> None:
@@ -146,7 +147,7 @@ def test_a_frame_cut_at_every_byte_arrives_whole(tmp_path: Path) -> None:
                     await a.until(lambda n=at: len(a.got) == 2 + 2 * n)
             assert set(a.got) == {("c", 3, b"cut"), ("c", 4, b"")}
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_second_connection_takes_the_place_of_the_first(tmp_path: Path) -> None:
@@ -167,7 +168,7 @@ def test_a_second_connection_takes_the_place_of_the_first(tmp_path: Path) -> Non
             await exchange(a, b)
             assert not a.mesh.counts.refusals
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 async def flood(sender: Station, peer: str) -> int:
@@ -203,7 +204,7 @@ def test_a_flood_waits_at_who_sends_it(tmp_path: Path) -> None:
             assert numbers == [number.to_bytes(4, "big") for number in range(taken)]
             await exchange(a, b, c)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def kept(station: Station, peer: str) -> int:
@@ -225,7 +226,7 @@ def test_closing_sends_what_is_unsent(tmp_path: Path) -> None:
             await b.until(lambda: len(b.got) == 1 + 32)
             assert [data[0] for data in from_peer(b, "a")[1:]] == list(range(32))
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_closing_does_not_wait_for_who_takes_nothing(tmp_path: Path) -> None:
@@ -241,7 +242,7 @@ def test_closing_does_not_wait_for_who_takes_nothing(tmp_path: Path) -> None:
             await a.mesh.close()
             b.mesh._inbound["a"].resume()
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_who_takes_frames_may_refuse_one(tmp_path: Path) -> None:
@@ -260,7 +261,7 @@ def test_who_takes_frames_may_refuse_one(tmp_path: Path) -> None:
             await b.until(lambda: b.mesh.counts.connected == 3)
             await exchange(a, b, c)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_bug_of_who_takes_frames_is_told_and_ends_that_connection(tmp_path: Path) -> None:
@@ -292,7 +293,7 @@ def test_a_bug_of_who_takes_frames_is_told_and_ends_that_connection(tmp_path: Pa
                 assert await left(reader) == hello("a")
             await exchange(a, b)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
     assert [type(error) for error in told] == [InvariantError] * 2
 
 
@@ -306,7 +307,7 @@ def test_our_own_frames_keep_to_the_limits(tmp_path: Path) -> None:
             with pytest.raises(InvariantError, match="16 MiB"):
                 await here.station("b", limits=Limits(frame_bytes_max=2**24 + 1))
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_mesh_listens_where_its_member_says(tmp_path: Path) -> None:
@@ -322,7 +323,7 @@ def test_a_mesh_listens_where_its_member_says(tmp_path: Path) -> None:
             async with stranger(a.port, here.dials_as("b"), hello("b"), frame_on(1, b"x")):
                 await a.until(lambda: a.got == [("b", 1, b"x")])
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_member_is_met_while_others_talk(tmp_path: Path) -> None:
@@ -343,4 +344,4 @@ def test_a_member_is_met_while_others_talk(tmp_path: Path) -> None:
             await c.until(lambda: ("a", 1, b"welcome") in c.got)
             assert a.is_up("b")
 
-    asyncio.run(run())
+    run_on_idle_clock(run())

@@ -13,13 +13,13 @@ from pathlib import Path
 
 import pytest
 from structlog.typing import EventDict
+from tests.support.waiting import HANG_S, run_on_idle_clock
 from tests.unit.node.p2p.stations import (
     CHAIN,
     HOST,
     PATIENT,
     QUICK,
     VERSION,
-    WAITS_S,
     Place,
     exchange,
     from_peer,
@@ -71,7 +71,7 @@ def test_a_member_that_breaks_the_protocol_is_left(
             async with stranger(a.port, here.dials_as("c"), hello("c"), frame_on(1, b"reformed")):
                 await a.until(lambda: from_peer(a, "c") == [b"reformed"])
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
     (entry,) = logged
     assert entry["log_level"] == "warning"
     assert (entry["peer"], entry["reason"]) == ("c", reason)
@@ -98,7 +98,7 @@ def test_slow_and_steady_is_too_slow(tmp_path: Path) -> None:
             assert from_peer(a, "c") == [b"in time"]
             await exchange(a, b)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def tls_1_2(place: Place) -> ssl.SSLContext:
@@ -157,7 +157,7 @@ def test_a_stranger_is_left(
                 await a.until(lambda n=times: a.mesh.counts.refusals == {(UNKNOWN, reason): n})
             await exchange(a, b)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
     (entry,) = logged
     assert (entry["peer"], entry["reason"]) == (UNKNOWN, reason)
 
@@ -174,7 +174,7 @@ def test_who_comes_and_goes_is_no_offence(tmp_path: Path) -> None:
             await exchange(a, b)
             assert not a.mesh.counts.refusals
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_a_crowd_of_strangers_does_not_keep_a_member_out(tmp_path: Path) -> None:
@@ -188,12 +188,12 @@ def test_a_crowd_of_strangers_does_not_keep_a_member_out(tmp_path: Path) -> None
             await exchange(a, b)
             assert a.mesh.counts.refusals[UNKNOWN, Reason.CROWDED] >= 16
             assert len(a.mesh._unknown) <= 4
-            async with asyncio.timeout(WAITS_S):  # the oldest have left, not the newest
+            async with asyncio.timeout(HANG_S):  # the oldest have left, not the newest
                 await asyncio.gather(*(left(reader) for reader, _ in crowd[:16]))
             for _, writer in crowd:
                 writer.close()
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 Listener = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
@@ -248,7 +248,7 @@ def test_who_listens_at_a_members_address_must_be_that_member(
                 await a.mesh.close()
                 await b.mesh.close()
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
     assert all(entry["peer"] == "c" and entry["reason"] == reason for entry in logged)
     assert len(logged) <= 2, "once for each of the two"
 
@@ -279,7 +279,7 @@ def test_who_listens_with_tls_1_2_is_not_reached(tmp_path: Path) -> None:
                 await a.mesh.close()
                 await b.mesh.close()
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_meshes_of_other_chains_versions_or_members_stay_apart(tmp_path: Path) -> None:
@@ -295,7 +295,7 @@ def test_meshes_of_other_chains_versions_or_members_stay_apart(tmp_path: Path) -
             assert not any(a.is_up(other.name) for other in others)
             assert not any(other.is_up("a") or other.got for other in others)
 
-    asyncio.run(run())
+    run_on_idle_clock(run())
 
 
 def test_who_is_turned_down_knows_it(tmp_path: Path) -> None:
@@ -311,4 +311,4 @@ def test_who_is_turned_down_knows_it(tmp_path: Path) -> None:
             assert not x.is_up("a")
             assert CHAIN not in {data for _, _, data in x.got}
 
-    asyncio.run(run())
+    run_on_idle_clock(run())

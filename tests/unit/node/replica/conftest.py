@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import Bench
-from tests.unit.node.replica.engine_rig import WAITS_S, Rig, Run
+from tests.support.waiting import HANG_S, run_on_idle_clock
+from tests.unit.node.replica.engine_rig import Rig, Run
 from tests.unit.node.replica.ledgers import new_ledger
 
 
@@ -23,12 +24,12 @@ def run(tmp_path: Path, bench: Bench) -> Run:
         async def whole() -> None:
             rig = Rig(new_ledger(tmp_path / "ledger", bench), bench)
             try:
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(rig)
             finally:
                 await rig.engine.close()
                 rig.ledger.close()
 
-        asyncio.run(whole())
+        run_on_idle_clock(whole())
 
     return started

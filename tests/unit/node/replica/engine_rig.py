@@ -31,7 +31,6 @@ from gridpact.node.replica.reads import SAID
 from gridpact.node.replica.replicated_ledger import Replicated
 
 ME, OTHER, THIRD = "val-1", "val-2", "val-3"
-WAITS_S = 5.0
 
 
 class Rig:

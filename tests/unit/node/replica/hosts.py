@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.raft_harness import CHAIN, KeyedHash, framing, message_in
+from tests.support.waiting import HANG_S
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.protocol import Leadership, Origin
@@ -201,7 +202,7 @@ class Company:
 
     async def until(self, condition: Callable[[], bool]) -> None:
         """Wait until what the hosts have told makes something hold."""
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(HANG_S):
             while not condition():
                 self._told.clear()
                 await self._told.wait()

@@ -342,7 +342,7 @@ def test_what_was_lost_is_offered_again_while_others_are_decided(
         await rig.submit(ann)
         while len(rig.offers()) < 2:
             rig.decide(block_of(rig.ledger))
-            await turn()
+            await asyncio.sleep(engine_module.LOOK_S / 2)
         assert rig.offers()[1] == (OTHER, [ann])
 
     run(work)

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import Bench
-from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, WAITS_S, Rig, Run, turn
+from tests.support.waiting import HANG_S
+from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
 from tests.unit.node.replica.ledgers import block_of, executed, new_ledger
 
 from gridpact.consensus.state_machine import (
@@ -189,7 +190,7 @@ def test_a_read_that_is_refused_or_not_answered_is_tried_again(
         rig.engine.told(Refused(rig.fed[0].token, ""))  # type: ignore[union-attr]
         await rig.until(lambda: len(rig.fed) == 2)
         await rig.until(lambda: Overdue() in rig.fed)  # nobody answered: who leads may be gone
-        monkeypatch.setattr(reads_module, "WAIT_S", WAITS_S)
+        monkeypatch.setattr(reads_module, "WAIT_S", HANG_S)
         await rig.until(lambda: isinstance(rig.fed[-1], ReadRequest))
         rig.engine.told(ReadReady(rig.fed[-1].token, 0))  # type: ignore[union-attr]
         assert isinstance((await reading)[0], Clock)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.raft_harness import framing
+from tests.support.waiting import HANG_S
 from tests.unit.node.replica.hosts import FIRST, Company, Station, entry, hasty_words, leadership
 
 from gridpact.consensus.raft import Role
@@ -306,7 +307,7 @@ def test_a_timer_that_runs_out_is_told_to_the_replica(tmp_path: Path) -> None:
         one.host.start()
         asked = asyncio.Event()
         one.deliver = lambda _peer, _data: asked.set()
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(HANG_S):
             await asked.wait()
         one.close()
         assert TimerFired("election") in [step.event for step in one.given()]
@@ -328,7 +329,7 @@ def test_a_leader_announces_a_decision_before_the_next_heartbeat(
         one.host._timers["heartbeat"].cancel()  # only the announcement can tell the others
         told = asyncio.Event()
         one.deliver = lambda _peer, _data: told.set()
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(HANG_S):
             await told.wait()
         beats = [(peer, said) for peer, said in one.sent()[-2:] if isinstance(said, Append)]
         assert {(peer, beat.commit) for peer, beat in beats} == {("b", 2), ("c", 2)}

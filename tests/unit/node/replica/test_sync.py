@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import Bench
+from tests.support.waiting import HANG_S, run_on_idle_clock
 from tests.unit.node.replica.ledgers import (
     a_slot_of_blocks,
     block_of,
@@ -37,7 +38,6 @@ from gridpact.node.replica.blocks import (
 from gridpact.node.replica.replicated_ledger import Replicated
 from gridpact.node.replica.sync import LedgerSync
 
-WAITS_S = 10.0
 HERE, NEAR, FAR = "val-1", "val-2", "val-3"
 
 
@@ -130,12 +130,12 @@ def run(tmp_path: Path, bench: Bench, monkeypatch: pytest.MonkeyPatch) -> Run:
         async def whole() -> None:
             world = World(tmp_path, bench)
             try:
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(world)
             finally:
                 world.close()
 
-        asyncio.run(whole())
+        run_on_idle_clock(whole())
 
     return started
 
@@ -199,7 +199,7 @@ def test_a_peer_that_is_away_costs_little_time(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After a start no link is up yet: only who may be taking a snapshot is waited for long."""
-    monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * WAITS_S)
+    monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
 
     async def work(world: World) -> None:
         point = world.decide(blocks, FAR)
@@ -215,11 +215,11 @@ def test_a_snapshot_that_takes_long_is_waited_for(
 ) -> None:
     """The peer says at once that it takes one."""
     large_gap(monkeypatch)
-    monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * WAITS_S)
+    monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
     real, slow = sync_module.snapshot_ledger, threading.Event()
 
     def slowly(folder: Path) -> object:
-        slow.wait(WAITS_S)
+        slow.wait(HANG_S)
         return real(folder)
 
     monkeypatch.setattr(sync_module, "snapshot_ledger", slowly)
@@ -228,7 +228,10 @@ def test_a_snapshot_that_takes_long_is_waited_for(
         point = world.decide(blocks, NEAR)
         catching = asyncio.create_task(world.catch_up(point))
         await world.until(lambda: world.got(SnapshotBegun) == [SnapshotBegun(1)])
-        asyncio.get_running_loop().call_later(5 * sync_module.ANSWER_WAITS_S, slow.set)
+        await asyncio.sleep(0)  # The announcement is delivered in the next turn of the loop.
+        loop = asyncio.get_running_loop()
+        loop.call_later(5 * sync_module.ANSWER_WAITS_S, slow.set)
+        loop.advance(5 * sync_module.ANSWER_WAITS_S)
         await catching
         assert world.here.point == point
         assert FAR not in world.asked()
@@ -257,7 +260,7 @@ def test_all_are_asked_again_after_a_while_when_nobody_has_it(
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
         ahead = Point(point.height + 1, bytes(32))
-        monkeypatch.setattr(sync_module, "RETRY_S", WAITS_S)
+        monkeypatch.setattr(sync_module, "RETRY_S", HANG_S)
         catching = asyncio.create_task(world.catch_up(ahead))
         for _ in range(200):
             await asyncio.sleep(0)
@@ -515,4 +518,4 @@ def test_who_is_alone_says_that_nobody_can_help(tmp_path: Path, bench: Bench) ->
             await sync.to(Point(1, bytes(32)))
         ledger.close()
 
-    asyncio.run(work())
+    run_on_idle_clock(work())

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.node.replica.hosts import Station, leadership
 
 from gridpact.consensus.raft.messages import Append, VoteRequest
@@ -61,7 +62,7 @@ class Rig:
         self._heard.set()
 
     async def until(self, condition: Callable[[], bool]) -> None:
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(HANG_S):
             while not condition():
                 self._heard.clear()
                 await self._heard.wait()
@@ -84,7 +85,7 @@ def run(tmp_path: Path) -> Run:
             try:
                 await work(rig)
             finally:
-                async with asyncio.timeout(5):
+                async with asyncio.timeout(HANG_S):
                     await rig.thread.close()
             assert not rig.thread._thread.is_alive()
 
@@ -174,7 +175,7 @@ def test_a_callback_that_raises_ends_the_thread(run: Run, where: str) -> None:
             loop.call_soon_threadsafe(loop.call_later, 0.0, fails)
         await rig.until(lambda: bool(rig.failures))
         assert [str(error) for error in rig.failures] == ["the disk is full"]
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(HANG_S):
             await asyncio.to_thread(rig.thread._thread.join)
         assert rig.closed_in == "network"
         assert rig.station.sent() == []

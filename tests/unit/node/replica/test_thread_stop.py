@@ -10,6 +10,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, cast
 
 import pytest
+from tests.support.waiting import HANG_S
 
 from gridpact.consensus.protocol import Leadership
 from gridpact.node.replica.host import Host, Told
@@ -59,7 +60,7 @@ async def _flooded(told: list[Told]) -> NetworkThread:
 
 def _run(main: Coroutine[Any, Any, None]) -> None:
     async def bounded() -> None:
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(HANG_S):
             await main
 
     asyncio.run(bounded())

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.ledger_harness import VALIDATORS, Bench, Signed
+from tests.support.waiting import HANG_S
 from tests.unit.node.cometbft.dialogue import blocks_of_a_slot
 
 from gridpact.core.codec import sha256
@@ -24,8 +25,6 @@ from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.runtime.ports import AddressError
 from gridpact.node.signer import SignerRefusedError, allow, show
 from gridpact.node.verification.audit import audit_ledger
-
-WAITS_S = 30.0
 
 
 class Network:
@@ -80,7 +79,7 @@ def run(tmp_path: Path) -> Run:
         async def whole() -> None:
             network = Network(tmp_path)
             try:
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(network)
             finally:
                 await network.stop(*network.running)

@@ -13,6 +13,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.support.ledger_harness import Bench, Signed
+from tests.support.waiting import HANG_S, run_on_idle_clock
 
 from gridpact.core.codec import Wire, sha256
 from gridpact.core.errors import InputError, InvariantError, StoreError
@@ -38,8 +39,6 @@ from gridpact.node.rpc.messages import (
     read,
 )
 from gridpact.node.runtime.frames import FrameError
-
-WAITS_S = 10.0
 
 
 class Played:
@@ -167,12 +166,12 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Run:
         async def whole() -> None:
             rig = Rig(tmp_path)
             try:
-                async with asyncio.timeout(WAITS_S):
+                async with asyncio.timeout(HANG_S):
                     await work(rig)
             finally:
                 await rig.close()
 
-        asyncio.run(whole())
+        run_on_idle_clock(whole())
 
     return started
 

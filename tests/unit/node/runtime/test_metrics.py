@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from http.client import HTTPConnection
 
 import pytest
+from tests.support.waiting import HANG_S
 
 from gridpact.core.errors import StoreError
 from gridpact.node.rpc import NodeStatus
@@ -34,7 +35,7 @@ def serving(health: Health) -> Iterator[int]:
 
 
 def get(port: int, path: str) -> tuple[int, str]:
-    connection = HTTPConnection("127.0.0.1", port, timeout=10)
+    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_S)
     connection.request("GET", path)
     answer = connection.getresponse()
     return answer.status, answer.read().decode()

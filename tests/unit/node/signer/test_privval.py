@@ -15,6 +15,7 @@ from typing import Self
 
 import pytest
 from msgspec.structs import replace
+from tests.support.waiting import HANG_S
 
 from gridpact.core.errors import InputError
 from gridpact.node.cometbft.messages import PublicKey, Timestamp
@@ -50,7 +51,6 @@ HASHES = (b"\xab" * 32, b"\xcd" * 32)
 BLOCK = BlockId(HASHES[0], PartSetHeader(300, HASHES[1]))
 OTHER_BLOCK = BlockId(HASHES[1], PartSetHeader(300, HASHES[1]))
 TIME, LATER = Timestamp(1_800_000_000, 123_456_789), Timestamp(1_800_000_007, 0)
-WAIT_S = 30.0
 
 
 def vote(height: int, round_: int = 0, type_: int = PREVOTE_TYPE, block: BlockId = BLOCK) -> Vote:
@@ -339,11 +339,11 @@ class Listener:
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.bind(str(path))
         self.socket.listen()
-        self.socket.settimeout(WAIT_S)
+        self.socket.settimeout(HANG_S)
 
     def accept(self) -> socket.socket:
         connection, _ = self.socket.accept()
-        connection.settimeout(WAIT_S)
+        connection.settimeout(HANG_S)
         return connection
 
 
@@ -386,7 +386,7 @@ def test_it_dials_answers_and_dials_again(folder: Path, tmp_path: Path) -> None:
         assert refusal.error is not None
         assert "an operator must allow it" in refusal.error.description
     ended.close()
-    thread.join(WAIT_S)
+    thread.join(HANG_S)
     assert not thread.is_alive()
     end.close()
     listener.socket.close()

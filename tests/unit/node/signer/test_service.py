@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.node.signer.rig import (
     CHAIN,
     LITTLE,
@@ -43,8 +44,6 @@ from gridpact.node.signer.keyfile import PASSPHRASE, check_rotation
 from gridpact.node.signer.process import SignerProcess
 from gridpact.node.signer.replica_signer import Status
 from gridpact.node.signer.wire import MESSAGE_MAX, Answer, Channel
-
-WAIT_S = 30
 
 
 @pytest.fixture
@@ -131,7 +130,7 @@ def test_hello_comes_first(folder: Path, client: SignerClient) -> None:
 def test_rubbish_closes_the_connection_only(folder: Path, process: SignerProcess) -> None:
     for rubbish in (b"\xff\xff\xff\xff", b"\x00\x00\x00\x01\xc1", b"\x00\x00"):
         with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(WAIT_S)
+            connection.settimeout(HANG_S)
             with unix_address(folder / SOCKET) as address:
                 connection.connect(address)
             connection.sendall(rubbish)
@@ -212,7 +211,7 @@ def test_it_ends_with_its_parent(folder: Path) -> None:
     pipe = process._process.stdin
     assert pipe is not None
     pipe.close()
-    assert process._process.wait(WAIT_S) == 0
+    assert process._process.wait(HANG_S) == 0
     assert not (folder / SOCKET).exists()
     process.stop()
     client.close()
@@ -225,7 +224,7 @@ def test_it_runs_until_sigterm(folder: Path) -> None:
         assert process.stdout.readline() == b"ready\n"
         SignerClient(folder, CHAIN, NAME).close()
         process.send_signal(signal.SIGTERM)
-        assert process.wait(WAIT_S) == 0
+        assert process.wait(HANG_S) == 0
     assert not (folder / SOCKET).exists()
 
 

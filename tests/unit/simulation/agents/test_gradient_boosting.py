@@ -6,7 +6,6 @@ The made-up members have habits: load by hour and weekday, sun by the day's weat
 from __future__ import annotations
 
 import sys
-import time
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import chain, pairwise
@@ -182,22 +181,3 @@ def test_without_scikit_learn_it_says_what_to_install(monkeypatch: pytest.Monkey
     monkeypatch.setitem(sys.modules, "sklearn.ensemble", None)
     with pytest.raises(InputError, match=r"\.\[agents\]"):
         learned(habits())
-
-
-@pytest.mark.slow
-def test_a_year_of_100_members_is_learned_quickly() -> None:
-    """Floor 20 s of processor time for a year of quarter hours; measured 4 s."""
-    chance = np.random.default_rng(3)
-    columns = 366 * 96
-    past = Profiles(
-        slots=tuple(Slot(START_S + i * 900, 900) for i in range(96)),
-        days=((0, 96),),
-        history=columns - 96,
-        load_wh=chance.integers(0, 500, (100, columns)),
-        pv_wh=chance.integers(0, 300, (100, columns)),
-        sources=(),
-    )
-    begin = time.process_time()
-    forecast = LearnedForecast(past, BERLIN, seed=1)
-    assert forecast.path(0, 96).learned
-    assert time.process_time() - begin < 20

@@ -13,7 +13,7 @@ from itertools import product
 
 import numpy as np
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from gridpact.core.errors import InputError
@@ -33,7 +33,7 @@ from gridpact.simulation.agents.strategies import arbitrage, optimised, self_con
 
 SOLVER = LinearSolver()
 HOUR_S = 3600
-FEW = settings(max_examples=50, suppress_health_check=[HealthCheck.too_slow])
+FEW = settings(max_examples=50)
 
 
 @st.composite

@@ -5,7 +5,6 @@ Slots are an hour and numbers round, so that every expectation can be checked in
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 
 import numpy as np
@@ -485,35 +484,27 @@ def village(planning: Planning) -> list[tuple[HomePlanner, list[int], list[int]]
 
 
 @pytest.mark.parametrize("planning", [Planning.SELF_CONSUMPTION, Planning.ARBITRAGE])
-def test_a_day_of_40_homes_by_rule_is_quick(planning: Planning) -> None:
-    """Floor 1 s of processor time for plans, expectations and 3,840 slots; measured 0.2 s."""
+def test_rule_based_plans_are_delivered_when_the_forecast_is_exact(planning: Planning) -> None:
     scenario = builtin_scenario()
     past = load_profiles(scenario)
     homes = village(planning)
     tariffs = [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in past.slots]
     prices = expected_prices(tariffs, [150_000] * 96)
-    begin = time.process_time()
     for planner, load, sun in homes:
         net = [one - other for one, other in zip(sun, load, strict=True)]
         planner.plan(past.slots[0].start_s, 96, net, prices, (96,))
         for slot, used, made in zip(past.slots, load, sun, strict=True):
-            planner.expected_net_wh(slot.start_s)
-            planner.deliver(slot.start_s, used, made)
-    assert time.process_time() - begin < 1.0
+            expected_wh = planner.expected_net_wh(slot.start_s)
+            assert planner.deliver(slot.start_s, used, made).net_wh == expected_wh
 
 
-def test_a_plan_by_linear_programme_is_quick() -> None:
-    """Floor 10 ms of processor time for a home and day; measured 2 to 3 ms."""
+def test_optimised_plans_of_the_village_cost_no_more_than_the_rule() -> None:
     scenario = builtin_scenario()
     past = load_profiles(scenario)
     tariffs = [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in past.slots]
     prices = expected_prices(tariffs, [150_000 + 100 * n for n in range(96)])
-    took = []
     for planner, load, sun in village(Planning.OPTIMISED):
         net = [one - other for one, other in zip(sun, load, strict=True)]
-        begin = time.process_time()
         plan = planner.plan(past.slots[0].start_s, 96, net, prices, (96,))
-        took.append(time.process_time() - begin)
         assert plan.outcome is not PlanOutcome.SOLVER_FAILED
         assert plan.cost_pico <= plan.rule_cost_pico
-    assert sorted(took)[len(took) // 2] < 0.010

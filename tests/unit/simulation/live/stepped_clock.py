@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
+from tests.support.waiting import HANG_S
+
 from gridpact.core.model import Scenario
 from gridpact.simulation.live import LiveMarket
 
@@ -68,4 +70,4 @@ def live(
         finally:
             await market.stop()
 
-    asyncio.run(asyncio.wait_for(main(), 60))
+    asyncio.run(asyncio.wait_for(main(), HANG_S))

@@ -16,6 +16,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.simulation.live.stepped_clock import Clocks, live
 from tests.unit.simulation.runner.small_day import run, scenario_in
 
@@ -105,7 +106,9 @@ live(folder / "live", two_days(folder), watch)
 
 
 def test_a_killed_market_leaves_a_good_ledger_and_goes_on(tmp_path: Path) -> None:
-    done = subprocess.run([sys.executable, "-c", KILLED, str(tmp_path)], check=False, timeout=300)
+    done = subprocess.run(
+        [sys.executable, "-c", KILLED, str(tmp_path)], check=False, timeout=HANG_S
+    )
     assert done.returncode == -signal.SIGKILL
     assert audit_ledger(tmp_path / "live" / "ledger").ok
     scenario = two_days(tmp_path)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from datetime import date
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from tests.unit.simulation.live.stepped_clock import Clocks, live
@@ -14,6 +15,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.model import MeteringPolicy, Phase, Reporting
 from gridpact.node import audit_ledger
 from gridpact.simulation.live import LiveMarket, RunningClock, StandingLimits
+from gridpact.simulation.live import clock as clock_module
 
 HOUR_S = 3600
 
@@ -105,8 +107,10 @@ def test_the_next_ledger_begins_with_the_next_date(tmp_path: Path) -> None:
     assert audit_ledger(tmp_path / "live" / "before").ok
 
 
-def test_a_running_clock_multiplies_real_time() -> None:
+def test_a_running_clock_multiplies_real_time(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = RunningClock(1_000, speed=10**9)
     asyncio.run(clock.until(2_000))  # a microsecond later
     assert clock.now_s >= 2_000
-    assert RunningClock(1_000, speed=1).now_s == 1_000
+    monotonic = iter([50.0, 52.5]).__next__
+    monkeypatch.setattr(clock_module, "time", SimpleNamespace(monotonic=monotonic))
+    assert RunningClock(1_000, speed=60).now_s == 1_150

@@ -742,7 +742,10 @@ def never_worse_than_input_error(folder: Path, text: str) -> None:
     assert all(len(str(problem)) < 1000 for problem in refused)
 
 
-SHARED = settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=150)
+SHARED = settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=150,
+)
 
 
 @SHARED

@@ -136,7 +136,10 @@ def test_notes_in_the_file_that_are_no_text_do_not_matter(tmp_path: Path) -> Non
     assert found.tolist() == expected.tolist()
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=60)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=60,
+)
 @given(st.lists(st.tuples(st.floats(0, 1), st.integers(0, 255)), min_size=1, max_size=6),
        st.integers(0, 4))  # fmt: skip
 def test_damaged_bytes_are_refused_or_read(

@@ -479,7 +479,10 @@ def outcome(scenario: Scenario) -> tuple[tuple[Problem, ...], Profiles | None]:
         return error.problems, None
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=150)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=150,
+)
 @given(
     st.lists(
         st.tuples(st.integers(0, 49 * 30), st.integers(0, 40), st.text(max_size=5)), max_size=4
@@ -499,7 +502,10 @@ def test_damaged_file_is_refused_or_read(tmp_path: Path, edits: list[tuple[int, 
         assert (profiles.load_wh >= 0).all()
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=40)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=40,
+)
 @given(st.integers(0, 2), st.sets(st.integers(1, 46), max_size=6), st.sets(st.integers(0, 47)))
 def test_exactly_the_planted_lines_are_named(
     tmp_path: Path, kind: int, gaps: set[int], bad_values: set[int]

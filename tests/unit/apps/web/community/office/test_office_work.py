@@ -8,6 +8,7 @@ from threading import Event, Thread
 
 import pytest
 from tests.support.community_folder import KEY, unlock
+from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
@@ -66,11 +67,12 @@ def test_a_closing_that_was_killed_goes_on(own):
 
 
 def test_pages_say_what_is_running(own, monkeypatch):
-    go_on, calls = Event(), []
+    reported, go_on, calls = Event(), Event(), []
 
     def slow(office, period, key, today, tell):
         calls.append(period)
         tell(1, 2)
+        reported.set()
         go_on.wait()
         return close(office, period, key, today, tell)
 
@@ -78,7 +80,9 @@ def test_pages_say_what_is_running(own, monkeypatch):
     monkeypatch.setattr(progress, "FIRST_S", 0.01)
     (own / DOCUMENTS / "2026-11" / "2026-0002.pdf").unlink()
     with clicking(own) as office:
-        page = office.post("/office/closing/2026-11")
+        office.post("/office/closing/2026-11")
+        assert reported.wait(HANG_S)
+        page = office.get(progress.PATH)
         assert "1 of 2" in words_of(page)
         assert "Still running: Close November 2026" in words_of(office.get("/office"))
         assert "1 of 2" in words_of(office.post("/office/closing/2026-11"))
