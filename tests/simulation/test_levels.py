@@ -1,4 +1,4 @@
-"""A master chain and eight slave chains against everything that can go wrong on both levels."""
+"""A master chain and eight child chains under faults on both levels."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ REQUEST = Request(CHAINS_NAME, Profile.HARDENED)
 
 def test_everything_decided_is_anchored_once_and_nothing_else() -> None:
     outcomes = [REQUEST.run(seed) for seed in range(5)]
-    assert [(found.seed, found.rule, found.words) for found in outcomes if found.rule] == []
+    assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     assert sum(outcome.acknowledged for outcome in outcomes) > 50 * len(outcomes)
     assert REQUEST.run(0) == outcomes[0]
 
@@ -27,7 +27,7 @@ def test_slave_chains_run_every_engine_that_proves_its_decisions() -> None:
 
 
 @pytest.mark.parametrize("name", BROKEN_LEVELS)
-def test_broken_twin_is_caught(name: str) -> None:
-    twin = BROKEN_LEVELS[name]
-    found = (twin.trial(REQUEST.plan(seed)).run().rule for seed in range(twin.seeds))
-    assert twin.rule in found
+def test_mutant_is_detected(name: str) -> None:
+    mutant = BROKEN_LEVELS[name]
+    rules = (mutant.trial(REQUEST.plan(seed)).run().rule for seed in range(mutant.seeds))
+    assert mutant.rule in rules

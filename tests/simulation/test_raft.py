@@ -1,6 +1,6 @@
-"""Every Raft against everything that can go wrong, and every checker against a broken twin.
+"""Every protocol under seeded faults, and every invariant checker against a mutant.
 
-A seed that ever failed stays here by number, with what it found.
+Each seed that ever failed is kept as a regression test, with the bug that it exposed.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ pytestmark = pytest.mark.slow
 
 HARDENED = Profile.HARDENED
 SEEDS = 40
-FOUND = [
+REGRESSION_SEEDS = [
     ("raft", 115, "a KeyError on the reply with which a member left"),
     ("weighted-raft", 5, "the same"),
     ("raft", 85, "a heartbeat below the snapshot, with a term of -1, for ever"),
@@ -48,45 +48,45 @@ FOUND = [
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_nothing_breaks_and_all_comes_back(protocol: str) -> None:
+def test_safety_and_liveness_hold(protocol: str) -> None:
     is_like_pbft = protocol.endswith("dpos") or protocol == "improved-pbft"
     seeds = SEEDS // 4 if is_like_pbft else SEEDS
     outcomes = [run_plan(plan_of(protocol, HARDENED, seed)) for seed in range(seeds)]
-    assert [(found.seed, found.rule, found.words) for found in outcomes if found.rule] == []
-    # SDBFT waits for each block, DPoS for the next proposer
-    least = 30 if protocol == "sdbft" else 60 if is_like_pbft else 100
-    assert sum(outcome.acknowledged for outcome in outcomes) > least * seeds
-    if protocol != "dpos":  # delegates take turns there, whoever follows whom
+    assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
+    # SDBFT waits for each block, and DPoS for the next proposer.
+    minimum = 30 if protocol == "sdbft" else 60 if is_like_pbft else 100
+    assert sum(outcome.acknowledged for outcome in outcomes) > minimum * seeds
+    if protocol != "dpos":  # DPoS delegates take turns without elections.
         assert sum(outcome.elections for outcome in outcomes) > seeds
 
 
-@pytest.mark.parametrize(("protocol", "seed", "what"), FOUND)
-def test_a_seed_that_found_something_stays(protocol: str, seed: int, what: str) -> None:
+@pytest.mark.parametrize(("protocol", "seed", "what"), REGRESSION_SEEDS)
+def test_regression_seed_passes(protocol: str, seed: int, what: str) -> None:
     outcome = run_plan(plan_of(protocol, HARDENED, seed))
     assert outcome.rule == "", f"{what}: {outcome.words}"
 
 
-def found_by(twin: BrokenTwin) -> Iterator[Outcome]:
-    for seed in range(twin.seeds):
-        outcome = run_plan(twin.plan(seed), replica=twin.replica)
+def failing_outcomes(mutant: BrokenTwin) -> Iterator[Outcome]:
+    for seed in range(mutant.seeds):
+        outcome = run_plan(mutant.plan(seed), replica=mutant.replica)
         if outcome.rule:
             yield outcome
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_broken_twin_is_caught(name: str) -> None:
-    first = next(found_by(BROKEN[name]), None)
+def test_mutant_is_detected(name: str) -> None:
+    first = next(failing_outcomes(BROKEN[name]), None)
     assert first, f"not within {BROKEN[name].seeds} seeds"
     assert first.rule in BROKEN[name].rule, first.words
 
 
-def test_what_a_hasty_leader_serves_is_a_stale_read() -> None:
-    twin = BROKEN["reads without asking"]
-    found = list(found_by(twin))
-    assert len(found) > 1
-    for outcome in found:
+def test_reads_without_leadership_check_are_stale() -> None:
+    mutant = BROKEN["reads without asking"]
+    outcomes = list(failing_outcomes(mutant))
+    assert len(outcomes) > 1
+    for outcome in outcomes:
         assert re.fullmatch(r"(write|read) of .* before read of .*", outcome.words)
-        assert run_plan(twin.plan(outcome.seed)).rule == "", "who asks is cut off just the same"
+        assert run_plan(mutant.plan(outcome.seed)).rule == "", "who asks is cut off just the same"
 
 
 def test_paper_weights_show_their_flaw() -> None:
@@ -100,7 +100,7 @@ def test_the_same_seed_gives_the_same_run() -> None:
         assert run_plan(plan) == run_plan(plan_of(protocol, HARDENED, 5))
 
 
-def test_a_finding_is_shrunk_and_still_one() -> None:
+def test_a_shrunk_schedule_still_fails() -> None:
     request = Request("weighted-raft", Profile.PAPER)
     rule = request.run(8).rule
     assert rule == "quorums meet"
@@ -127,7 +127,7 @@ def test_every_kind_of_fault_occurs() -> None:
 
 
 def quiet(protocol: str, members: int, rules: Rules, actions: tuple[Action, ...] = ()) -> Plan:
-    """A run on links of a millisecond without clients."""
+    """Return a plan with 1 ms links and no clients."""
     plan = plan_of(protocol, HARDENED, 1, kinds=())
     tables = [[[1000]] * members] * members
     return replace(
@@ -144,7 +144,7 @@ def quiet(protocol: str, members: int, rules: Rules, actions: tuple[Action, ...]
 
 
 def trace(protocol: str, seed: int) -> list[tuple[int, str, str, bytes]]:
-    """All messages of a run with faults, on equal weights and equal timers."""
+    """Return all messages of a run with faults, equal weights and equal timers."""
     rules = plan_of("raft", HARDENED, seed).rules
     shape = plan_of(protocol, HARDENED, seed, kinds=()).rules
     assert type(shape.change) is type(rules.change)
@@ -166,7 +166,7 @@ def test_equal_weights_and_timers_are_plain_raft_message_for_message(seed: int) 
 
 @pytest.mark.parametrize("members", [2, 3, 5, 7])
 def test_an_entry_costs_two_messages_a_follower(members: int) -> None:
-    """Apart from heartbeats, which come as often without it."""
+    """Heartbeats are excluded, because they are sent regardless of entries."""
     rules = replace(plan_of("raft", HARDENED, 1).rules, timeouts=RandomTimeout(5000, 9000),
                     heartbeat_ms=4000)  # fmt: skip
     trial = Trial(quiet("raft", members, rules))
@@ -190,8 +190,8 @@ def test_flexible_quorum_of_a_majority_is_plain_raft() -> None:
     plan = plan_of("raft", HARDENED, 2, kinds=())
     counted = replace(rules, quorum=CountedQuorum(len(plan.weights) // 2 + 1))
     sent: list[list[bytes]] = []
-    for each in (rules, counted):
-        trial = Trial(replace(plan, rules=each))
+    for variant in (rules, counted):
+        trial = Trial(replace(plan, rules=variant))
         messages: list[bytes] = []
         trial.world.sent = lambda *message, to=messages: to.append(message[3])
         assert trial.run().rule == ""

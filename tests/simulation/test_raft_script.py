@@ -1,7 +1,7 @@
-"""The script that shows why weights must not change when they are applied.
+"""A scripted counterexample: weights that take effect on apply lose a committed entry.
 
-A..E, old weights 10 10 30 30 20, new ones 40 20 15 15 10. A leads and lets the change be decided
-with A, B, C, E; then {A, B} and {C, D, E} cannot hear each other. Source: spec of consensus,
+Replicas A to E change their weights from 10 10 30 30 20 to 40 20 15 15 10. A leads and commits the
+change with A, B, C and E; then {A, B} is partitioned from {C, D, E}. Source: spec of consensus,
 section 3.
 """
 
@@ -39,7 +39,7 @@ TRADE = b"TRADE-X"
 
 
 class Script:
-    """Five hosts that reach each other in a millisecond, and somebody who cuts links."""
+    """Five hosts with 1 ms links and scripted partitions."""
 
     def __init__(self, change: ChangeAtApply | JointChange) -> None:
         self.rules = replace(weighted_raft(Profile.HARDENED, Timing(1)), change=change)
@@ -62,7 +62,7 @@ class Script:
         return RaftReplica(host.name, stored, self.rules, random, framing, NAMES)
 
     def cut(self, *sides: str) -> None:
-        """Only hosts of one side hear each other; who is on none hears nobody."""
+        """Partition the hosts into `sides`; a host on no side is isolated."""
         for sender in NAMES:
             for receiver in NAMES:
                 together = any(sender in side and receiver in side for side in sides)
@@ -72,7 +72,7 @@ class Script:
         self.world.run(self.world.now_us + ms * 1000)
 
     def lead(self, name: str) -> None:
-        """Let a host stand, after everybody has given up waiting for another leader."""
+        """Make a host win an election after all election timeouts have expired."""
         self.pass_ms(self.rules.timeouts.least_ms + 1)
         self.world.step(self.hosts[name], TimerFired("election"))
         self.pass_ms(6)
@@ -80,12 +80,12 @@ class Script:
 
     def play(self) -> None:
         for host in self.world.hosts:
-            host.ppm = 0 if host.name == "a" else -900_000  # nobody else's patience ends
+            host.ppm = 0 if host.name == "a" else -900_000  # No other host times out.
         self.pass_ms(1)
         self.lead_first("a")
         self.cut("abce")
         self.world.step(self.hosts["a"], Reconfigure(1, tuple(NEW.items())))
-        # the change is decided with A, B, C, E; that it is, only A and B hear
+        # The change is committed with A, B, C and E, but only A and B learn that.
         self.pass_ms(2)
         self.cut("ab", "cde")
         self.pass_ms(4)
@@ -101,7 +101,7 @@ class Script:
         pytest.fail(f"{name} does not lead")
 
     def other_side(self) -> None:
-        """C asks D and E; then writes something of its own."""
+        """Let C seek election by D and E, and propose its own entry if it wins."""
         for name in "cde":
             self.hosts[name].offset_us += 10**6
         for _ in range(20):
@@ -131,13 +131,13 @@ def test_without_an_observer_the_trade_is_overwritten() -> None:
     executed: dict[str, dict[int, bytes]] = {name: {} for name in NAMES}
 
     class Recorder:
-        def decided(self, host: Host, effect: Decide) -> None:
+        def on_decide(self, host: Host, effect: Decide) -> None:
             executed[host.name][effect.height] = effect.payload
 
-        def ready(self, host: Host, effect: object) -> None:
-            """Nobody reads."""
+        def on_read_ready(self, host: Host, effect: object) -> None:
+            """Ignore reads, because the script has none."""
 
-        refused = ready
+        on_refuse = on_read_ready
 
     script.world.watch, script.world.clients = None, Recorder()
     script.play()
@@ -147,8 +147,8 @@ def test_without_an_observer_the_trade_is_overwritten() -> None:
     script.pass_ms(100)
     assert TRADE not in executed["c"].values()
     assert b"TRADE-Y" in executed["c"].values()
-    held = script.hosts["c"].replica.log.entry(height)
-    assert held.payload != TRADE, "another entry stands where A has executed the trade"
+    entry = script.hosts["c"].replica.log.entry(height)
+    assert entry.payload != TRADE, "another entry stands where A has executed the trade"
 
 
 def test_a_joint_change_keeps_it() -> None:

@@ -58,13 +58,13 @@ class Teller:
         message = self._read(msgspec.msgpack.decode(data, type=Frame).body)
         self.said.append(Said(at_us, sender, peer, told(message)))
 
-    def wrote(self, host: Host, persist: Persist) -> None:
+    def on_write(self, host: Host, persist: Persist) -> None:
         for data in persist.records:
             self._note(host, f"writes {told(open_record(data))}")
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         self._note(host, f"decides {effect.payload.decode()}")
-        self._watch.decided(host, effect)
+        self._watch.on_decide(host, effect)
 
     def _note(self, host: Host, what: str) -> None:
         self.said.append(Said(self._world.now_us, host.name, "", what))

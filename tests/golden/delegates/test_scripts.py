@@ -137,7 +137,7 @@ class Script(Answers):
         key = (at_us // 1000, sender, said)
         self.said[key] = self.said.get(key, "") + receiver
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         said = f'decides {effect.height} "{effect.payload.decode()}"'
         self.said[self.world.now_us // 1000, host.name, said] = ""
 

@@ -85,12 +85,12 @@ class Answers:
         self.ready_at: list[str] = []
         self.refused_at: list[str] = []
 
-    def decided(self, host: Host, effect: Decide) -> None: ...
+    def on_decide(self, host: Host, effect: Decide) -> None: ...
 
-    def ready(self, host: Host, effect: ReadReady) -> None:
+    def on_read_ready(self, host: Host, effect: ReadReady) -> None:
         self.ready_at.append(host.name)
 
-    def refused(self, host: Host, effect: Refused) -> None:
+    def on_refuse(self, host: Host, effect: Refused) -> None:
         self.refused_at.append(host.name)
 
 

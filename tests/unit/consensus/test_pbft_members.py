@@ -34,14 +34,14 @@ class Proofs:
         self.kept: dict[str, dict[int, bytes]] = {}
         self.subjects: dict[int, bytes] = {}
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         held = self.kept.setdefault(host.name, {})
         held.setdefault(host.count, effect.proof)
         self.subjects[host.count] = read_proof(effect.proof).certificate.subject
 
-    def ready(self, host: Host, effect: object) -> None: ...
+    def on_read_ready(self, host: Host, effect: object) -> None: ...
 
-    def refused(self, host: Host, effect: Refused) -> None: ...
+    def on_refuse(self, host: Host, effect: Refused) -> None: ...
 
 
 @pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=lambda one: one.name)

@@ -53,12 +53,12 @@ class Seen:
     def __init__(self) -> None:
         self.by_host: dict[str, dict[int, bytes]] = {}
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         self.by_host.setdefault(host.name, {})[effect.height] = effect.payload
 
-    def ready(self, host: Host, effect: object) -> None: ...
+    def on_read_ready(self, host: Host, effect: object) -> None: ...
 
-    def refused(self, host: Host, effect: object) -> None: ...
+    def on_refuse(self, host: Host, effect: object) -> None: ...
 
 
 def world_of(count: int, seed: int = 1) -> tuple[World, Seen]:

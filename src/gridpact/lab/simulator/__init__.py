@@ -1,4 +1,4 @@
-"""The simulator: a seeded world in which protocols meet everything that can go wrong."""
+"""Deterministic simulator that tests consensus protocols under seeded faults."""
 
 from gridpact.lab.simulator.campaign import Finding, Report, Request, shrink, simulate
 from gridpact.lab.simulator.faults import KINDS

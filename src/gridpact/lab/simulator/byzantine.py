@@ -1,7 +1,7 @@
-"""Replicas that lie, as wrappers around what an honest one does, and twins with one key.
+"""Byzantine replicas: wrappers that alter an honest replica's messages, and twins sharing a key.
 
-Raft tolerates crashes only, so what liars do to it is shown and not counted against it. The
-wrappers know no protocol; what a lie says is written by a function that comes with it.
+Raft tolerates only crashes, so the effects of Byzantine replicas on it are reported as outside its
+fault model. The wrappers are protocol-agnostic; a caller-supplied function changes the messages.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ from gridpact.lab.simulator.schedule import BEARS_LIARS, Plan
 
 Message = TypeVar("Message")
 Lie = Callable[[Send], Iterable[Send]]
-"""Returns the messages that are sent in place of one."""
+"""Maps one outgoing message to the messages that are sent instead."""
 
 
 class Liar:
-    """An honest replica whose messages pass through a lie.
+    """A Byzantine replica: an honest one whose outgoing messages pass through a `Lie`.
 
-    Everything else of it can be asked of it as of the honest one.
+    All other attributes are delegated to the honest replica.
     """
 
     def __init__(self, honest: Replica, lie: Lie) -> None:
@@ -37,21 +37,21 @@ class Liar:
         return getattr(self._honest, name)
 
     def start(self, now_ms: int) -> list[Effect]:
-        """See `Replica.start`."""
-        return self._bent(self._honest.start(now_ms))
+        """Start the honest replica and alter its messages."""
+        return self._alter(self._honest.start(now_ms))
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
-        return self._bent(self._honest.step(event, now_ms))
+        """Pass an event to the honest replica and alter its messages."""
+        return self._alter(self._honest.step(event, now_ms))
 
-    def _bent(self, effects: list[Effect]) -> list[Effect]:
-        bent: list[Effect] = []
+    def _alter(self, effects: list[Effect]) -> list[Effect]:
+        altered: list[Effect] = []
         for effect in effects:
             if isinstance(effect, Send):
-                bent.extend(self._lie(effect))
+                altered.extend(self._lie(effect))
             else:
-                bent.append(effect)
-        return bent
+                altered.append(effect)
+        return altered
 
 
 def only_to(peers: Collection[str]) -> Lie:
@@ -65,20 +65,20 @@ def equivocate(
     peers: Collection[str],
     change: Callable[[Message], Message | None],
 ) -> Lie:
-    """Tell some peers something else, signed with the own key.
+    """Send different, validly signed messages to some peers.
 
     Args:
-        grammar: all messages of the protocol, as a tagged union.
-        peers: who is told the other thing.
-        change: the other thing, the same, or nothing.
+        grammar: tagged union of all messages of the protocol.
+        peers: the peers that receive changed messages.
+        change: returns the message to send instead, or None to drop it.
     """
     read = msgspec.msgpack.Decoder(grammar).decode
 
     def lie(send: Send) -> Iterable[Send]:
         if send.peer not in peers:
             return (send,)
-        told = change(read(msgspec.msgpack.decode(send.data, type=Frame).body))
-        return () if told is None else (Send(send.peer, framing.seal(told, send.peer)),)
+        changed = change(read(msgspec.msgpack.decode(send.data, type=Frame).body))
+        return () if changed is None else (Send(send.peer, framing.seal(changed, send.peer)),)
 
     return lie
 
@@ -97,14 +97,14 @@ def other_payloads(message: RaftMessage) -> RaftMessage:
 
 
 def with_twins(plan: Plan, count: int = 1) -> Plan:
-    """Return the plan with more hosts, which have the names of the first voters.
+    """Return the plan with a twin for each of the first `count` voters.
 
-    Links of a copy are like those of the original.
+    A twin is a second host with the name, key and link delays of the original.
     """
     hosts = range(len(plan.names))
-    places = [*hosts, *hosts[:count]]
-    tables = [[plan.network.tables[sender][place] for place in places] for sender in places]
-    # Who asks a liar may hear anything, whatever the protocol: there is nothing to check.
+    indices = [*hosts, *hosts[:count]]
+    tables = [[plan.network.tables[sender][index] for index in indices] for sender in indices]
+    # A Byzantine replica may answer reads arbitrarily in any protocol, so disable them.
     reads = plan.reads if plan.protocol not in BEARS_LIARS else 0.0
     return replace(
         plan,
@@ -116,24 +116,24 @@ def with_twins(plan: Plan, count: int = 1) -> Plan:
 
 
 def two_faced(plan: Plan, liars: int, members: int) -> Plan:
-    """Return a plan in which liars have two faces, each for one half of the others.
+    """Return a plan in which each Byzantine member has a twin, and each talks to half the rest.
 
     Args:
-        plan: whose links and clocks the hosts get, in turn.
+        plan: supplies link delays and clock rates, which are reused cyclically.
     """
-    like = [place % len(plan.names) for place in range(members)]
-    tables = [[plan.network.tables[sender][place] for place in like] for sender in like]
+    like = [index % len(plan.names) for index in range(members)]
+    tables = [[plan.network.tables[sender][index] for index in like] for sender in like]
     group = replace(
         plan,
-        weights={f"n{place}": 1 for place in range(members)},
+        weights={f"n{index}": 1 for index in range(members)},
         spare=0,
         network=replace(plan.network, tables=tables),
-        ppm=tuple(plan.ppm[place] for place in like),
+        ppm=tuple(plan.ppm[index] for index in like),
     )
     middle = (liars + members + 1) // 2
-    one, other = range(liars), range(members, members + liars)
-    apart = [(face, place) for face in one for place in (*range(middle, members), *other)]
-    apart += [(face, place) for face in other for place in range(liars, middle)]
+    originals, twins = range(liars), range(members, members + liars)
+    apart = [(twin, index) for twin in originals for index in (*range(middle, members), *twins)]
+    apart += [(twin, index) for twin in twins for index in range(liars, middle)]
     silences = [
         Action(0, plan.active_us, "one-way", pair)
         for here, there in apart

@@ -1,4 +1,4 @@
-"""Replicas of PBFT and its relatives with one thing wrong each: see `twins`."""
+"""Mutants of PBFT and related protocols with one bug each; see `mutants`."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ from gridpact.lab.simulator.subjects import with_parts
 
 
 class ForgetfulReplica(PbftReplica):
-    """Votes are not durable: a replica that starts again may vote for something else."""
+    """Does not persist votes, so it may vote differently after a restart."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process an event and strip the votes from its writes."""
         effects = super().step(event, now_ms)
-        blocks = {each.height: each.payload for each in self.state.decided}
+        blocks = {item.height: item.payload for item in self.state.decided}
         return [
-            Persist(tuple(_without_votes(each.records, blocks)), each.token)
-            if isinstance(each, Persist)
-            else each
-            for each in effects
+            Persist(tuple(_without_votes(item.records, blocks)), item.token)
+            if isinstance(item, Persist)
+            else item
+            for item in effects
         ]
 
 
 def _without_votes(records: Iterable[bytes], blocks: Mapping[int, bytes]) -> Iterator[bytes]:
-    """Yield all records but votes; decisions get the blocks that votes would hold."""
+    """Yield all records except votes, adding to each decision the block that a vote would hold."""
     for data in records:
         record = open_record(data)
         if isinstance(record, Decided):
@@ -48,17 +48,17 @@ def _without_votes(records: Iterable[bytes], blocks: Mapping[int, bytes]) -> Ite
 
 
 class HidingChanging(Changing):
-    """Replicas that leave a view hide what a quorum has prepared in it."""
+    """Omits the prepared certificate from view-change messages."""
 
     def _say(self) -> None:
         state = self._state
-        held, state.locked = state.locked, None
+        locked, state.locked = state.locked, None
         super()._say()
-        state.locked = held
+        state.locked = locked
 
 
 class CarelessChanging(Changing):
-    """A view begins without the block that a quorum had prepared, although all have shown it."""
+    """Starts a new view without the prepared block, although the view changes reported it."""
 
     def _enter(self, message: NewView) -> None:
         changes = [
@@ -69,30 +69,30 @@ class CarelessChanging(Changing):
 
 
 class WaitingLeader(Voting):
-    """A new leader waits for the prepared block, which only it may propose."""
+    """A new leader waits to receive the prepared block, although only it may propose that block."""
 
     def _found(self, digest: bytes) -> bytes | None:
         return None
 
 
 class MajorityMembers(Members):
-    """More than half of the weight is a quorum: two of them may share a liar alone."""
+    """Uses simple majorities, so two quorums may intersect only in a Byzantine member."""
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """See `Members.is_quorum`."""
+        """Return whether these members hold more than half of the weight."""
         return majority(self.weight(names), self.total)
 
 
 class HalfProposers(Proposers):
-    """Half of the weight is a quorum: two of them may share no member."""
+    """Uses half of the weight as a quorum, so two quorums may be disjoint."""
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """See `Members.is_quorum`. Source: [WANG24], 3.3.2."""
+        """Return whether the members hold at least half the weight. Source: [WANG24], 3.3.2."""
         return half(self.weight(names), self.total)
 
 
 class HastyVoting(WaitingVoting):
-    """Blocks are committed before another one could have been heard of."""
+    """Commits a block without waiting for evidence of a conflicting one."""
 
     def _accept(self, payload: bytes, subject: bytes) -> None:
         super()._accept(payload, subject)
@@ -100,10 +100,10 @@ class HastyVoting(WaitingVoting):
 
 
 class AbruptChanging(PausingChanging):
-    """Delegates leave a view and report at once, before they can know what was prepared."""
+    """Delegates report immediately on leaving a view, before they can learn of prepared blocks."""
 
     def leave(self, view: int) -> None:
-        """See `Changing.leave`: without the pause of `PausingChanging`."""
+        """Leave the view without the pause of `PausingChanging`."""
         Changing.leave(self, view)
 
 

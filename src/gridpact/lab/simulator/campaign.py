@@ -1,4 +1,4 @@
-"""Many seeds on all cores, and what to type to see a finding again."""
+"""Simulation campaigns: run many seeds in parallel, shrink failures and give replay commands."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ from gridpact.lab.simulator.trial import LIVENESS, Outcome, Trial, run_plan
 from gridpact.node.runtime.workers import worker_pool
 
 CHUNK = 10
-"""Seeds that a process takes at a time."""
+"""Number of seeds per worker task."""
 TRIALS_MAX = 60
-"""Runs spent on making one schedule shorter."""
+"""Maximum number of runs spent on shrinking one schedule."""
 SHRUNK_MAX = 5
-"""Findings whose schedules are made shorter; the others are only listed."""
+"""Number of findings per category that are shrunk; the rest are only listed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A protocol, and the faults that may happen."""
+    """A protocol to simulate and the faults to inject."""
 
     protocol: str
     profile: Profile
     kinds: tuple[str, ...] | None = None
-    """Kinds of faults that may happen; all when None."""
+    """Kinds of faults to inject; None means all."""
     keep: tuple[int, ...] | None = None
-    """Numbers of the actions that do; all when None."""
+    """Indices of the scheduled actions to keep; None means all."""
     stop_ms: int | None = None
-    """End of the faulty part, in milliseconds of world time."""
+    """End of the fault period, in simulated milliseconds."""
     twins: bool = False
-    """One voter runs twice with one key."""
+    """Whether one voter runs twice with the same key."""
 
     def plan(self, seed: int) -> Plan:
         """Return the plan of a seed."""
@@ -51,7 +51,7 @@ class Request:
     def replay(
         self, seed: int, keep: Collection[int] | None = None, stop_ms: int | None = None
     ) -> str:
-        """Return the command that plays a run again."""
+        """Return the command that reproduces a run."""
         words = ["gridpact simulate", self.protocol, "--profile", self.profile.value]
         words += ["--seeds", f"{seed}:{seed + 1}"]
         if self.kinds is not None:
@@ -69,16 +69,16 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A property that does not hold, and how to see it."""
+    """A violated property and the commands that reproduce it."""
 
     seed: int
     property: str
     words: str
     replay: str
     shrunk: str
-    """The command with the shortest schedule found; empty when it was not tried."""
+    """Command with the shortest failing schedule found; empty if shrinking was skipped."""
     schedule: tuple[str, ...]
-    """Its faults."""
+    """Faults of the shrunk schedule."""
 
 
 @dataclass(slots=True)
@@ -97,17 +97,17 @@ class Report:
     violations: list[Finding] = field(default_factory=list)
     liveness_failures: list[Finding] = field(default_factory=list)
     outside_model: list[Finding] = field(default_factory=list)
-    """Broken by liars or late messages, which the protocol does not tolerate."""
+    """Violations outside the protocol's fault model, due to Byzantine replicas or late messages."""
     healed_units_max: float = 0.0
-    """Longest time from healing until all was well, in shortest election timeouts."""
+    """Longest recovery time after healing, in minimum election timeouts."""
 
 
 def shrink(request: Request, seed: int, rule: str, replica: MakeReplica | None = None) -> Request:
-    """Return a request that still finds `rule` broken, with fewer actions and a shorter run."""
+    """Return a request that still violates `rule`, with fewer actions and a shorter run."""
     plan = request.plan(seed)
     tries = 0
 
-    def still(candidate: Request) -> bool:
+    def still_fails(candidate: Request) -> bool:
         nonlocal tries
         tries += 1
         return tries <= TRIALS_MAX and candidate.run(seed, replica).rule == rule
@@ -115,17 +115,17 @@ def shrink(request: Request, seed: int, rule: str, replica: MakeReplica | None =
     kept = list(range(len(plan.actions)) if request.keep is None else request.keep)
     size = max(1, len(kept) // 2)
     while size:
-        place = 0
-        while place < len(kept):
-            fewer = kept[:place] + kept[place + size :]
-            if still(replace(request, keep=tuple(fewer))):
+        index = 0
+        while index < len(kept):
+            fewer = kept[:index] + kept[index + size :]
+            if still_fails(replace(request, keep=tuple(fewer))):
                 kept = fewer
             else:
-                place += size
+                index += size
         size //= 2
     shortest = replace(request, keep=tuple(kept))
     stop_ms = plan.active_us // 1000
-    while stop_ms > 1 and still(shorter := replace(shortest, stop_ms=stop_ms // 2)):
+    while stop_ms > 1 and still_fails(shorter := replace(shortest, stop_ms=stop_ms // 2)):
         shortest, stop_ms = shorter, stop_ms // 2
     return shortest
 
@@ -143,10 +143,10 @@ def simulate(
     workers: int | None = None,
     progress: Callable[[int, int], None] = lambda _done, _total: None,
 ) -> Report:
-    """Run all seeds from `first` up to but without `end`; none is left out.
+    """Run every seed in the range from `first` to `end`, excluding `end`.
 
     Args:
-        workers: processes; as many as there are cores when None, none besides this one when 0.
+        workers: number of worker processes; None means one per core, 0 runs in this process.
     """
     started = perf_counter()
     report = Report(request, first, end)
@@ -168,26 +168,26 @@ def simulate(
         report.acknowledged += outcome.acknowledged
         report.healed_units_max = max(report.healed_units_max, outcome.healed_units)
         if outcome.rule:
-            _file(report, outcome)
+            _record_finding(report, outcome)
     report.seconds = perf_counter() - started
     return report
 
 
-def _file(report: Report, outcome: Outcome) -> None:
+def _record_finding(report: Report, outcome: Outcome) -> None:
     request, plan = report.request, report.request.plan(outcome.seed)
     forks_late = traits_of(request.protocol, request.profile).forks_late
     if (request.twins and not plan.bears_liar) or (forks_late and plan.is_late):
-        found = report.outside_model
+        findings = report.outside_model
     elif outcome.rule == LIVENESS:
-        found = report.liveness_failures
+        findings = report.liveness_failures
     else:
-        found = report.violations
+        findings = report.violations
     shrunk, schedule = "", tuple[str, ...]()
-    if len(found) < SHRUNK_MAX and request.keep is None:
+    if len(findings) < SHRUNK_MAX and request.keep is None:
         shorter = shrink(request, outcome.seed, outcome.rule)
         shrunk = shorter.replay(outcome.seed)
         schedule = tuple(str(plan.actions[number]) for number in shorter.keep or ())
-    found.append(
+    findings.append(
         Finding(
             outcome.seed,
             outcome.rule,

@@ -1,8 +1,8 @@
-"""Clients: each sends one request after the other and remembers what it saw.
+"""Closed-loop clients that send one request at a time and record their history.
 
-They sit beside a host, so that the order of calls and answers is exactly what the host did. A
-request that is refused or gets no answer is tried again elsewhere as a new one; what became of one
-without an answer stays open.
+Clients are co-located with hosts, so calls and responses are ordered exactly as the host processed
+them. After a rejection or timeout, a client sends a new request to another host. The outcome of a
+timed-out request remains unknown.
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.linearizability import Operation, check_linearizable
 from gridpact.lab.simulator.world import World
 
-FAITHFUL = 0.8
-"""Share of requests that go to where the last one was answered."""
+STICKY_SHARE = 0.8
+"""Share of requests sent to the host that answered the previous one."""
 READ_TOKENS = 1 << 40
-"""Tokens of reads count from here, those of writes from 1."""
+"""First token of reads; tokens of writes start at 1."""
 
 
 class ClosedClients:
-    """So many clients, each with one request at a time.
+    """A fixed number of clients, each with at most one outstanding request.
 
     Args:
         think_us: mean pause between two requests.
-        patience_us: how long one waits for an answer.
-        reads: share of requests that read.
+        patience_us: request timeout.
+        reads: share of requests that are reads.
         payload_bytes: size of a write; at least 16.
     """
 
@@ -56,7 +56,7 @@ class ClosedClients:
             return
         world = self._world
         random = world.random
-        host = self._chosen(client)
+        host = self._choose_host(client)
         reads = random.random() < self._reads
         token = len(self.operations) + 1
         payload = b"" if reads else b"%016d" % token + self._padding
@@ -73,11 +73,13 @@ class ClosedClients:
         else:
             world.step(host, Propose(token, payload))
 
-    def _chosen(self, client: int) -> Host:
-        """Choose the host that answered last or leads, and sometimes any host."""
+    def _choose_host(self, client: int) -> Host:
+        """Choose the host that last answered or was named as leader, and occasionally any host."""
         random = self._world.random.random
-        found = self._world.by_name.get(self._hints[client]) if random() < FAITHFUL else None
-        hosts = found or self._world.hosts
+        preferred = (
+            self._world.by_name.get(self._hints[client]) if random() < STICKY_SHARE else None
+        )
+        hosts = preferred or self._world.hosts
         return hosts[int(random() * len(hosts))]
 
     def _give_up(self, operation: Operation) -> None:
@@ -90,25 +92,25 @@ class ClosedClients:
         pause_us = int(self._world.random.random() * 2 * self._think_us) + 1
         self._world.at(self._world.now_us + pause_us, self._begin, operation.client)
 
-    # Answers
+    # Responses
 
-    def decided(self, host: Host, effect: Decide) -> None:
-        """See `Clients.decided`: the host that took the request has executed it."""
+    def on_decide(self, host: Host, effect: Decide) -> None:
+        """Acknowledge a write once the host that received it has executed it."""
         operation = host.pending.pop(effect.payload, None) if host.pending else None
         if operation is not None:
-            self._answered(host, operation, effect.height)
+            self._complete(host, operation, effect.height)
 
-    def ready(self, host: Host, effect: ReadReady) -> None:
-        """See `Clients.ready`: the client reads what the host has executed."""
+    def on_read_ready(self, host: Host, effect: ReadReady) -> None:
+        """Complete a read with the height that the host has executed."""
         heights = self._watch.heights
         if host.count < len(heights) and heights[host.count] <= effect.height:
             raise Violation("reads wait", f"{host.name} reads {effect.height} before executing it")
         operation = host.pending.pop(effect.token, None)
         if operation is not None:
-            self._answered(host, operation, host.height)
+            self._complete(host, operation, host.height)
 
-    def refused(self, host: Host, effect: Refused) -> None:
-        """See `Clients.refused`: try another host."""
+    def on_refuse(self, host: Host, effect: Refused) -> None:
+        """Move the client on to the leader named in the rejection."""
         if effect.token < READ_TOKENS:
             key: bytes | int = b"%016d" % effect.token + self._padding
         else:
@@ -118,7 +120,7 @@ class ClosedClients:
             self._hints[operation.client] = effect.leader
             self._next(operation)
 
-    def _answered(self, host: Host, operation: Operation, height: int) -> None:
+    def _complete(self, host: Host, operation: Operation, height: int) -> None:
         operation.height = height
         operation.ended_us = self._world.now_us
         self.acknowledged += 1
@@ -126,13 +128,13 @@ class ClosedClients:
             self._hints[operation.client] = host.name
             self._next(operation)
 
-    # Afterwards
+    # Final checks
 
     def check(self) -> None:
         """Check that no acknowledged write is lost, and that the history is linearizable.
 
         Raises:
-            Violation: else.
+            Violation: either property is violated.
         """
         places = self._watch.places
         for operation in self.operations:

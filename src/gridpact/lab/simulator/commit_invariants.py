@@ -1,6 +1,6 @@
-"""The checks of every protocol's decisions: one order for all, and nothing twice.
+"""Invariants for the commits of every protocol: one total order, and no duplicates.
 
-A protocol that has more to check, such as its records, has a watch that goes on from this one.
+Protocols with further invariants, for example on their log records, subclass `DecisionWatch`.
 """
 
 from __future__ import annotations
@@ -13,31 +13,31 @@ from gridpact.lab.simulator.host import Host, Violation
 
 
 class DecisionWatch:
-    """Looks at what hosts execute, and at nothing inside of replicas. Raises `Violation`."""
+    """Black-box invariant checker for the decisions that hosts execute; raises `Violation`."""
 
     def __init__(self) -> None:
         self.heights: list[int] = []
-        """Of the decided payloads."""
+        """Heights of the committed payloads, in order."""
         self.payloads: list[bytes] = []
         self.places: dict[bytes, int] = {}
         """Height by payload."""
         self.elections = 0
-        """Leaders that there were, where the protocol's watch counts them."""
+        """Number of leaders elected, if the protocol's checker counts them."""
         self._chain = [hashlib.blake2b(digest_size=16).digest()]
 
-    def began(self, host: Host) -> None:
-        """Note that a replica was made from what is durable."""
+    def on_start(self, host: Host) -> None:
+        """Observe a replica that was just recovered from its durable records."""
 
-    def stepped(self, host: Host) -> None:
+    def on_step(self, host: Host) -> None:
         """Check a replica after an event."""
 
-    def wrote(self, host: Host, persist: Persist) -> None:
-        """Check records that a replica wants to be durable."""
+    def on_write(self, host: Host, persist: Persist) -> None:
+        """Check records that a replica has asked to persist."""
 
-    def synced(self, host: Host) -> None:
-        """Note that the oldest records that a replica wanted durable are."""
+    def on_sync(self, host: Host) -> None:
+        """Observe that a replica's oldest pending write has become durable."""
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         """Compare a decision that a host executes with those of the others."""
         count, height, payload = host.count, effect.height, effect.payload
         if count < len(self.heights):
@@ -59,10 +59,10 @@ class DecisionWatch:
         host.count, host.height = count + 1, height
 
     def snapshot(self, host: Host) -> bytes:
-        """Return a host's state as a snapshot: how many decisions, and the hash of all of them."""
+        """Return a host's state as a snapshot: the number of decisions and their chained hash."""
         return host.count.to_bytes(8, "big") + self._chain[host.count]
 
-    def restored(self, host: Host, effect: Restore) -> None:
+    def on_restore(self, host: Host, effect: Restore) -> None:
         """Check a snapshot that replaces the state of a host."""
         count = int.from_bytes(effect.data[:8], "big")
         if (
@@ -82,10 +82,10 @@ class DecisionWatch:
 
 
 class ProofWatch(DecisionWatch):
-    """Checks each proof of a decision, given only the members.
+    """Also verifies the proof of each decision, using only the member list.
 
     Args:
-        proves: whether a proof is one of this payload's decision.
+        proves: returns whether a proof shows that the given payload was committed.
     """
 
     def __init__(self, proves: Callable[[bytes, bytes], bool]) -> None:
@@ -93,16 +93,16 @@ class ProofWatch(DecisionWatch):
         self._proves = proves
         self._latest = -1
 
-    def stepped(self, host: Host) -> None:
-        """See `DecisionWatch.stepped`."""
+    def on_step(self, host: Host) -> None:
+        """Count an election when a host first leads a new term."""
         replica = host.replica
         if replica.term > self._latest and replica.leader == host.name:
             self._latest = replica.term
             self.elections += 1
 
-    def decided(self, host: Host, effect: Decide) -> None:
-        """See `DecisionWatch.decided`."""
+    def on_decide(self, host: Host, effect: Decide) -> None:
+        """Verify the decision's proof, then compare the decision with those of other hosts."""
         if not self._proves(effect.proof, effect.payload):
-            words = f"{host.name} decides {effect.payload[:24]!r} at {effect.height} without"
-            raise Violation("decisions are proved", words)
-        super().decided(host, effect)
+            words = f"{host.name} decides {effect.payload[:24]!r} at {effect.height}"
+            raise Violation("decisions are proved", f"{words} without a valid proof")
+        super().on_decide(host, effect)

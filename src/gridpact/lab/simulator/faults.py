@@ -1,6 +1,6 @@
-"""Everything that can go wrong, as a list of actions with times.
+"""Fault actions of the simulator and their scheduling.
 
-A schedule names its actions one by one, so that a violation can be looked for with fewer of them.
+A schedule lists its actions individually, so that a failing one can be shrunk.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from gridpact.lab.simulator.network import Link
 from gridpact.lab.simulator.world import World
 
 TRAPS = ("write", "torn", "durable", "sent", "decided", "elected")
-"""Moments at which a leader is killed: before a record is written, in the middle of it, when it is
-durable and before anything is sent, after the first message of a step, before it executes a
-decision, as soon as it is elected."""
+"""Crash points of a leader: before a write, during it, after it but before any message is sent,
+after the first message of a step, before executing a decision, and immediately on election.
+"""
 JUMP_MAX_MS = 3_600_000
 CHANGE_TOKENS = 1 << 50
-"""Tokens of configuration changes count from here."""
+"""First token of configuration changes."""
 
 Undo = Callable[[], None]
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """One thing that goes wrong, and until when."""
+    """A fault with its start and end time."""
 
     at_us: int
     until_us: int
@@ -51,8 +51,8 @@ def links_between(world: World, senders: int, receivers: int) -> list[Link]:
     ]
 
 
-def _crash(world: World, place: int, kept_permille: int) -> Undo:
-    host = world.hosts[place]
+def _crash(world: World, index: int, kept_permille: int) -> Undo:
+    host = world.hosts[index]
     if host.alive:
         world.crash(host, kept_permille)
     return lambda: world.start(host)
@@ -114,46 +114,46 @@ def _clog(world: World, sender: int, receiver: int) -> Undo:
     return lambda: world.release(here, there)
 
 
-def _flap(world: World, place: int, period_us: int) -> Undo:
-    links, is_over = _links_across(world, 1 << place), False
-    mend: Undo | None = None
+def _flap(world: World, index: int, period_us: int) -> Undo:
+    links, is_over = _links_across(world, 1 << index), False
+    reconnect: Undo | None = None
 
-    def turn(_: object) -> None:
-        nonlocal mend
+    def toggle(_: object) -> None:
+        nonlocal reconnect
         if is_over:
             return
-        if mend is None:
-            mend = _cut(links)
+        if reconnect is None:
+            reconnect = _cut(links)
         else:
-            mend()
-            mend = None
-        world.at(world.now_us + period_us, turn)
+            reconnect()
+            reconnect = None
+        world.at(world.now_us + period_us, toggle)
 
     def stop() -> None:
         nonlocal is_over
         is_over = True
-        if mend is not None:
-            mend()
+        if reconnect is not None:
+            reconnect()
 
-    turn(None)
+    toggle(None)
     return stop
 
 
-def _change_links(what: str, world: World, permille: int) -> Undo:
+def _change_links(attribute: str, world: World, permille: int) -> Undo:
     links = links_between(world, -1, -1)
-    held = [getattr(link, what) for link in links]
+    previous = [getattr(link, attribute) for link in links]
     for link in links:
-        setattr(link, what, permille / 1000)
+        setattr(link, attribute, permille / 1000)
 
     def undo() -> None:
-        for link, value in zip(links, held, strict=True):
-            setattr(link, what, value)
+        for link, value in zip(links, previous, strict=True):
+            setattr(link, attribute, value)
 
     return undo
 
 
-def _slow_disk(world: World, place: int, factor: int) -> Undo:
-    disk = world.hosts[place].disk
+def _slow_disk(world: World, index: int, factor: int) -> Undo:
+    disk = world.hosts[index].disk
     disk.slowdown = factor
 
     def undo() -> None:
@@ -162,27 +162,27 @@ def _slow_disk(world: World, place: int, factor: int) -> Undo:
     return undo
 
 
-def _pause(world: World, place: int, until_us: int) -> Undo:
-    host = world.hosts[place]
+def _pause(world: World, index: int, until_us: int) -> Undo:
+    host = world.hosts[index]
     if host.alive:
         host.paused_until_us = max(host.paused_until_us, until_us)
     return _nothing
 
 
-def _jump(world: World, place: int, jump_ms: int) -> Undo:
-    world.hosts[place].offset_us += jump_ms * 1000
+def _jump(world: World, index: int, jump_ms: int) -> Undo:
+    world.hosts[index].offset_us += jump_ms * 1000
     return _nothing
 
 
-def _transfer(world: World, place: int) -> Undo:
+def _transfer(world: World, index: int) -> Undo:
     leader = world.leader()
     if leader and leader.paused_until_us <= world.now_us:
-        world.step(leader, TransferLeadership(world.hosts[place].name))
+        world.step(leader, TransferLeadership(world.hosts[index].name))
     return _nothing
 
 
 def _change(world: World, *weights: int) -> Undo:
-    """Ask for other voting weights; hosts with weight 0 are no members."""
+    """Request new voting weights; a weight of 0 removes a host from the membership."""
     leader = world.leader()
     chosen = [
         (host.name, weight) for host, weight in zip(world.hosts, weights, strict=False) if weight
@@ -193,8 +193,8 @@ def _change(world: World, *weights: int) -> Undo:
     return _nothing
 
 
-def _compact(world: World, place: int) -> Undo:
-    world.compact(world.hosts[place])
+def _compact(world: World, index: int) -> Undo:
+    world.compact(world.hosts[index])
     return _nothing
 
 
@@ -222,11 +222,11 @@ _DO: dict[str, Callable[..., Undo]] = {
     "compact": _compact,
 }
 KINDS = tuple(_DO)
-"""All kinds of faults; configuration changes, transfers and snapshots count as such here."""
+"""All fault kinds, including configuration changes, leadership transfers and snapshots."""
 
 
 def arrange(world: World, actions: Iterable[Action]) -> None:
-    """Let the actions happen when their time comes."""
+    """Schedule the start and end of each action."""
 
     def begin(action: Action) -> None:
         undo = _DO[action.kind](world, *action.arguments)
@@ -238,24 +238,24 @@ def arrange(world: World, actions: Iterable[Action]) -> None:
 
 
 def heal(world: World) -> None:
-    """End all faults: start all hosts and free all links."""
+    """End all faults: start all hosts and restore all links."""
     for host in world.hosts:
         host.trap = ""
         host.paused_until_us = 0
         host.disk.slowdown = 1
-        for place, link in enumerate(host.links):
+        for index, link in enumerate(host.links):
             link.cut, link.lost, link.duplicated = 0, 0.0, 0.0
-            world.release(host, world.hosts[place])
+            world.release(host, world.hosts[index])
         world.start(host)
 
 
 class Draw:
-    """Draws the arguments of an action.
+    """Draws random actions.
 
     Args:
-        voters: how many vote at the start; the hosts after them are spare.
-        weight_max: the largest weight, 1 where all are equal.
-        unit_us: the shortest election timeout, in microseconds.
+        voters: number of initial voters; the remaining hosts are spares.
+        weight_max: maximum voting weight; 1 if all are equal.
+        unit_us: minimum election timeout, in microseconds.
     """
 
     def __init__(
@@ -274,7 +274,7 @@ class Draw:
 
     def _arguments(self, kind: str, until_us: int) -> tuple[Any, ...]:
         random = self._random
-        place, other = random.randrange(self._hosts), random.randrange(self._hosts)
+        index, other = random.randrange(self._hosts), random.randrange(self._hosts)
         mask = random.randrange(1 << self._hosts)
         kept = random.choice((0, 1000, random.randint(0, 1000)))
         jump_ms = random.choice((-1, 1)) * int(JUMP_MAX_MS ** random.random())
@@ -282,21 +282,21 @@ class Draw:
         weights = [random.randint(1, self._weight_max) for _ in range(self._hosts)]
         voting = [weight if random.random() < 0.7 else 0 for weight in weights]
         return {
-            "crash": (place, kept),
+            "crash": (index, kept),
             "reboot": (kept,),
             "leader": (random.choice(TRAPS),),
             "partition": (0 if random.random() < 0.4 else mask,),
-            "one-way": (place, other),
+            "one-way": (index, other),
             "deaf": (mask,),
-            "clog": (place, other),
-            "flap": (place, self._unit_us // random.choice((2, 5, 20, 60))),
+            "clog": (index, other),
+            "flap": (index, self._unit_us // random.choice((2, 5, 20, 60))),
             "loss": (min(rare, 600),),
             "duplicates": (rare,),
-            "slow-disk": (place, random.choice((3, 20, 200))),
-            "pause": (place, until_us),
-            "clock": (place, jump_ms),
-            "transfer": (place,),
+            "slow-disk": (index, random.choice((3, 20, 200))),
+            "pause": (index, until_us),
+            "clock": (index, jump_ms),
+            "transfer": (index,),
             "weights": tuple(weights[: self._voters]),
             "members": tuple(voting if any(voting) else weights),
-            "compact": (place,),
+            "compact": (index,),
         }[kind]

@@ -11,11 +11,11 @@ from gridpact.lab.simulator.disk import Disk
 from gridpact.lab.simulator.network import Link
 
 EPOCH_US = 10**13
-"""Time of clocks at the start, so that one that jumps back stays positive."""
+"""Initial clock reading, large enough to stay positive after backward jumps."""
 
 
 class Violation(Exception):  # noqa: N818 - it is the finding, not a failure of the simulator
-    """A property that a protocol must keep does not hold."""
+    """A protocol has violated a safety or liveness property."""
 
     def __init__(self, rule: str, words: str) -> None:
         super().__init__(f"{rule}: {words}")
@@ -24,34 +24,34 @@ class Violation(Exception):  # noqa: N818 - it is the finding, not a failure of 
 
 @dataclass(slots=True, eq=False)
 class Host:
-    """One machine: a replica, its disk, its clock, and effects that wait for the disk."""
+    """A simulated machine with a replica, a disk, a clock and a queue of effects."""
 
     name: str
     index: int
     ppm: int
-    """Millionths by which its clock runs fast."""
+    """Clock drift in parts per million; positive means fast."""
     replica: Any = None
     alive: bool = False
     disk: Disk = field(default_factory=Disk)
     effects: deque[Effect] = field(default_factory=deque)
-    """Effects that wait for the write under way."""
+    """Effects that wait for the write in progress."""
     token: int = 0
-    """Of the write under way, 0 for none."""
+    """Token of the write in progress; 0 if there is none."""
     timers: dict[str, int] = field(default_factory=dict)
-    """Number of the one event that counts, by timer."""
+    """Sequence number of each timer's current event; older events of that timer are ignored."""
     links: list[Link] = field(default_factory=list)
-    """To every host, by its index."""
+    """Outgoing links, indexed by the receiving host."""
     routes: dict[str, list[tuple[Host, Link]]] = field(default_factory=dict)
-    """Hosts other than this one, with the links to them, by name."""
+    """Maps a replica name to the other hosts with that name and the links to them."""
     offset_us: int = EPOCH_US
     paused_until_us: int = 0
     count: int = 0
-    """Decisions executed."""
+    """Number of decisions executed."""
     height: int = 0
-    """Of the last of them."""
+    """Height of the last executed decision."""
     pending: dict[bytes | int, Any] = field(default_factory=dict)
-    """Requests of its clients, by payload or token."""
+    """Outstanding client requests, keyed by payload or token."""
     trap: str = ""
-    """Moment of its next crash, one of `faults.TRAPS`; empty: none."""
+    """Armed crash point, one of `faults.TRAPS`; empty if there is none."""
     watched: Any = None
-    """Notes of the watch about it."""
+    """The invariant checker's state for this host."""

@@ -1,6 +1,6 @@
-"""Signatures of the simulator: hashes keyed with a secret that only the signer's replica holds.
+"""Simulated signatures: hashes keyed with a secret that only the signer's replica holds.
 
-Unforgeable by construction and ten times as fast as Ed25519; the tests of the protocols also run
+They are unforgeable by construction and ten times as fast as Ed25519. The protocol tests also run
 with real signatures.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 
 SIGNATURE_BYTES = 64
-"""As of Ed25519, so that messages have the length that they have on a network."""
+"""Length of an Ed25519 signature, so that messages have their real size."""
 KEY_BYTES = 32
 
 
@@ -22,17 +22,17 @@ class KeyedSigner:
         self.keyed = hashlib.blake2b(key=key, digest_size=SIGNATURE_BYTES)
 
     def sign(self, data: bytes) -> bytes:
-        """See `Signer.sign`."""
+        """Return the keyed hash of `data`."""
         keyed = self.keyed.copy()
         keyed.update(data)
         return keyed.digest()
 
 
 class Keyring:
-    """The keys of all replicas: gives each its signer, and checks signatures.
+    """Holds the keys of all replicas, provides their signers and verifies signatures.
 
     Args:
-        secret: of this run; no replica sees it.
+        secret: master secret of this run, which no replica sees.
     """
 
     __slots__ = ("_secret", "_signers")
@@ -42,13 +42,13 @@ class Keyring:
         self._signers: dict[str, KeyedSigner] = {}
 
     def signer(self, name: str) -> KeyedSigner:
-        """Return the signer of a replica; its twins get the same."""
+        """Return the signer of a replica, which its twins share."""
         if name not in self._signers:
             key = hashlib.blake2b(name.encode(), key=self._secret, digest_size=KEY_BYTES)
             self._signers[name] = KeyedSigner(key.digest())
         return self._signers[name]
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """See `Verifier.verify`."""
+        """Return whether `signature` is the keyed hash of `data` under the sender's key."""
         signer = self._signers.get(sender)
         return signer is not None and signer.sign(data) == signature

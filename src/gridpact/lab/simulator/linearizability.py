@@ -1,8 +1,8 @@
-"""Whether what clients saw could have happened one after the other, in real time.
+"""Linearizability check for client histories.
 
-Every write has a height of its own and every read returns one, so the only order that can explain
-the history is known: by height, reads behind the write that they saw. The check is then exact and
-needs no search: an operation that ended before another began must not stand behind it.
+Each write has a unique height and each read returns a height, so the only possible linearization is
+known: by height, with reads after the write that they observed. The check is therefore exact and
+needs no search: an operation that ended before another began must not be ordered after it.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ class Operation:
     client: int
     began_us: int
     payload: bytes = b""
-    """A read has none."""
+    """Payload of a write; empty for a read."""
     ended_us: float = inf
-    """Infinite while its fate is not known."""
+    """Completion time; infinite while the outcome is unknown."""
     height: int = -1
-    """Of the write, or of the last one that the read saw; -1: not decided, or not known."""
+    """Height of the write, or of the last write that the read saw; -1 if uncommitted or unknown."""
 
     @property
     def order(self) -> int:
-        """Return its place among all operations: by height, reads after writes."""
+        """Position in the linearization: by height, with reads after writes."""
         return 2 * self.height + (not self.payload)
 
 
@@ -49,10 +49,10 @@ def check_linearizable(operations: Iterable[Operation]) -> None:
                 latest = by_end[ended]
             ended += 1
         if latest is not None and latest.order > operation.order:
-            raise Violation("linearizability", f"{_words(latest)} before {_words(operation)}")
+            raise Violation("linearizability", f"{_describe(latest)} before {_describe(operation)}")
 
 
-def _words(operation: Operation) -> str:
+def _describe(operation: Operation) -> str:
     kind = "write" if operation.payload else "read"
     return (
         f"{kind} of {operation.height} by client {operation.client} "

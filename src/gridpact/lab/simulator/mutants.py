@@ -1,6 +1,6 @@
-"""Broken twins: protocols with one thing wrong, each of which the checkers must catch.
+"""Protocol mutants with one bug each, which the invariant checkers must detect.
 
-A checker that no twin has ever set off proves nothing.
+They show that each checker is able to fail.
 """
 
 from __future__ import annotations
@@ -32,24 +32,23 @@ from gridpact.lab.simulator.subjects import MakeReplica
 
 @dataclass(frozen=True, slots=True)
 class BrokenTwin:
-    """A protocol with one thing wrong."""
+    """A protocol mutant and the violation that it must cause."""
 
     protocol: str
-    """The sound one."""
+    """Name of the correct protocol."""
     rule: Collection[str]
-    """The properties of which one must be found broken."""
+    """Properties of which at least one must be violated."""
     seeds: int
-    """Within so many seeds from 0 on it must be caught."""
+    """Number of seeds, starting at 0, within which the bug must be detected."""
     replica: MakeReplica | None = None
-    """Makes its replicas; None: the sound ones."""
+    """Factory of the mutant's replicas; None uses the correct ones."""
     cuts: tuple[tuple[int, int], ...] = ()
-    """Times at which the leader is cut off besides the faults of the seed: from and until, in
-    shortest election timeouts."""
+    """Additional (start, end) partitions of the leader, in minimum election timeouts."""
     liars: tuple[int, int] | None = None
-    """(liars, members), when liars with two faces are all that goes wrong; None: as a seed says."""
+    """(Byzantine members, all members) if twins are the only fault; None uses the seed's faults."""
 
     def plan(self, seed: int) -> Plan:
-        """Return the run of a seed."""
+        """Return the plan of a seed."""
         if self.liars is not None:
             return two_faced(plan_of(self.protocol, Profile.HARDENED, seed, kinds=()), *self.liars)
         plan = plan_of(self.protocol, Profile.HARDENED, seed)
@@ -114,4 +113,4 @@ BROKEN = {
         "sdbft", {"state machine agreement"}, 20, HastyDelegate, liars=(1, 3)
     ),
 }
-"""Each with the properties of which one must be found broken, and the seeds that suffice."""
+"""Protocol mutants, keyed by a description of the bug."""

@@ -1,4 +1,4 @@
-"""Links between replicas: how long messages take, and everything that can happen to them."""
+"""Simulated links between replicas: latency models, loss, duplication and partitions."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from math import exp
 from random import Random
 
 DRAWS = 256
-"""Delays are drawn from a table of so many, which costs the same for every model."""
+"""Size of a table of precomputed delays, which makes sampling equally cheap for every model."""
 REGIONS_MS = (
     (1, 8, 40, 70, 110),
     (8, 1, 35, 75, 105),
@@ -16,14 +16,14 @@ REGIONS_MS = (
     (70, 75, 60, 1, 50),
     (110, 105, 80, 50, 1),
 )
-"""One-way delays between five regions, of the size of those between continents."""
+"""One-way delays between five regions, at intercontinental scale."""
 LATENCIES = ("constant", "uniform", "log-normal", "geographic", "per-link", "asymmetric")
 
 Table = list[int]
 
 
 def delays(model: str, middle_us: int, peers: int, random: Random) -> list[list[Table]]:
-    """Draw a table of delays for every link by one of `LATENCIES`, by sender and receiver."""
+    """Draw a delay table for each (sender, receiver) link, using one of `LATENCIES`."""
     region = [random.randrange(len(REGIONS_MS)) for _ in range(peers)]
     shared = _table(model, middle_us, random)
     tables = []
@@ -59,20 +59,20 @@ def slowest_us(tables: Sequence[Sequence[Table]]) -> int:
 
 @dataclass(slots=True, eq=False)
 class Link:
-    """One way from one replica to another."""
+    """A directed link from one replica to another."""
 
     table: Table
     ordered: bool = field(kw_only=True)
-    """Whether messages arrive in the order of sending, as over one connection."""
+    """Whether messages arrive in sending order, as over a single connection."""
     last_us: int = 0
     cut: int = 0
-    """Number of faults that cut it now."""
+    """Number of active faults that cut this link."""
     lost: float = 0.0
     """Share of messages that get lost."""
     duplicated: float = 0.0
     """Share of messages that arrive twice."""
     held: list[bytes] | None = None
-    """Messages of a clogged link; None while it is free."""
+    """Messages buffered while the link is clogged; None otherwise."""
 
     def arrivals(self, now_us: int, random: Random) -> tuple[int, ...]:
         """Return when a message sent now arrives, in microseconds: never, once or twice."""
@@ -103,8 +103,8 @@ class NetworkPlan:
     tables: list[list[Table]]
     """Delays in microseconds, by sender and receiver."""
     ordered: bool
-    """No reordering."""
+    """Whether links preserve message order."""
     lost: float
-    """Share of messages lost throughout the faulty part."""
+    """Share of messages lost throughout the fault period."""
     duplicated: float
-    """Share of messages doubled throughout the faulty part."""
+    """Share of messages duplicated throughout the fault period."""

@@ -1,4 +1,4 @@
-"""Papers' protocols with as much of a `ConsensusProtocol` as the simulator takes."""
+"""Protocols as published, with the subset of `ConsensusProtocol` that the simulator needs."""
 
 from __future__ import annotations
 
@@ -16,39 +16,39 @@ from gridpact.consensus.state_machine import Finality, Signer, Verifier
 
 
 class Unbound:
-    """Rules of a signer that signs everything: see `Promises`."""
+    """Signing rules without double-sign protection, under which every message is signed."""
 
     none = None
     grammar: object = SdbftMessage
 
     def passed(self, *_: object) -> None:
-        """See `Promises.passed`."""
+        """Ignore persisted records."""
 
     def joined(self, *_: object) -> None:
-        """See `Promises.joined`."""
+        """Keep no combined sign state."""
 
     def said(self, *_: object) -> None:
-        """See `Promises.said`."""
+        """Allow any message."""
 
     def breaks(self, *_: object) -> str:
-        """See `Promises.breaks`."""
+        """Report no conflict."""
         return ""
 
 
 class PaperView:
-    """See `View`."""
+    """Read-only view of a replica of a published protocol."""
 
     def __init__(self, replica: SdbftReplica) -> None:
         self._replica = replica
 
     def leadership(self) -> Leadership:
-        """See `View.leadership`."""
+        """Return the replica's term, its leader and whether it may propose."""
         replica = self._replica
         return Leadership(replica.term, replica.leader, replica.may_propose)
 
 
 class PaperSdbft:
-    """See `ConsensusProtocol`."""
+    """SDBFT as published."""
 
     name = "sdbft"
     finality = Finality.SYNCHRONOUS
@@ -57,20 +57,20 @@ class PaperSdbft:
     proves = staticmethod(proves)
     replica_kind = SdbftReplica
     patience_ms = 1_000
-    """As in the hardened profile."""
+    """Leader timeout, equal to that of the hardened profile."""
 
     def recover(self, first: Configuration, records: Sequence[bytes]) -> tuple[Stored, None]:
-        """See `ConsensusProtocol.recover`."""
+        """Recover a replica's stored state from its durable records."""
         return recover(first, records), None
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> SdbftReplica:
-        """See `ConsensusProtocol.replica`."""
+        """Create a replica from its origin and keys."""
         framing = Framing[SdbftMessage](origin.chain, origin.name, SdbftMessage, signer, verifier)
         return self.replica_kind(origin.name, origin.stored, self.patience_ms, framing)
 
 
 class PaperScoreDpos(PaperSdbft):
-    """See `ConsensusProtocol`."""
+    """Composite-score DPoS as published."""
 
     name = "score-dpos"
     replica_kind = PaperScoreReplica
@@ -78,4 +78,4 @@ class PaperScoreDpos(PaperSdbft):
 
 
 PAPERS = {paper.name: paper for paper in (PaperSdbft(), PaperScoreDpos())}
-"""By name."""
+"""Published protocols, keyed by name."""

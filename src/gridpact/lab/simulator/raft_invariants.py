@@ -1,8 +1,8 @@
-"""The checks of every Raft at every step.
+"""Invariants of all Raft variants, checked after every step.
 
-The watch sees records and decisions as hosts do them, and looks at the replicas from outside. Its
-own picture of the logs holds only terms: that one (index, term) stands for one entry after one
-predecessor is checked entry by entry, and the rest follows by induction.
+The checker observes records and decisions as hosts process them, and inspects replicas from
+outside. Its copy of each log holds only terms. It checks for each entry that (index, term)
+determines the payload and the predecessor's term; log matching follows by induction.
 """
 
 from __future__ import annotations
@@ -27,26 +27,26 @@ _decoder = msgspec.msgpack.Decoder(RaftRecord)
 
 
 @dataclass(slots=True)
-class Watched:
-    """Notes about one host."""
+class HostShadow:
+    """The checker's copy of one host's log and vote."""
 
     terms: list[int] = field(default_factory=list)
-    """Of the entries that its replica wants on the disk, from index 1."""
+    """Terms of the log entries, including those not yet durable, from index 1."""
     durable: list[int] = field(default_factory=list)
-    """Of those that are there."""
+    """Terms of the durable log entries."""
     vote: tuple[int, str] = (0, "")
-    """The durable one."""
+    """Durable (term, vote)."""
     records: deque[list[RaftRecord]] = field(default_factory=deque)
-    """Wanted, not yet durable."""
+    """Writes that were requested but are not yet durable."""
     commit: int = 0
     led: int = 0
-    """The term that it leads; 0 when it does not."""
+    """Term in which the host is leader; 0 if it is not."""
     membership: Membership | None = None
-    """As of the last step."""
+    """Membership after the previous step."""
 
 
 class RaftWatch(DecisionWatch):
-    """Checks replicas, records and decisions of a Raft.
+    """Invariant checker for the replicas, log records and commits of Raft.
 
     Args:
         by_name: all hosts, by the name of their replica.
@@ -56,65 +56,65 @@ class RaftWatch(DecisionWatch):
         super().__init__()
         self._by_name = by_name
         self.leaders: dict[int, str] = {}
-        """By term."""
+        """Leader of each term."""
         self.terms: list[int] = []
-        """Of the decided entries, from index 1."""
+        """Terms of the committed entries, from index 1."""
         self.decisions = self._latest = 0
         self._entries: dict[int, tuple[int, bytes]] = {}
         """(term of the predecessor, payload) by index << 40 | term."""
         self._decided_in: dict[int, int] = {}
-        """Highest index by the term whose leader decided it."""
+        """Highest index committed by the leader of each term."""
         self._quorums = QuorumWatch(list(by_name))
 
     # Steps
 
-    def began(self, host: Host) -> None:
-        """See `DecisionWatch.began`. What was wanted and is not durable is forgotten."""
+    def on_start(self, host: Host) -> None:
+        """Reset the host's state from its recovered replica, discarding writes that were lost."""
         replica = host.replica
         if host.watched is None:
-            host.watched = Watched()
-        seen = host.watched
-        seen.records.clear()
-        seen.terms = self._before(replica.log.snapshot)
-        seen.terms += [entry.term for entry in replica.log.entries]
-        seen.durable = list(seen.terms)
-        seen.vote = (replica.term, replica.voted_for)
-        seen.commit, seen.led = replica.commit, 0
-        seen.membership = replica.membership
+            host.watched = HostShadow()
+        shadow = host.watched
+        shadow.records.clear()
+        shadow.terms = self._snapshot_terms(replica.log.snapshot)
+        shadow.terms += [entry.term for entry in replica.log.entries]
+        shadow.durable = list(shadow.terms)
+        shadow.vote = (replica.term, replica.voted_for)
+        shadow.commit, shadow.led = replica.commit, 0
+        shadow.membership = replica.membership
 
-    def stepped(self, host: Host) -> None:
-        """See `DecisionWatch.stepped`."""
+    def on_step(self, host: Host) -> None:
+        """Check a new leadership or a changed commit index."""
         state = host.replica.state
-        seen: Watched = host.watched
+        shadow: HostShadow = host.watched
         if state.role is _LEADER:
-            # until its own vote is durable, nothing that a leader does leaves the machine
-            if seen.led != state.term and seen.vote[0] == state.term:
-                self._elected(host, host.replica, seen)
-            if state.commit != seen.commit:
-                if seen.led != state.term:
-                    raise Violation("votes are durable", f"{host.name} decides, vote {seen.vote}")
-                self._committed(host, host.replica, seen)
+            # A leader's effects stay on its machine until its own vote is durable.
+            if shadow.led != state.term and shadow.vote[0] == state.term:
+                self._check_election(host, host.replica, shadow)
+            if state.commit != shadow.commit:
+                if shadow.led != state.term:
+                    raise Violation("votes are durable", f"{host.name} decides, vote {shadow.vote}")
+                self._check_commit(host, host.replica, shadow)
         else:
-            if state.commit != seen.commit:
-                self._committed(host, host.replica, seen)
-            seen.led = 0
-        seen.membership = state.membership
+            if state.commit != shadow.commit:
+                self._check_commit(host, host.replica, shadow)
+            shadow.led = 0
+        shadow.membership = state.membership
 
-    def _elected(self, host: Host, replica: RaftReplica, seen: Watched) -> None:
+    def _check_election(self, host: Host, replica: RaftReplica, shadow: HostShadow) -> None:
         term = replica.term
         self.elections += 1
         other = self.leaders.setdefault(term, host.name)
-        if other != host.name or seen.led > term:
+        if other != host.name or shadow.led > term:
             raise Violation("one leader per term", f"term {term}: {other} and {host.name}")
-        seen.led = term
+        shadow.led = term
         self._latest = max(self._latest, term)
         decided = max((top for by, top in self._decided_in.items() if by < term), default=0)
         if decided > replica.log.snapshot.index:
-            held = replica.log.term_at(decided)
-            if held != self.terms[decided - 1]:
+            entry_term = replica.log.term_at(decided)
+            if entry_term != self.terms[decided - 1]:
                 raise Violation(
                     "leader completeness",
-                    f"{host.name} leads term {term} with term {held} at {decided}, "
+                    f"{host.name} leads term {term} with term {entry_term} at {decided}, "
                     f"where {self.terms[decided - 1]} is decided",
                 )
         supporters = replica.supporters()
@@ -125,26 +125,27 @@ class RaftWatch(DecisionWatch):
                     "votes are durable", f"{name} for {host.name} in term {term}; disk: {votes}"
                 )
         number = replica.membership.configuration.number
-        self._quorums.elected(number, term, supporters)
+        self._quorums.record_election(number, term, supporters)
 
-    def _committed(self, host: Host, replica: RaftReplica, seen: Watched) -> None:
-        first, seen.commit = seen.commit + 1, replica.commit
+    def _check_commit(self, host: Host, replica: RaftReplica, shadow: HostShadow) -> None:
+        first, shadow.commit = shadow.commit + 1, replica.commit
         log, commit = replica.log, replica.commit
         if commit < first:
             raise Violation("decisions stay", f"{host.name} goes back from {first - 1} to {commit}")
         for index in range(len(self.terms) + 1, commit + 1):
             self.terms.append(log.term_at(index))
-        held = log.term_at(commit)
-        if held != self.terms[commit - 1]:
+        entry_term = log.term_at(commit)
+        if entry_term != self.terms[commit - 1]:
             raise Violation(
                 "state machine agreement",
-                f"{host.name} decides term {held} at {commit}, others {self.terms[commit - 1]}",
+                f"{host.name} decides term {entry_term} at {commit}, "
+                f"others {self.terms[commit - 1]}",
             )
-        if seen.led and seen.led == replica.term:
-            self._counted(host, replica, seen)
+        if shadow.led and shadow.led == replica.term:
+            self._check_commit_quorum(host, replica, shadow)
 
-    def _counted(self, host: Host, replica: RaftReplica, seen: Watched) -> None:
-        """Check that what a leader has decided is on a quorum's disks."""
+    def _check_commit_quorum(self, host: Host, replica: RaftReplica, shadow: HostShadow) -> None:
+        """Check that the entry which a leader has committed is durable on a quorum."""
         commit, term = replica.commit, replica.term
         self.decisions += 1
         if replica.log.term_at(commit) != term:
@@ -154,7 +155,7 @@ class RaftWatch(DecisionWatch):
             )
         if replica.log.last_index - commit > UNDECIDED_MAX + 2:
             raise Violation("bounded queues", f"{replica.log.last_index - commit} undecided")
-        membership = seen.membership or replica.membership
+        membership = shadow.membership or replica.membership
         on_disk = {name for name in membership.members if self._is_durable(name, commit, term)}
         if not commits(membership, on_disk):
             raise Violation(
@@ -165,18 +166,18 @@ class RaftWatch(DecisionWatch):
         if term < self._latest:
             for later, leader in self.leaders.items():
                 if later > term:
-                    self._still_there(leader, later, commit, term)
+                    self._check_later_leader(leader, later, commit, term)
         counted = replica.holders(commit) if replica.role is Role.LEADER else on_disk
         number = membership.configuration.number
-        self._quorums.decided(number, term, counted)
+        self._quorums.record_commit(number, term, counted)
 
-    def _still_there(self, leader: str, later: int, index: int, term: int) -> None:
-        """Check that a later leader has what an earlier one decides late."""
+    def _check_later_leader(self, leader: str, later: int, index: int, term: int) -> None:
+        """Check that a later leader has an entry that an earlier leader commits late."""
         for host in self._by_name[leader]:
-            seen = host.watched
-            if host.alive and seen.led == later:
-                held = host.replica.log.term_at(index)
-                if held != term and index > host.replica.log.snapshot.index:
+            shadow = host.watched
+            if host.alive and shadow.led == later:
+                entry_term = host.replica.log.term_at(index)
+                if entry_term != term and index > host.replica.log.snapshot.index:
                     raise Violation(
                         "leader completeness",
                         f"{leader} leads term {later} without {index} of term {term}",
@@ -191,21 +192,21 @@ class RaftWatch(DecisionWatch):
 
     # Records
 
-    def wrote(self, host: Host, persist: Persist) -> None:
-        """See `DecisionWatch.wrote`."""
-        seen: Watched = host.watched
+    def on_write(self, host: Host, persist: Persist) -> None:
+        """Check the requested records and apply them to the checker's copy of the log."""
+        shadow: HostShadow = host.watched
         decoded = [_decoder.decode(record) for record in persist.records]
-        seen.records.append(decoded)
+        shadow.records.append(decoded)
         for record in decoded:
             if type(record) is Entries:
-                self._log_grows(host, seen, record)
+                self._check_append(host, shadow, record)
             elif type(record) is Snapshot:
-                self._apply(seen.terms, record)
+                self._apply(shadow.terms, record)
 
-    def _log_grows(self, host: Host, seen: Watched, record: Entries) -> None:
-        terms, first = seen.terms, record.first
+    def _check_append(self, host: Host, shadow: HostShadow, record: Entries) -> None:
+        terms, first = shadow.terms, record.first
         if first <= len(terms):
-            self._truncates(host, terms, record)
+            self._check_truncation(host, terms, record)
             del terms[first - 1 :]
         elif first != len(terms) + 1:
             raise Violation("log matching", f"{host.name} leaves a gap before {first}")
@@ -213,17 +214,17 @@ class RaftWatch(DecisionWatch):
         known = self._entries
         for index, entry in enumerate(record.entries, first):
             key = index << 40 | entry.term
-            held = known.get(key)
-            if held is None:
+            recorded = known.get(key)
+            if recorded is None:
                 known[key] = (before, entry.payload)
-            elif held[1] != entry.payload or (held[0] != before and before != UNKNOWN):
+            elif recorded[1] != entry.payload or (recorded[0] != before and before != UNKNOWN):
                 raise Violation(
                     "log matching", f"{host.name} has another entry at ({index}, {entry.term})"
                 )
             before = entry.term
             terms.append(before)
 
-    def _truncates(self, host: Host, terms: list[int], record: Entries) -> None:
+    def _check_truncation(self, host: Host, terms: list[int], record: Entries) -> None:
         first = record.first
         if not record.entries or terms[first - 1] == record.entries[0].term:
             raise Violation("conflict-only truncation", f"{host.name} drops a matching {first}")
@@ -231,36 +232,36 @@ class RaftWatch(DecisionWatch):
         if first <= len(decided) and terms[first - 1] == decided[first - 1]:
             raise Violation("decided entries stay", f"{host.name} drops the decided {first}")
 
-    def synced(self, host: Host) -> None:
-        """See `DecisionWatch.synced`."""
-        seen: Watched = host.watched
-        for record in seen.records.popleft():
+    def on_sync(self, host: Host) -> None:
+        """Apply the oldest pending write to the durable log and vote."""
+        shadow: HostShadow = host.watched
+        for record in shadow.records.popleft():
             if type(record) is Vote:
-                seen.vote = (record.term, record.voted_for)
+                shadow.vote = (record.term, record.voted_for)
             else:
-                self._apply(seen.durable, record)
+                self._apply(shadow.durable, record)
 
     def _apply(self, terms: list[int], record: Entries | Snapshot | Vote) -> None:
         if type(record) is Entries:
             del terms[record.first - 1 :]
             terms.extend([entry.term for entry in record.entries])
         elif type(record) is Snapshot:
-            before = self._before(record)
+            before = self._snapshot_terms(record)
             if record.keeps_rest:
                 terms[: record.index] = before
             else:
                 terms[:] = before
 
-    def _before(self, snapshot: Snapshot) -> list[int]:
-        """Return the terms up to a snapshot's index; those are decided."""
+    def _snapshot_terms(self, snapshot: Snapshot) -> list[int]:
+        """Return the terms up to a snapshot's index, all of which are committed."""
         known = self.terms[: snapshot.index]
         return known + [UNKNOWN] * (snapshot.index - len(known))
 
 
 def commits(membership: Membership, holders: Collection[str]) -> bool:
-    """Tell whether these hold enough to decide, counted again from the rule."""
+    """Return whether `holders` form a commit quorum, recomputed from the quorum rule."""
     for side, total in membership.sides:
-        held = [side[name] for name in holders if name in side]
-        if not membership.rule.commits(sum(held), len(held), total, len(side)):
+        weights = [side[name] for name in holders if name in side]
+        if not membership.rule.commits(sum(weights), len(weights), total, len(side)):
             return False
     return True

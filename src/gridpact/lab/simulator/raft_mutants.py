@@ -1,4 +1,4 @@
-"""Rafts with one thing wrong each: see `twins`."""
+"""Raft mutants with one bug each; see `mutants`."""
 
 from __future__ import annotations
 
@@ -23,24 +23,26 @@ _read_record = msgspec.msgpack.Decoder(RaftRecord).decode
 
 
 class ForgetfulVoter(RaftReplica):
-    """The vote is not durable."""
+    """Does not persist its vote."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """Take an event, and write votes without the name that they are for."""
-        return _saving(super().step(event, now_ms), lambda vote: (Vote(vote.term, ""),))
+        """Process an event and persist the term without the candidate voted for."""
+        return _replace_votes(super().step(event, now_ms), lambda vote: (Vote(vote.term, ""),))
 
 
 class Amnesiac(RaftReplica):
-    """Nothing is made durable but entries: a restart goes back to an old term."""
+    """Persists only log entries, so a restart returns to an old term."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """Take an event, and write no votes."""
-        return _saving(super().step(event, now_ms), lambda _: ())
+        """Process an event and drop all vote records."""
+        return _replace_votes(super().step(event, now_ms), lambda _: ())
 
 
-def _saving(effects: list[Effect], instead: Callable[[Vote], Iterable[Vote]]) -> list[Effect]:
-    """Return the effects with other votes in their records."""
-    found: list[Effect] = []
+def _replace_votes(
+    effects: list[Effect], instead: Callable[[Vote], Iterable[Vote]]
+) -> list[Effect]:
+    """Return the effects with each vote record replaced by the result of `instead`."""
+    result: list[Effect] = []
     for effect in effects:
         if isinstance(effect, Persist):
             records = []
@@ -48,26 +50,26 @@ def _saving(effects: list[Effect], instead: Callable[[Vote], Iterable[Vote]]) ->
                 record = _read_record(data)
                 votes = instead(record) if isinstance(record, Vote) else None
                 records += [data] if votes is None else [record_bytes(vote) for vote in votes]
-            found.append(Persist(tuple(records), effect.token))
+            result.append(Persist(tuple(records), effect.token))
         else:
-            found.append(effect)
-    return found
+            result.append(effect)
+    return result
 
 
 class HastyReplica(RaftReplica):
-    """Messages leave before what they promise is durable."""
+    """Sends messages before the state that they promise is durable."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """Take an event, and send messages before anything is durable."""
+        """Process an event and move all sends ahead of the writes."""
         effects = super().step(event, now_ms)
         return sorted(effects, key=lambda effect: not isinstance(effect, Send))
 
 
 class OldTermCounting(Leading):
-    """Entries of earlier terms are decided by counting. Source: Ongaro 2014, figure 3.7."""
+    """Commits entries of earlier terms by counting replicas. Source: Ongaro 2014, figure 3.7."""
 
     def decide(self) -> None:
-        """See `Leading.decide`."""
+        """Commit the highest index that a quorum holds, regardless of its term."""
         matched = {peer: progress.matched for peer, progress in self.progress.items()}
         matched[self._state.name] = min(self._state.durable, self._state.log.last_index)
         reached = self._state.membership.reached(matched)
@@ -79,19 +81,19 @@ class BoastfulCounting(Leading):
     """A leader counts its own entries before they are durable."""
 
     def decide(self) -> None:
-        """See `Leading.decide`."""
+        """Treat the whole log as durable, then advance the commit index."""
         self._state.durable = self._state.log.last_index
         super().decide()
 
 
 class HastyReading(Leading):
-    """Never asks whether it still leads: reads are served at once, until another is heard of.
+    """Serves reads without confirming its leadership, until it learns of another leader.
 
     Raft without sections 6.2 and 6.4 of Ongaro 2014.
     """
 
     def on_read(self, token: int) -> None:
-        """See `Leading.on_read`."""
+        """Serve the read immediately at the current commit index."""
         if self._state.role is Role.LEADER:
             self._state.effects.append(ReadReady(token, self._state.commit))
         else:
@@ -105,7 +107,7 @@ class EagerTruncating(Following):
     """An append drops all later entries, whether they conflict or not."""
 
     def on_append(self, peer: str, message: Append) -> None:
-        """See `Following.on_append`."""
+        """Truncate the log after the previous index, then handle the append."""
         state = self._state
         first = message.previous_index + 1
         known = state.log.term_at(message.previous_index) == message.previous_term
@@ -119,7 +121,7 @@ class TrustfulVoting(Elections):
     """Votes for the first candidate, up to date or not."""
 
     def on_vote_request(self, peer: str, request: VoteRequest) -> None:
-        """See `Elections.on_vote_request`."""
+        """Handle the request as if the candidate's log were up to date."""
         super().on_vote_request(peer, msgspec.structs.replace(request, last_term=2**62))
 
 
@@ -131,7 +133,7 @@ TrustfulVoter = with_parts(RaftReplica, elections_kind=TrustfulVoting)
 
 
 def with_rules(**changed: object) -> MakeReplica:
-    """Return how replicas of a Raft are made that have other rules."""
+    """Return a factory of Raft replicas with some rules replaced."""
 
     def make(name: str, stored: object, rules: Rules, *rest: Any) -> RaftReplica:
         return RaftReplica(name, stored, replace(rules, **changed), *rest)  # type: ignore[arg-type]
@@ -140,12 +142,12 @@ def with_rules(**changed: object) -> MakeReplica:
 
 
 class OneStepChange(JointChange):
-    """New weights count from the log on, but without a joint configuration between."""
+    """Switches to new weights when they are appended, without a joint configuration."""
 
     def next_step(
         self, held: Configuration, weights: Mapping[str, int], rule: QuorumRule
     ) -> Configuration:
-        """See `ChangeRule.next_step`."""
+        """Return the final configuration directly."""
         return configuration_of(held.number + 1, weights)
 
 
@@ -154,18 +156,18 @@ class HalfQuorum(WeightMajority):
     """Half of the weight is enough."""
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.elects`."""
+        """Return whether the voters hold at least half of the weight."""
         return 2 * weight >= total
 
     def commits(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.commits`."""
+        """Return whether the acknowledging replicas hold at least half of the weight."""
         return 2 * weight >= total
 
 
 @dataclass(frozen=True, slots=True)
 class CarelessFlexibleQuorum(CountedQuorum):
-    """Few acknowledgements commit, and yet a majority elects."""
+    """Combines a small commit quorum with a majority election quorum, which need not intersect."""
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.elects`."""
+        """Return whether the voters are a simple majority."""
         return 2 * count > members

@@ -1,8 +1,8 @@
-"""Playing traces of real validators again: the same replicas, given the same, must do the same.
+"""Deterministic replay of real validators' traces: the same inputs must give the same effects.
 
-The traces of one chain are played together, each message after it was sent and otherwise in the
-order of the clocks, under the watch that looks on when protocols are simulated: what must hold in
-every simulated run is checked in the one that really happened.
+All traces of a chain are replayed together. Each message is delivered after it was sent; otherwise
+steps follow clock order. The simulator's invariant checker observes the replay, so the real run is
+held to the same properties as every simulated one.
 """
 
 from __future__ import annotations
@@ -50,39 +50,39 @@ _NAME = re.compile(rf"{TRACE}(?:-([0-9]+))?")
 
 
 @dataclass(slots=True)
-class Played:
-    """One trace, as far as it was played."""
+class TraceResult:
+    """The result of replaying one trace."""
 
     where: str
     name: str = ""
-    """Of its replica."""
+    """Name of the trace's replica."""
     events: int = 0
     decisions: int = 0
     height: int = 0
-    """Of the last decision."""
+    """Height of the last decision."""
     state: bytes = b""
-    """See `ConsensusProtocol.state_hash`."""
+    """Final state hash, from `ConsensusProtocol.state_hash`."""
     ending: str = "not closed"
-    """`closed`, `not closed`, or what its last step raised."""
+    """`closed`, `not closed`, or the exception that the last step raised."""
     difference: str = ""
-    """The first one from what was recorded, and where; empty: there is none."""
+    """First divergence from the recording and its location; empty if there is none."""
 
 
 @dataclass(slots=True)
 class Replay:
-    """All of them."""
+    """The result of replaying all traces of a chain."""
 
-    traces: list[Played] = field(default_factory=list)
+    traces: list[TraceResult] = field(default_factory=list)
     decided: dict[int, bytes] = field(default_factory=dict)
     """Hash of the decided payload by height."""
     violation: str = ""
-    """The first property that did not hold; empty: all did."""
+    """The first violated property; empty if there is none."""
     unwatched: str = ""
-    """Why more than decisions could not be checked; empty: all properties were."""
+    """Reason why only decisions were compared; empty if all properties were checked."""
 
     @property
     def is_good(self) -> bool:
-        """Whether everything went as recorded, and no property was broken."""
+        """Whether every trace matched its recording and no property was violated."""
         return not self.violation and not any(played.difference for played in self.traces)
 
 
@@ -94,34 +94,35 @@ def trace_files(path: Path) -> list[Path]:
     """
     if path.is_file():
         return [path]
-    found = [
+    matches = [
         (file.parent, int(name[1] or 0), file)
         for file in (*path.glob(f"{TRACE}*"), *path.glob(f"*/{TRACE}*"))
         if (name := _NAME.fullmatch(file.name)) and file.is_file()
     ]
-    if not found:
+    if not matches:
         text = "holds no trace; validators write one when node.json says `trace: true`"
         raise InputError([Problem(str(path), text)])
-    return [file for _, _, file in sorted(found)]
+    return [file for _, _, file in sorted(matches)]
 
 
 def replay(files: Iterable[Path], make: Make = replica_of) -> Replay:
-    """Play traces of one chain together.
+    """Replay the traces of one chain together.
 
     Args:
-        files: of one validator in the order in which they were written.
-        make: what makes the replicas.
+        files: trace files; those of one validator must be in the order written.
+        make: replica factory.
+
     Raises:
-        InputError: a file is no trace, is damaged, or of another chain.
+        InputError: a file is not a trace, is damaged, or belongs to another chain.
     """
     return _Stage([_Trace(file, make) for file in files]).play()
 
 
 class _Trace:
-    """One trace and the replica that plays it, whose signer and verifier it is."""
+    """A trace and the replica that replays it; also acts as that replica's signer and verifier."""
 
     def __init__(self, file: Path, make: Make) -> None:
-        self.played = Played(str(file))
+        self.played = TraceResult(str(file))
         self.origin, self._frames = read_trace(_bytes_of(file), str(file))
         self.replica = make(self.origin, self, self)
         self.played.name = self.origin.name
@@ -132,15 +133,15 @@ class _Trace:
         self._first_ms = self.head.now_ms if self.head else 0
 
     def sign(self, data: bytes) -> bytes:
-        """See `Signer.sign`: what the signer answered when this was recorded."""
+        """Return the next recorded signature."""
         return next(self._signatures, b"")
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """See `Verifier.verify`: what the verifier answered."""
+        """Return the next recorded verification result."""
         return next(self._verdicts, False)
 
     def play(self, step: Step) -> list[Effect] | None:
-        """Play the next step; None where it was not finished or differs, and no more follow."""
+        """Replay a step and return its effects, or None if it was unfinished or diverged."""
         played, replica = self.played, self.replica
         played.events += 1
         self._signatures, self._verdicts = iter(step.signatures), iter(step.verdicts)
@@ -153,19 +154,20 @@ class _Trace:
                 effects = replica.step(step.event, step.now_ms)
         except Exception as error:  # noqa: BLE001 - whatever it is, it is what the step did
             raised = f"{type(error).__name__}: {error}"
-        found = "" if step.digests is None else _difference(effects, raised, step.digests)
+        difference = "" if step.digests is None else _difference(effects, raised, step.digests)
         if step.digests is None:
             played.ending = raised or "its host could not finish the last step"
-        elif found:
+        elif difference:
             at_ms = step.now_ms - self._first_ms
             played.difference = (
-                f"event {played.events}, {_event(step.event)}, {at_ms} ms after the first: {found}"
+                f"event {played.events}, {_describe_event(step.event)}, "
+                f"{at_ms} ms after the first: {difference}"
             )
         self.head = self._next()
-        return None if found or step.digests is None else effects
+        return None if difference or step.digests is None else effects
 
     def _next(self) -> Step | None:
-        """Read the next step; at the end compare the states."""
+        """Read the next step, or compare the final states at the end of the trace."""
         played = self.played
         frame = None if played.difference else next(self._frames, None)
         if isinstance(frame, Step):
@@ -179,7 +181,7 @@ class _Trace:
 
 
 class _Actor:
-    """One validator: its traces, one after the other, and effects that wait for its disk."""
+    """One validator's successive traces and its simulated host."""
 
     def __init__(self, name: str, index: int) -> None:
         self.host = Host(name, index, 0)
@@ -195,13 +197,13 @@ class _Actor:
 
 
 class _Stage:
-    """Plays traces together."""
+    """Interleaves the traces of all validators."""
 
     def __init__(self, traces: Sequence[_Trace]) -> None:
         self._replay = Replay([trace.played for trace in traces])
         self._actors: dict[str, _Actor] = {}
         self._sent: Counter[tuple[str, str, bytes]] = Counter()
-        """Messages on their way, as (sender, receiver, frame)."""
+        """Messages in flight, as (sender, receiver, frame)."""
         for trace in traces:
             name = trace.origin.name
             if trace.origin.chain != traces[0].origin.chain:
@@ -215,7 +217,7 @@ class _Stage:
             self._watch = _Watch({name: [actor.host] for name, actor in self._actors.items()})
 
     def _missing(self) -> str:
-        """Say why not all properties can be checked; empty when they can."""
+        """Return why some properties cannot be checked, or an empty string if all can."""
         for actor in self._actors.values():
             origin = actor.traces[0].origin
             absent = set(origin.contacts) - set(self._actors)
@@ -228,7 +230,7 @@ class _Stage:
         return ""
 
     def play(self) -> Replay:
-        """Play all traces to their end."""
+        """Replay all traces to their end."""
         while actor := self._next():
             trace = actor.traces[0]
             if trace.head is not None:
@@ -242,27 +244,29 @@ class _Stage:
             for name, actor in self._actors.items()
             if (step := actor.head) is not None
         ]
-        ready = [one for one in waiting if self._is_there(one[1], one[2])]
+        ready = [entry for entry in waiting if self._is_deliverable(entry[1], entry[2])]
         if waiting and not ready:
-            _, name, event = min(waiting, key=_when)
-            self._unwatch(f"{name} was given {_event(event)}, which no trace has sent")
-        first = min(ready or waiting, key=_when, default=None)
+            _, name, event = min(waiting, key=_step_order)
+            self._stop_checking(
+                f"{name} was given {_describe_event(event)}, which no trace has sent"
+            )
+        first = min(ready or waiting, key=_step_order, default=None)
         return None if first is None else self._actors[first[1]]
 
-    def _is_there(self, name: str, event: Event | None) -> bool:
-        """Tell whether what a step receives has been sent, as far as that can be known."""
+    def _is_deliverable(self, name: str, event: Event | None) -> bool:
+        """Return False only if the event is a message that a traced peer has yet to send."""
         if not isinstance(event, Received) or event.peer not in self._actors:
             return True
         return (event.peer, name, event.data) in self._sent
 
     def _step(self, host: Host, trace: _Trace, step: Step) -> None:
-        """Play a step as a host does: effects after a `Persist` wait until it is durable."""
+        """Replay a step as a host would: effects after a `Persist` wait until it is durable."""
         event = step.event
         if host.replica is not trace.replica:
             host.replica, host.alive = trace.replica, True
             host.count = host.height = 0
             host.effects.clear()
-            self._show(_Watch.began, host)
+            self._notify_checker(_Watch.on_start, host)
         if isinstance(event, Received):
             key = (event.peer, host.name, event.data)
             left = self._sent.pop(key, 0) - 1
@@ -270,66 +274,66 @@ class _Stage:
                 self._sent[key] = left
         elif isinstance(event, Persisted) and host.effects:
             host.effects.popleft()
-            self._show(_Watch.synced, host)
+            self._notify_checker(_Watch.on_sync, host)
         effects = trace.play(step)
         if effects is None:
             if trace.played.difference:
-                self._unwatch(f"{host.name} did not do what was recorded")
+                self._stop_checking(f"{host.name} did not do what was recorded")
             return
-        self._show(_Watch.stepped, host)
+        self._notify_checker(_Watch.on_step, host)
         for effect in effects:
             if isinstance(effect, Persist):
-                self._show(_Watch.wrote, host, effect)
+                self._notify_checker(_Watch.on_write, host, effect)
         host.effects.extend(effects)
         while host.effects and not isinstance(host.effects[0], Persist):
             self._do(host, trace.played, host.effects.popleft())
 
-    def _do(self, host: Host, played: Played, effect: Effect) -> None:
+    def _do(self, host: Host, played: TraceResult, effect: Effect) -> None:
         if isinstance(effect, Send):
             self._sent[host.name, effect.peer, effect.data] += 1
         elif isinstance(effect, Decide):
             played.decisions, played.height = played.decisions + 1, effect.height
             payload = hashlib.sha256(effect.payload).digest()
             if self._replay.decided.setdefault(effect.height, payload) != payload:
-                self._violated(f"{host.name} decides at {effect.height} what others do not")
-            self._show(_Watch.decided, host, effect)
+                self._record_violation(f"{host.name} decides at {effect.height} what others do not")
+            self._notify_checker(_Watch.on_decide, host, effect)
         elif isinstance(effect, Restore):
-            self._show(_Watch.restored, host, effect)
+            self._notify_checker(_Watch.on_restore, host, effect)
 
-    # The watch
+    # Invariant checking
 
-    def _show(self, look: Callable[..., None], *seen: object) -> None:
-        """Let the watch look at something, until it has found what must not be."""
+    def _notify_checker(self, hook: Callable[..., None], *arguments: object) -> None:
+        """Call a hook of the checker, unless checking has stopped."""
         if self._watch is not None:
             try:
-                look(self._watch, *seen)
+                hook(self._watch, *arguments)
             except Violation as violation:
-                self._violated(str(violation))
+                self._record_violation(str(violation))
 
-    def _violated(self, words: str) -> None:
+    def _record_violation(self, words: str) -> None:
         self._replay.violation = self._replay.violation or words
-        self._unwatch("it ends with the first violation")
+        self._stop_checking("it ends with the first violation")
 
-    def _unwatch(self, why: str) -> None:
+    def _stop_checking(self, why: str) -> None:
         self._watch = None
         self._replay.unwatched = self._replay.unwatched or why
 
 
 class _Watch(RaftWatch):
-    """Of validators: their snapshots are places in their ledgers, and some blocks come twice."""
+    """Checker for real validators: snapshots are ledger heights, and blocks may repeat."""
 
-    def decided(self, host: Host, effect: Decide) -> None:
-        """See `DecisionWatch.decided`; blocks that were passed over may be decided again."""
+    def on_decide(self, host: Host, effect: Decide) -> None:
+        """Check a decision, allowing a skipped block to be committed again."""
         self.places.clear()
-        super().decided(host, effect)
+        super().on_decide(host, effect)
 
-    def restored(self, host: Host, effect: Restore) -> None:
-        """See `DecisionWatch.restored`."""
+    def on_restore(self, host: Host, effect: Restore) -> None:
+        """Move the host to the snapshot's height."""
         host.count = bisect_right(self.heights, effect.height)
         host.height = effect.height
 
 
-def _when(waiting: tuple[int, str, Event | None]) -> tuple[int, str]:
+def _step_order(waiting: tuple[int, str, Event | None]) -> tuple[int, str]:
     return waiting[:2]
 
 
@@ -340,7 +344,7 @@ def _bytes_of(file: Path) -> memoryview:
             return memoryview(mmap(opened.fileno(), 0, access=ACCESS_READ))
     except OSError as error:
         raise InputError([Problem(str(file), f"cannot be read: {error.strerror}")]) from error
-    except ValueError:  # nothing to map in an empty file
+    except ValueError:  # An empty file cannot be mapped.
         return memoryview(b"")
 
 
@@ -348,20 +352,22 @@ def _difference(effects: Sequence[Effect], raised: str, recorded: Sequence[bytes
     """Describe the first effect that is not the recorded one; empty when there is none."""
     if raised:
         return f"raises {raised}"
-    for place, (effect, known) in enumerate(zip(effects, recorded, strict=False), 1):
+    for position, (effect, known) in enumerate(zip(effects, recorded, strict=False), 1):
         if digest(effect) != known:
-            return f"effect {place} of {len(recorded)} was another, now it is {_effect(effect)}"
+            actual = _describe_effect(effect)
+            return f"effect {position} of {len(recorded)} differs; replay gives {actual}"
     if len(effects) > len(recorded):
-        more = _effect(effects[len(recorded)])
+        more = _describe_effect(effects[len(recorded)])
         return (
-            f"has {len(effects)} effects, recorded were {len(recorded)}; the first more is {more}"
+            f"has {len(effects)} effects, but the trace has {len(recorded)}; "
+            f"the first extra one is {more}"
         )
     if len(effects) < len(recorded):
-        return f"has {len(effects)} effects, recorded were {len(recorded)}"
+        return f"has {len(effects)} effects, but the trace has {len(recorded)}"
     return ""
 
 
-def _event(event: Event | None) -> str:
+def _describe_event(event: Event | None) -> str:
     match event:
         case None:
             return "the start"
@@ -373,7 +379,7 @@ def _event(event: Event | None) -> str:
             return f"a {type(event).__name__}"
 
 
-def _effect(effect: Effect) -> str:
+def _describe_effect(effect: Effect) -> str:
     match effect:
         case Send(peer, data):
             return f"a Send of {len(data)} bytes to {peer}"

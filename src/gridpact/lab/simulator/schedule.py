@@ -1,7 +1,7 @@
-"""From a seed to a run: group, network, workload and the list of everything that goes wrong.
+"""Derives the plan of a run from a seed: group, network, workload and fault schedule.
 
-Swarm style: each seed switches a part of the kinds of faults on, so that some runs are all about
-few of them.
+As in swarm testing, each seed enables only a subset of the fault kinds, so that some runs
+concentrate on a few of them.
 """
 
 from __future__ import annotations
@@ -25,50 +25,52 @@ PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
 SCORE_NAME, AGENTS_NAME, DPOS_NAME = "score-dpos", "ea-dpos", "dpos"
 BEARS_LIARS = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
 ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains")
-"""Protocols without a profile `paper`, since no paper has them in detail."""
+"""Protocols without a `paper` profile, because no paper specifies them in detail."""
 PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *BEARS_LIARS, DPOS_NAME)
 CHAINS_NAME = "chains"
-"""A master chain that runs PBFT, and slave chains: see `levels`."""
+"""Name of the two-level simulation, a PBFT master chain with child chains; see `levels`."""
 CHAIN = b"gridpact simulator".ljust(32, b"\x00")
 GROUPS = (1, 2, 3, 3, 3, 4, 5, 5, 5, 6, 7)
-LYING_GROUPS = (4, 4, 4, 5, 6, 7)
-"""Of protocols that tolerate a lying member."""
+BYZANTINE_GROUPS = (4, 4, 4, 5, 6, 7)
+"""Group sizes for protocols that tolerate a Byzantine member."""
 RESERVED_GROUPS = (4, 5, 5, 6, 6, 8)
-"""Of a protocol that keeps members in reserve."""
+"""Group sizes for protocols that keep members in reserve."""
 PATIENCE_ONE_WAYS = 20
-"""Of PBFT, in messages that take longest: it needs three for a decision, and four writes."""
+"""PBFT timeout in worst-case message delays; a commit needs three messages and four writes."""
 ACTIONS_MAX = 12
 ACTIVE_UNITS = 24
-"""Length of the faulty part of a run, in shortest election timeouts."""
+"""Length of the fault period, in minimum election timeouts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Traits:
-    """Properties of the runs of a protocol."""
+    """Simulation parameters that depend on the protocol."""
 
     meaningless: tuple[str, ...] = ()
-    """Kinds of faults that mean nothing for it."""
+    """Fault kinds that do not apply to the protocol."""
     groups: tuple[int, ...] = GROUPS
     weight_max: int = 1
     liar_needs: int = 0
-    """Fewest members of which one may lie; 0: none may."""
+    """Smallest group that tolerates one Byzantine member; 0 if none does."""
     needs_time: bool = False
-    """Whether that holds only while messages are in time."""
+    """Whether Byzantine tolerance requires timely messages."""
     forks_late: bool = False
-    """Whether late messages alone may fork it."""
+    """Whether late messages alone can cause a fork."""
     live_units: int = 40
-    """So many shortest election timeouts after all faults are over there must be a leader, a new
-    decision, and no member that lacks any. Where each next leader gets twice the time, the last
-    one before may have got as much as all faults lasted."""
+    """Liveness bound after healing, in minimum election timeouts.
+
+    By then there must be a leader and a new decision, and every member must have caught up. Where
+    timeouts double with each view, the last one may be as long as the whole fault period.
+    """
     compact_every: tuple[int, ...] = (0, 0, 3, 10, 40)
-    """Decisions between two snapshots of a host, as `Plan` has them."""
+    """Possible values of `Plan.compact_every`."""
 
 
 TRAITS = {
     "raft": Traits(("weights",)),
     "flexible-raft": Traits(("weights",)),
     "weighted-raft": Traits(weight_max=40),
-    PBFT_NAME: Traits(("transfer",), LYING_GROUPS, 3, liar_needs=4, live_units=80),
+    PBFT_NAME: Traits(("transfer",), BYZANTINE_GROUPS, 3, liar_needs=4, live_units=80),
     IMPROVED_NAME: Traits(
         ("weights", "members", "transfer"),
         RESERVED_GROUPS,
@@ -77,17 +79,17 @@ TRAITS = {
         compact_every=(3, 3, 5, 10),
     ),
     SDBFT_NAME: Traits(
-        ("transfer",), LYING_GROUPS, 3, liar_needs=3, needs_time=True, live_units=80
+        ("transfer",), BYZANTINE_GROUPS, 3, liar_needs=3, needs_time=True, live_units=80
     ),
 }
 TRAITS[SCORE_NAME] = TRAITS[CHAINS_NAME] = TRAITS[PBFT_NAME]
 TRAITS[AGENTS_NAME] = replace(TRAITS[IMPROVED_NAME], compact_every=Traits().compact_every)
-TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), LYING_GROUPS, forks_late=True)
-PAPER_SDBFT = Traits(("weights", "members", "transfer"), LYING_GROUPS)
+TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS, forks_late=True)
+PAPER_SDBFT = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS)
 
 
 def traits_of(protocol: str, profile: Profile) -> Traits:
-    """Return what runs of a protocol are like in a profile."""
+    """Return the simulation parameters of a protocol in a profile."""
     is_other = protocol in {SDBFT_NAME, SCORE_NAME} and profile is Profile.PAPER
     return PAPER_SDBFT if is_other else TRAITS[protocol]
 
@@ -95,29 +97,29 @@ def traits_of(protocol: str, profile: Profile) -> Traits:
 LATE = frozenset(
     ("partition", "one-way", "deaf", "clog", "flap", "loss", "slow-disk", "pause", "clock")
 )
-"""Kinds after which messages come later than a synchronous protocol assumes."""
+"""Fault kinds that delay messages beyond the bound that a synchronous protocol assumes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A run, to the last detail."""
+    """Complete specification of a simulation run."""
 
     protocol: str
     profile: Profile
     seed: int
     weights: dict[str, int]
-    """Of the voters at the start."""
+    """Weights of the initial voters."""
     spare: int
-    """Hosts that may become members."""
+    """Number of extra hosts that may become members."""
     rules: Rules | None
-    """Of a Raft."""
+    """Rules of a Raft variant; None for other protocols."""
     unit_ms: int
-    """The least time after which a leader is missed."""
+    """Minimum election timeout."""
     network: NetworkPlan
     disk_us: int
-    """Mean time of a write."""
+    """Mean duration of a disk write."""
     ppm: tuple[int, ...]
-    """By how many millionths each clock runs fast."""
+    """Drift of each host's clock, in parts per million."""
     clients: int
     reads: float
     """Share of requests that read."""
@@ -128,23 +130,25 @@ class Plan:
     """Decisions between two snapshots of a host; 0 for none."""
     actions: tuple[Action, ...]
     active_us: int
-    """Length of the faulty part."""
+    """Length of the fault period."""
     twins: int = 0
-    """Number of the first hosts that exist twice, with one name and key."""
+    """Number of hosts, from the first on, that run twice with the same name and key."""
     chain: bytes = CHAIN
-    """Hash that names the chain, 32 bytes."""
+    """Hash that identifies the chain, 32 bytes."""
 
     @property
     def names(self) -> list[str]:
         """Names of all hosts: voters first, twins last."""
-        names = [f"n{place}" for place in range(len(self.weights) + self.spare)]
+        names = [f"n{index}" for index in range(len(self.weights) + self.spare)]
         return [*names, *names[: self.twins]]
 
     @property
     def bears_liar(self) -> bool:
-        """Whether the protocol must hold in this run although one replica lies."""
+        """Whether the protocol must tolerate one Byzantine replica in this run."""
         traits = traits_of(self.protocol, self.profile)
-        groups = [sum(map(bool, one.arguments)) for one in self.actions if one.kind == "members"]
+        groups = [
+            sum(map(bool, action.arguments)) for action in self.actions if action.kind == "members"
+        ]
         if not traits.liar_needs or min(groups, default=traits.liar_needs) < traits.liar_needs:
             return False
         return not (traits.needs_time and self.is_late)
@@ -152,18 +156,18 @@ class Plan:
     @property
     def is_late(self) -> bool:
         """Whether messages come later than a synchronous protocol assumes."""
-        return bool(self.network.lost) or any(one.kind in LATE for one in self.actions)
+        return bool(self.network.lost) or any(action.kind in LATE for action in self.actions)
 
     @property
     def unit_us(self) -> int:
-        """The least time after which a leader is missed."""
+        """Minimum election timeout, in microseconds."""
         return self.unit_ms * 1000
 
 
 def pace_of(
     protocol: str, profile: Profile, one_way_ms: int, acknowledgements: int
 ) -> tuple[Rules | None, int]:
-    """Return the rules of a Raft, and the least time in ms after which any leader is missed."""
+    """Return the Raft rules, if any, and the minimum election timeout in milliseconds."""
     if not protocol.endswith("raft"):
         return None, PATIENCE_ONE_WAYS * one_way_ms
     timing = Timing(one_way_ms)
@@ -176,18 +180,18 @@ def pace_of(
 
 
 def plan_of(protocol: str, profile: Profile, seed: int, kinds: Sequence[str] | None = None) -> Plan:
-    """Draw the run of a seed.
+    """Draw the plan of a seed.
 
     Args:
         protocol: one of `PROTOCOLS`.
-        kinds: of faults that may happen, of `KINDS`; all when None.
+        kinds: allowed fault kinds, a subset of `KINDS`; None means all.
     """
     random = Random(f"{protocol}/{seed}")
     traits = traits_of(protocol, profile)
-    on = _switched_on(random, traits.meaningless)
+    enabled = _draw_fault_kinds(random, traits.meaningless)
     voters = random.choice(traits.groups)
-    spare = random.randint(0, 2) if "members" in on and random.random() < 0.6 else 0
-    weights = {f"n{place}": random.randint(1, traits.weight_max) for place in range(voters)}
+    spare = random.randint(0, 2) if "members" in enabled and random.random() < 0.6 else 0
+    weights = {f"n{index}": random.randint(1, traits.weight_max) for index in range(voters)}
     model = random.choice(LATENCIES)
     middle_us = int(300 * 100 ** random.random())
     disk_us = int(100 * 30 ** random.random())
@@ -201,7 +205,8 @@ def plan_of(protocol: str, profile: Profile, seed: int, kinds: Sequence[str] | N
         random, voters=voters, hosts=voters + spare, weight_max=traits.weight_max, unit_us=unit_us
     )
     actions = [
-        draw.action(random.choice(on), active_us) for _ in range(random.randint(2, ACTIONS_MAX))
+        draw.action(random.choice(enabled), active_us)
+        for _ in range(random.randint(2, ACTIONS_MAX))
     ]
     if kinds is not None:
         actions = [action for action in actions if action.kind in kinds]
@@ -236,8 +241,8 @@ def plan_of(protocol: str, profile: Profile, seed: int, kinds: Sequence[str] | N
     )
 
 
-def _switched_on(random: Random, meaningless: Collection[str]) -> list[str]:
-    """Draw half of the kinds on average, at least one."""
+def _draw_fault_kinds(random: Random, meaningless: Collection[str]) -> list[str]:
+    """Enable each applicable fault kind with probability 0.5, and always at least one."""
     possible = [kind for kind in KINDS if kind not in meaningless]
-    on = [kind for kind in possible if random.random() < 0.5]
-    return on or [random.choice(possible)]
+    enabled = [kind for kind in possible if random.random() < 0.5]
+    return enabled or [random.choice(possible)]

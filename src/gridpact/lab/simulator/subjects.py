@@ -1,4 +1,4 @@
-"""Each protocol as the simulator runs it: its replicas, its members, its checks."""
+"""Adapters that give the simulator the replicas, members and checker of each protocol."""
 
 from __future__ import annotations
 
@@ -29,27 +29,27 @@ from gridpact.lab.simulator.raft_invariants import RaftWatch
 from gridpact.lab.simulator.schedule import DPOS_NAME, SCORE_NAME, SDBFT_NAME, Plan
 
 MakeReplica = Callable[..., Any]
-"""Makes a replica; broken twins have their own."""
+"""Factory of replicas; mutants supply their own."""
 OF_PBFT = {protocol.name: protocol for protocol in (PBFT, IMPROVED, HARDENED, SCORE, AGENTS)}
-"""Protocols whose replicas are made like those of PBFT, by name."""
+"""Protocols whose replicas are constructed like those of PBFT, keyed by name."""
 Kind = TypeVar("Kind", bound=type)
 
 
 def with_parts(sound: Kind, **parts: object) -> Kind:
-    """Return a class with other parts, as broken twins have."""
+    """Return a subclass with some components replaced, to build a mutant."""
     return cast(Kind, type(sound.__name__, (sound,), parts))
 
 
 class Subject(ABC):
-    """One protocol in one run.
+    """The protocol under test in one run.
 
     Args:
-        by_name: all hosts, by the name of their replica.
-        make: in place of the protocol's own class.
+        by_name: all hosts, keyed by the name of their replica.
+        make: replica factory to use instead of the protocol's own class.
     """
 
     must_be_told = True
-    """Whether leaders are silent without transactions, so that hosts say when some are overdue."""
+    """Whether idle leaders send no heartbeats, so that hosts must report overdue requests."""
     replica_kind: MakeReplica
 
     def __init__(
@@ -63,19 +63,19 @@ class Subject(ABC):
         self._make = make or type(self).replica_kind
         self._first = configuration_of(0, plan.weights)
         self.named: Callable[[bytes], bytes] = lambda payload: sha256(payload).digest()
-        """Returns what the application calls a payload, and the proof of its decision names."""
+        """Maps a payload to the application's digest of it, to which its commit proof refers."""
         self.watch = self._watch(by_name)
 
     def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionWatch:
-        """Make what checks the protocol."""
+        """Create the protocol's invariant checker."""
         return DecisionWatch()
 
     @abstractmethod
     def replica(self, host: Host, random: Random) -> Replica:
-        """Make the replica of a host from what is durable there."""
+        """Create a host's replica from its durable records."""
 
     def members(self, _leader: Any) -> Iterable[str]:
-        """Return who must have every decision, as the leader's replica knows them."""
+        """Return the members that must have every decision, according to the leader."""
         return self._names
 
     def _framing(self, host: Host, grammar: object) -> Framing[Any]:
@@ -93,16 +93,16 @@ class RaftSubject(Subject):
         return RaftWatch(by_name)
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """See `Subject.replica`."""
+        """Recover a Raft replica from the host's disk."""
         stored, rules = recover(self._first, host.disk.records), cast(Rules, self._plan.rules)
         framing = self._framing(host, RaftMessage)
         made = self._make(host.name, stored, rules, random, framing, self._plan.names)
         return cast(Replica, made)
 
     def members(self, leader: Any) -> Iterable[str]:
-        """See `Subject.members`."""
-        found: Iterable[str] = leader.membership.members
-        return found
+        """Return the members of the leader's current configuration."""
+        names: Iterable[str] = leader.membership.members
+        return names
 
 
 class PbftSubject(Subject):
@@ -120,23 +120,23 @@ class PbftSubject(Subject):
         self._protocol = self.protocols.get(plan.protocol, PBFT)
         super().__init__(plan, keys, by_name, make or self._protocol.replica_kind)
         self._changes: dict[int, Answer] = {}
-        """Of the members, by height: proofs leave out those that earlier ones had."""
+        """Membership changes by height; a proof omits those that earlier proofs contained."""
 
     def _watch(self, _: Mapping[str, Sequence[Host]]) -> DecisionWatch:
         return ProofWatch(self._is_proved)
 
     def _is_proved(self, proof: bytes, payload: bytes) -> bool:
-        held = read_proof(proof)
-        self._changes |= {change.height: change for change in held.changes}
-        height = held.certificate.height
+        decoded = read_proof(proof)
+        self._changes |= {change.height: change for change in decoded.changes}
+        height = decoded.certificate.height
         changes = [self._changes[at] for at in sorted(self._changes) if at < height]
-        whole = proof_bytes(Proof(held.certificate, changes))
+        complete = proof_bytes(Proof(decoded.certificate, changes))
         chain, subject = self._plan.chain, self.named(payload)
-        found: bool = self._protocol.proves(whole, subject, chain, self._first, self._keys)
-        return found
+        is_valid: bool = self._protocol.proves(complete, subject, chain, self._first, self._keys)
+        return is_valid
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """See `Subject.replica`."""
+        """Recover a PBFT replica from the host's disk."""
         stored = recover_pbft(self._first, host.disk.records)
         framing = self._framing(host, self._protocol.promises.grammar)
         made = self._make(host.name, stored, self._names, self._plan.unit_ms, framing)
@@ -149,7 +149,7 @@ class PlainSubject(Subject):
     replica_kind = PlainReplica
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """See `Subject.replica`."""
+        """Recover a DPoS replica from the host's disk."""
         framing, records = self._framing(host, PlainMessage), host.disk.records
         made = self._make(host.name, self._names, records, self._plan.unit_ms, framing)
         return cast(Replica, made)
@@ -162,11 +162,11 @@ class PaperSubject(PbftSubject):
 
     def _is_proved(self, proof: bytes, payload: bytes) -> bool:
         subject, chain = self.named(payload), self._plan.chain
-        found: bool = self._protocol.proves(proof, subject, chain, self._first, self._keys)
-        return found
+        is_valid: bool = self._protocol.proves(proof, subject, chain, self._first, self._keys)
+        return is_valid
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """See `Subject.replica`."""
+        """Recover a replica of the published protocol from the host's disk."""
         stored, _ = self._protocol.recover(self._first, host.disk.records)
         framing = self._framing(host, self._protocol.promises.grammar)
         return cast(Replica, self._make(host.name, stored, self._plan.unit_ms, framing))
@@ -177,7 +177,7 @@ SUBJECTS: dict[tuple[str, Profile], type[Subject]] = {
     (SCORE_NAME, Profile.PAPER): PaperSubject,
     (DPOS_NAME, Profile.HARDENED): PlainSubject,
 }
-"""By protocol and profile; all others are Rafts, or like PBFT."""
+"""Special adapters per (protocol, profile); all others use the Raft or PBFT adapter."""
 
 
 def subject_of(
@@ -186,6 +186,6 @@ def subject_of(
     by_name: Mapping[str, Sequence[Host]],
     make: MakeReplica | None = None,
 ) -> Subject:
-    """Return what a plan is about; the arguments are those of `Subject`."""
+    """Return the adapter for a plan's protocol; the arguments are those of `Subject`."""
     usual = PbftSubject if plan.rules is None else RaftSubject
     return SUBJECTS.get((plan.protocol, plan.profile), usual)(plan, keys, by_name, make)

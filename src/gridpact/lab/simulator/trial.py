@@ -1,4 +1,4 @@
-"""One run from beginning to end: faults, healing, and what has been found."""
+"""A single simulation run: fault period, healing and final checks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gridpact.lab.simulator.world import World
 
 PROBE_TOKENS = 1 << 60
 PROBES_A_UNIT = 4
-"""Checks after healing whether all is well, per shortest election timeout."""
+"""Number of recovery checks per minimum election timeout after healing."""
 LIVENESS = "liveness"
 
 
@@ -27,28 +27,28 @@ class Outcome:
 
     seed: int
     rule: str
-    """The property that does not hold; empty when all do."""
+    """The violated property; empty if there is none."""
     words: str
     messages: int
     steps: int
-    """Events that replicas took."""
+    """Number of events that replicas processed."""
     elections: int
     decided: int
-    """Payloads."""
+    """Number of committed payloads."""
     acknowledged: int
-    """Requests that clients got an answer to."""
+    """Number of client requests that were answered."""
     healed_units: float
-    """Shortest election timeouts from the end of the faults until all was well."""
+    """Time from healing to recovery, in minimum election timeouts."""
     state_hash: str
-    """Of everything decided."""
+    """Hash of all committed payloads."""
 
 
 class Trial:
-    """A world made from a plan.
+    """A simulated world built from a plan.
 
     Args:
-        actions: in place of the plan's, when a part of them is to be tried.
-        replica: how a replica is made; broken twins and liars come in here.
+        actions: replaces the plan's actions, to try a subset of them.
+        replica: replica factory, which can supply mutants or Byzantine replicas.
     """
 
     def __init__(
@@ -89,7 +89,7 @@ class Trial:
         return self.subject.replica(host, random)
 
     def run(self) -> Outcome:
-        """Run to the end, or to the first property that does not hold."""
+        """Run to the end, or until the first violation."""
         rule = words = ""
         try:
             self._run()
@@ -116,7 +116,7 @@ class Trial:
         for host in self.world.hosts:
             self.world.start(host)
         if self.subject.must_be_told:
-            self._tell(None)
+            self._report_overdue(None)
 
     def _run(self) -> None:
         world = self.world
@@ -124,13 +124,13 @@ class Trial:
         world.run(self.plan.active_us)
         self.clients.stopped = True
         heal(world)
-        self._wait_until_well()
+        self._wait_for_recovery()
         self.clients.check()
 
-    def _tell(self, _: object) -> None:
-        """Tell hosts from time to time that requests wait; after the faults, all of them.
+    def _report_overdue(self, _: object) -> None:
+        """Periodically report overdue requests to hosts that have any, or to all after healing.
 
-        A leader that was busy hears again who should decide.
+        The requested membership is also sent to the leader again, in case it was busy before.
         """
         world = self.world
         leader = world.leader()
@@ -139,10 +139,10 @@ class Trial:
         for host in list(world.up()):
             if host.pending or self.clients.stopped:
                 world.step(host, Overdue())
-        least_us = self.plan.unit_us // PROBES_A_UNIT
-        world.at(world.now_us + least_us + world.random.randrange(least_us), self._tell)
+        min_us = self.plan.unit_us // PROBES_A_UNIT
+        world.at(world.now_us + min_us + world.random.randrange(min_us), self._report_overdue)
 
-    def _wait_until_well(self) -> None:
+    def _wait_for_recovery(self) -> None:
         """Wait for a leader, a new decision, and all members to have every decision."""
         world, watch = self.world, self.watch
         healed_us = world.now_us
@@ -185,9 +185,9 @@ def run_plan(
     """Run a plan.
 
     Args:
-        keep: numbers of the actions that do, all when None.
-        stop_ms: end of the faulty part, in milliseconds of world time; the plan's when None.
-        kind: what is run: one group, or a master chain with its slave chains.
+        keep: indices of the actions to keep; None means all.
+        stop_ms: end of the fault period in simulated milliseconds; None uses the plan's.
+        kind: trial class, for a single group or for a master chain with child chains.
     """
     actions = [
         action for number, action in enumerate(plan.actions) if keep is None or number in keep
@@ -195,5 +195,5 @@ def run_plan(
     if stop_ms is not None:
         plan = replace(plan, active_us=min(plan.active_us, stop_ms * 1000))
     fitting = [action for action in actions if action.at_us < plan.active_us]
-    cut = [replace(each, until_us=min(each.until_us, plan.active_us)) for each in fitting]
+    cut = [replace(kept, until_us=min(kept.until_us, plan.active_us)) for kept in fitting]
     return kind(plan, cut, replica).run()

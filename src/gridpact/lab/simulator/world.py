@@ -1,8 +1,8 @@
-"""The simulated world: hosts, their clocks, disks and links, and one queue of events.
+"""Discrete-event simulation of hosts with their clocks, disks and links.
 
-Time is whole microseconds, all chance comes from one seeded generator, and replicas meet each other
-only as bytes: the same seed gives the same run. What a protocol must never do is not known here;
-the protocol's `DecisionWatch` looks on and raises.
+Time is in integer microseconds, all randomness comes from one seeded generator, and replicas
+exchange only bytes, so the same seed gives the same run. The world knows no protocol invariants;
+the protocol's `DecisionWatch` observes it and raises violations.
 """
 
 from __future__ import annotations
@@ -39,29 +39,29 @@ from gridpact.lab.simulator.network import Link, NetworkPlan
 
 ARRIVES, TIMER, SYNCED, CALL = range(4)
 STEPS_MAX = 500_000
-"""Events of a run, a hundred times as many as most need: beyond it messages breed messages."""
+"""Event limit of a run, 100 times the usual need; exceeding it indicates a message storm."""
 QUEUE_MAX = 50_000
-"""Effects that may wait for one disk."""
+"""Maximum number of effects queued behind one disk write."""
 
 
 class Clients(Protocol):
-    """Get the answers of hosts."""
+    """Receiver of the hosts' responses."""
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         """Note that a host has executed a decision."""
 
-    def ready(self, host: Host, effect: ReadReady) -> None:
+    def on_read_ready(self, host: Host, effect: ReadReady) -> None:
         """Note that a host may serve a read."""
 
-    def refused(self, host: Host, effect: Refused) -> None:
+    def on_refuse(self, host: Host, effect: Refused) -> None:
         """Note that a host cannot serve a request."""
 
 
 class World:
-    """All hosts and everything that is going to happen.
+    """All hosts and the queue of future events.
 
     Args:
-        names: of the hosts; a name that comes twice is one identity with twins.
+        names: host names; a repeated name denotes twins with one identity.
     """
 
     def __init__(
@@ -99,12 +99,13 @@ class World:
         self.executed: Callable[[Host, Decide], None] | None = None
         """Called with each decision that a host has executed."""
         self.judge: Callable[[Host, bytes], bytes | None] = lambda _, data: sha256(data).digest()
-        """Returns the name that a host's application gives a proposal; empty: refused; None: the
-        application waits for blocks that never come."""
+        """Returns the application's digest of a proposal: empty to reject it, or None to model an
+        application that waits forever for missing blocks.
+        """
         self.judge_us = 0
-        """Time that it takes."""
+        """Time that the application takes to validate a proposal."""
         self.wanted: tuple[tuple[str, int], ...] = ()
-        """(member, weight) of the voters that are asked for, by name; empty: no change."""
+        """Requested voters as (member, weight), sorted by name; empty if no change is requested."""
         self.compact_every = 0
         """Decisions between two snapshots of a host; 0 for none."""
         self._make = make
@@ -115,7 +116,7 @@ class World:
     # Time
 
     def run(self, until_us: int) -> None:
-        """Let everything happen up to a moment."""
+        """Process all events up to and including `until_us`."""
         heap = self._heap
         while heap and heap[0][0] <= until_us:
             at_us, _, kind, host, first, second = heappop(heap)
@@ -135,11 +136,11 @@ class World:
                     del host.timers[first]
                     self.step(host, TimerFired(first))
             elif first is host.replica:
-                self._synced(host)
+                self._finish_write(host)
         self.now_us = until_us
 
     def at(self, at_us: int, call: Callable[[Any], None], argument: object = None) -> None:
-        """Call something at a moment."""
+        """Schedule `call(argument)` for the given time."""
         self._push(max(at_us, self.now_us), CALL, call, argument, None)
 
     def _push(self, at_us: int, kind: int, host: object, first: object, second: object) -> None:
@@ -147,18 +148,18 @@ class World:
         heappush(self._heap, (at_us, self._sequence, kind, host, first, second))
 
     def clock_ms(self, host: Host) -> int:
-        """Return what a host's clock shows."""
+        """Return the reading of a host's clock, including its offset and drift."""
         now_us = self.now_us
         return (host.offset_us + now_us + now_us * host.ppm // 1_000_000) // 1000
 
     def leader(self) -> Host | None:
-        """Return the leader of the latest term, as far as hosts that are up know."""
-        found = None
+        """Return the running host that leads the highest term, if any."""
+        latest = None
         for host in self.up():
             replica = host.replica
-            if replica.leader == host.name and (not found or replica.term > found.replica.term):
-                found = host
-        return found
+            if replica.leader == host.name and (not latest or replica.term > latest.replica.term):
+                latest = host
+        return latest
 
     def up(self) -> Iterator[Host]:
         """Return the hosts that are up, paused ones included."""
@@ -167,18 +168,18 @@ class World:
     # Replicas
 
     def start(self, host: Host) -> None:
-        """Start a host, the first time or again."""
+        """Start or restart a host."""
         if host.alive:
             return
         host.alive = True
         host.count = host.height = 0
         host.replica = self._make(host, Random(self.random.getrandbits(64)))
         if self.watch:
-            self.watch.began(host)
-        self._take(host, host.replica.start(self.clock_ms(host)))
+            self.watch.on_start(host)
+        self._apply_effects(host, host.replica.start(self.clock_ms(host)))
 
     def crash(self, host: Host, kept_permille: int = 0) -> None:
-        """Cut the power; of the write under way this share is on the disk."""
+        """Cut a host's power; `kept_permille` of the write in progress reaches the disk."""
         host.alive = False
         host.trap = ""
         host.disk.crash(kept_permille)
@@ -190,41 +191,41 @@ class World:
         host.paused_until_us = 0
 
     def step(self, host: Host, event: Event) -> None:
-        """Give a host that is up an event."""
+        """Deliver an event to a running host."""
         self.steps += 1
         effects = host.replica.step(event, self.clock_ms(host))
         if self.watch:
-            self.watch.stepped(host)
+            self.watch.on_step(host)
         if host.trap:
-            self._spring(host, effects)
+            self._trigger_trap(host, effects)
         if effects and host.alive:
-            self._take(host, effects)
+            self._apply_effects(host, effects)
 
-    def _take(self, host: Host, effects: list[Effect]) -> None:
-        """Do effects in order; those after a `Persist` wait for it, also those of later steps."""
+    def _apply_effects(self, host: Host, effects: list[Effect]) -> None:
+        """Apply effects in order; a `Persist` delays all later ones, even those of later steps."""
         if self.watch:
             for effect in effects:
                 if type(effect) is Persist:
-                    self.watch.wrote(host, effect)
+                    self.watch.on_write(host, effect)
         busy = host.token
         if busy:
             host.effects.extend(effects)
             if len(host.effects) > QUEUE_MAX:
                 raise Violation("bounded queues", f"{host.name}: {len(host.effects)} effects wait")
             return
-        for place, effect in enumerate(effects):
-            if type(effect) is Send:  # most of all effects; a host stays up and its disk idle
+        for index, effect in enumerate(effects):
+            if type(effect) is Send:  # Fast path: a send never crashes the host or starts a write.
                 self._send(host, effect.peer, effect.data)
                 continue
-            self._do(host, effect)
+            self._apply_effect(host, effect)
             if host.token:
-                host.effects.extend(islice(effects, place + 1, None))
+                host.effects.extend(islice(effects, index + 1, None))
                 return
             if not host.alive:
                 return
 
-    def _synced(self, host: Host) -> None:
-        """Finish a write, do the effects that waited for it, then tell the replica."""
+    def _finish_write(self, host: Host) -> None:
+        """Finish a write, apply the effects queued behind it, then notify the replica."""
         token = host.token
         if host.trap == "durable":
             self.crash(host, 1000)
@@ -232,19 +233,19 @@ class World:
         host.disk.finish()
         host.token = 0
         if self.watch:
-            self.watch.synced(host)
+            self.watch.on_sync(host)
         effects = host.effects
         while effects and not host.token:
             effect = effects.popleft()
             if type(effect) is Send:
                 self._send(host, effect.peer, effect.data)
             else:
-                self._do(host, effect)
+                self._apply_effect(host, effect)
         if host.alive:
             self.step(host, Persisted(token))
 
-    def _do(self, host: Host, effect: Effect) -> None:
-        """Do an effect other than a `Send`."""
+    def _apply_effect(self, host: Host, effect: Effect) -> None:
+        """Apply an effect other than a `Send`."""
         if isinstance(effect, Decide):
             self._decide(host, effect)
         elif isinstance(effect, Persist):
@@ -255,14 +256,14 @@ class World:
             host.timers.pop(effect.timer, None)
         elif isinstance(effect, Restore):
             if self.watch:
-                self.watch.restored(host, effect)
+                self.watch.on_restore(host, effect)
         elif isinstance(effect, Judge):
             at_us = self.now_us + self.judge_us
-            self.at(at_us, self._judged, (host, host.replica, effect))
+            self.at(at_us, self._validate_proposal, (host, host.replica, effect))
         elif self.clients and isinstance(effect, ReadReady):
-            self.clients.ready(host, effect)
+            self.clients.on_read_ready(host, effect)
         elif self.clients and isinstance(effect, Refused):
-            self.clients.refused(host, effect)
+            self.clients.on_refuse(host, effect)
 
     def _set_timer(self, host: Host, effect: SetTimer) -> None:
         """Start a timer, which fires early where the clock runs fast."""
@@ -287,39 +288,39 @@ class World:
 
     def _decide(self, host: Host, effect: Decide) -> None:
         if self.watch:
-            self.watch.decided(host, effect)
+            self.watch.on_decide(host, effect)
         else:
             host.count += 1
             host.height = effect.height
         if self.executed:
             self.executed(host, effect)
         if self.clients:
-            self.clients.decided(host, effect)
+            self.clients.on_decide(host, effect)
         if self.compact_every and self.watch and host.count % self.compact_every == 0:
             self.at(self.now_us, self.compact, host)
 
-    def _judged(self, asked: tuple[Host, object, Judge]) -> None:
+    def _validate_proposal(self, asked: tuple[Host, object, Judge]) -> None:
         host, replica, question = asked
         subject = self.judge(host, question.payload)
         if host.replica is replica and subject is not None:
             self.step(host, Judged(question.token, subject))
 
     def compact(self, host: Host) -> None:
-        """Let a host hand its replica a snapshot of what it has executed."""
+        """Give a host's replica a snapshot of the executed decisions."""
         if host.alive and host.count and self.watch and host.paused_until_us <= self.now_us:
             self.step(host, Compact(host.height, self.watch.snapshot(host)))
 
-    def _spring(self, host: Host, effects: list[Effect]) -> None:
-        """Crash in the middle of a step, as `Host.trap` says."""
+    def _trigger_trap(self, host: Host, effects: list[Effect]) -> None:
+        """Crash in the middle of a step if the host's armed crash point is reached."""
         if host.trap == "elected":
             if host.replica.leader == host.name:
                 self.crash(host)
             return
         traps: dict[str, type[Send | Decide]] = {"sent": Send, "decided": Decide}
         kind = traps.get(host.trap)
-        for place, effect in enumerate(effects):
+        for index, effect in enumerate(effects):
             if kind is not None and isinstance(effect, kind):
-                self._take(host, effects[: place + (kind is Send)])
+                self._apply_effects(host, effects[: index + (kind is Send)])
                 if host.alive:
                     self.crash(host, self.random.randint(0, 1000))
                 return
@@ -339,9 +340,9 @@ class World:
                 heappush(self._heap, (at_us, self._sequence, ARRIVES, target, host.name, data))
 
     def release(self, sender: Host, receiver: Host) -> None:
-        """Let everything that a clogged link held go on its way."""
+        """Unclog a link and send its buffered messages."""
         link = sender.links[receiver.index]
-        held, link.held = link.held, None
-        for data in held or ():
+        buffered, link.held = link.held, None
+        for data in buffered or ():
             at_us = link.arrival(self.now_us, self.random)
             self._push(at_us, ARRIVES, receiver, sender.name, data)

@@ -208,13 +208,13 @@ class Clients:
                     world.step(host, Overdue())
         world.at(world.now_us + LOOK_US, self._look)
 
-    def decided(self, host: Host, effect: Decide) -> None:
+    def on_decide(self, host: Host, effect: Decide) -> None:
         """See `simulator.world.Clients`."""
         self._moved_us = self._world.now_us
 
-    def refused(self, host: Host, effect: Refused) -> None:
+    def on_refuse(self, host: Host, effect: Refused) -> None:
         """Offer the payload again."""
         self._asked.pop(host.index, None)
 
-    def ready(self, host: Host, effect: ReadReady) -> None:
+    def on_read_ready(self, host: Host, effect: ReadReady) -> None:
         """Do nothing: no client reads."""

@@ -1,4 +1,4 @@
-"""Every order of events: nothing is left out, what is broken is found, what is sound passes."""
+"""The model checker misses no state, detects every mutant and passes the correct protocols."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.state_machine import Overdue, Propose, Received
 from gridpact.lab.simulator.orders import BROKEN_ORDERS, search
 from gridpact.lab.simulator.orders.group import Group, Moment
-from gridpact.lab.simulator.orders.host import Hosted, Members
+from gridpact.lab.simulator.orders.host import Members, ReplicaHost
 from gridpact.lab.simulator.orders.search import Layer, Search
 from gridpact.lab.simulator.orders.start_states import (
     DECIDED,
@@ -22,18 +22,18 @@ from gridpact.lab.simulator.orders.start_states import (
 
 
 @pytest.mark.parametrize("name", BROKEN_ORDERS)
-def test_broken_twin_is_caught_and_the_sound_one_passes(name: str) -> None:
-    twin = BROKEN_ORDERS[name]
-    found = twin.search()
-    assert found.rule == twin.rule, found.words
-    assert found.order
-    sound = search(twin.protocol, twin.beginning, twin.depth)
-    assert (sound.rule, sound.words) == ("", "")
-    assert sound.slowest_ms > 0
+def test_mutant_is_detected_and_the_correct_protocol_passes(name: str) -> None:
+    mutant = BROKEN_ORDERS[name]
+    result = mutant.search()
+    assert result.rule == mutant.rule, result.words
+    assert result.order
+    correct = search(mutant.protocol, mutant.beginning, mutant.depth)
+    assert (correct.rule, correct.words) == ("", "")
+    assert correct.slowest_ms > 0
 
 
-class Seen(Search):
-    """Notes which groups it meets, whatever is under way, and asks no more of them."""
+class RecordingSearch(Search):
+    """A search that records replica states and timers, and skips the liveness check."""
 
     def __init__(self, group: Group, first: Moment) -> None:
         super().__init__(group, first)
@@ -47,33 +47,33 @@ class Seen(Search):
     ("protocol", "name", "depth"),
     [(PBFT, FIRST, 4), (PBFT, PREPARED, 2), (HARDENED, TWO_FACES, 4), (HARDENED, DECIDED, 3)],
 )
-def test_orders_that_are_left_out_lead_nowhere_else(
-    protocol: PbftProtocol, name: str, depth: int
-) -> None:
-    """The plain way, each event behind each other one, meets the same groups."""
+def test_sleep_sets_lose_no_state(protocol: PbftProtocol, name: str, depth: int) -> None:
+    """A search without sleep sets reaches the same states with more transitions."""
     group, first = beginnings_of(protocol)[name].begin(protocol)
     layer, groups, events = {first}, set(), 0
     for length in range(depth + 1):
         if length:
-            reached = [group.after(one, event) for one in layer for event in group.possible(one)]
+            reached = [
+                group.after(moment, event) for moment in layer for event in group.possible(moment)
+            ]
             layer, events = set(reached), events + len(reached)
         waiting = layer
         while waiting := {
-            group.later(one, group.pause(one)) for one in waiting if group.may_wait(one)
+            group.later(moment, group.pause(moment)) for moment in waiting if group.may_wait(moment)
         }:
             layer |= waiting
-        groups |= {(one.replicas, one.timers) for one in layer}
-    search = Seen(group, first)
-    found = search.run(depth)
+        groups |= {(moment.replicas, moment.timers) for moment in layer}
+    search = RecordingSearch(group, first)
+    result = search.run(depth)
     assert search.groups == groups
-    assert found.events < events
+    assert result.events < events
 
 
-def test_replicas_that_go_on_alike_have_one_memory() -> None:
+def test_equivalent_replicas_have_the_same_fingerprint() -> None:
     members = Members(PBFT, "abcd", "")
 
     def after(*heard: str) -> bytes:
-        hosted = Hosted("a", members, ())
+        hosted = ReplicaHost("a", members, ())
         hosted.start()
         hosted.step(Propose(1, b"block"))
         hosted.step(hosted.judged[0])
@@ -87,7 +87,7 @@ def test_replicas_that_go_on_alike_have_one_memory() -> None:
     assert len({after(), after("b"), after("c"), after("b", "c")}) == 4
 
 
-def test_a_replica_that_starts_again_knows_what_is_durable() -> None:
+def test_a_restarted_replica_recovers_its_decisions() -> None:
     group = Group(PBFT, "abcd", "", 20, in_time=False)
     moment = group.start()
     moment = group.give(moment, 0, Propose(1, b"block"))

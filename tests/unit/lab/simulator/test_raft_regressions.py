@@ -1,4 +1,4 @@
-"""What the simulator found in Raft, and what reading beside it found, each alone."""
+"""Minimal regression tests for Raft bugs found by simulation and by code review."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ NAMES = ("a", "b", "c")
 CONFIGURATION = configuration_of(0, dict.fromkeys(NAMES, 1))
 
 
-class One:
-    """The replica `a`, and everybody else's pen."""
+class Harness:
+    """The replica `a`, with the keys to send messages as any peer."""
 
     def __init__(self) -> None:
         self.keys = Keyring(b"secret")
@@ -60,12 +60,12 @@ class One:
         return Framing(b"c" * 32, name, RaftMessage, self.keys.signer(name), self.keys)
 
     def done(self, effects: list[Effect]) -> list[Effect]:
-        """Effects, each `Persist` finished."""
-        found = list(effects)
+        """Complete each `Persist` and return all resulting effects."""
+        result = list(effects)
         for effect in effects:
             if isinstance(effect, Persist):
-                found += self.done(self.replica.step(Persisted(effect.token), self.now_ms))
-        return found
+                result += self.done(self.replica.step(Persisted(effect.token), self.now_ms))
+        return result
 
     def step(self, event: object) -> list[Effect]:
         return self.done(self.replica.step(event, self.now_ms))  # type: ignore[arg-type]
@@ -73,7 +73,7 @@ class One:
     def hear(self, peer: str, message: RaftMessage) -> list[Effect]:
         return self.step(Received(peer, self.framings[peer].seal(message, "a")))
 
-    def said(self, effects: list[Effect], peer: str) -> list[RaftMessage]:
+    def messages_to(self, effects: list[Effect], peer: str) -> list[RaftMessage]:
         opened = [
             self.framings[peer].open("a", effect.data, NAMES)
             for effect in effects
@@ -82,7 +82,7 @@ class One:
         assert not any(isinstance(message, Suspect) for message in opened)
         return opened  # type: ignore[return-value]
 
-    def lead(self) -> One:
+    def lead(self) -> Harness:
         self.now_ms += 10_000
         self.step(TimerFired("election"))
         self.hear("b", VoteReply(1, granted=True, trial=True))
@@ -92,72 +92,72 @@ class One:
 
 
 def test_the_reply_of_a_member_that_leaves_is_the_last() -> None:
-    one = One().lead()
-    one.hear("b", AppendReply(1, True, 1, 0))
-    one.step(Reconfigure(1, (("a", 1), ("d", 1))))
-    assert one.replica.membership.configuration.is_joint
-    one.hear("d", AppendReply(1, True, 2, 0))
-    one.hear("b", AppendReply(1, True, 2, 0))
-    assert one.replica.membership.members == {"a", "d"}
+    node = Harness().lead()
+    node.hear("b", AppendReply(1, True, 1, 0))
+    node.step(Reconfigure(1, (("a", 1), ("d", 1))))
+    assert node.replica.membership.configuration.is_joint
+    node.hear("d", AppendReply(1, True, 2, 0))
+    node.hear("b", AppendReply(1, True, 2, 0))
+    assert node.replica.membership.members == {"a", "d"}
 
 
-def test_a_heartbeat_to_who_lacks_what_is_gone_brings_the_snapshot() -> None:
-    one = One().lead()
+def test_a_follower_behind_the_compacted_log_gets_the_snapshot() -> None:
+    node = Harness().lead()
     for name in "bc":
-        one.hear(name, AppendReply(1, True, 1, 0))
+        node.hear(name, AppendReply(1, True, 1, 0))
     for number in range(2, 80):
-        one.step(Propose(number, b"%d" % number))
-        one.hear("b", AppendReply(1, True, number, 0))
-    one.step(Compact(79, b"state"))
-    one.replica.step(TimerFired("heartbeat"), one.now_ms)
-    one.hear("b", AppendReply(1, True, 79, 0))
-    messages = one.said(one.step(TimerFired("heartbeat")), "c")
+        node.step(Propose(number, b"%d" % number))
+        node.hear("b", AppendReply(1, True, number, 0))
+    node.step(Compact(79, b"state"))
+    node.replica.step(TimerFired("heartbeat"), node.now_ms)
+    node.hear("b", AppendReply(1, True, 79, 0))
+    messages = node.messages_to(node.step(TimerFired("heartbeat")), "c")
     assert [type(message) for message in messages] == [InstallSnapshot]
 
 
-def test_copies_of_a_refusal_breed_no_appends() -> None:
-    one = One().lead()
+def test_duplicate_rejections_cause_no_extra_appends() -> None:
+    node = Harness().lead()
     for number in range(2, 10):
-        one.step(Propose(number, b"%d" % number))
-        one.hear("b", AppendReply(1, True, number, 0))
+        node.step(Propose(number, b"%d" % number))
+        node.hear("b", AppendReply(1, True, number, 0))
     refusal = AppendReply(1, False, 1, 0)
-    one.replica.leading.progress["c"].next_index = 9
-    one.replica.leading.progress["c"].probing = False
-    assert len(one.said(one.hear("c", refusal), "c")) == 1
+    node.replica.leading.progress["c"].next_index = 9
+    node.replica.leading.progress["c"].probing = False
+    assert len(node.messages_to(node.hear("c", refusal), "c")) == 1
     for _ in range(5):
-        assert one.said(one.hear("c", refusal), "c") == []
+        assert node.messages_to(node.hear("c", refusal), "c") == []
 
 
 def test_a_leader_that_is_no_known_member_is_heard() -> None:
-    one = One()
+    node = Harness()
     entries = [Entry(4, configuration=False, payload=b"x")]
-    effects = one.hear("d", Append(4, 0, 0, entries, 0, 0))
-    assert one.replica.leader == "d"
+    effects = node.hear("d", Append(4, 0, 0, entries, 0, 0))
+    assert node.replica.leader == "d"
     assert not any(isinstance(effect, Suspect) for effect in effects)
 
 
-def test_a_snapshot_in_place_of_the_log_leaves_nothing_durable_behind_it() -> None:
-    """Else a later leader would count entries as its own disk's that are not yet on it."""
-    one = One()
+def test_installing_a_snapshot_resets_the_durable_index() -> None:
+    """Otherwise it could later, as leader, count entries as durable that are not on its disk."""
+    node = Harness()
     entries = [Entry(1, configuration=False, payload=b"%d" % n) for n in range(9)]
-    one.hear("b", Append(1, 0, 0, entries, 0, 0))
-    assert one.replica.state.durable == 9
-    one.hear("c", InstallSnapshot(2, 5, 2, CONFIGURATION, b"state", 0))
-    assert one.replica.log.last_index == one.replica.state.durable == 5
+    node.hear("b", Append(1, 0, 0, entries, 0, 0))
+    assert node.replica.state.durable == 9
+    node.hear("c", InstallSnapshot(2, 5, 2, CONFIGURATION, b"state", 0))
+    assert node.replica.log.last_index == node.replica.state.durable == 5
 
 
 def test_a_clock_that_goes_back_does_not_stop_a_leader_from_taking_proposals() -> None:
-    one = One().lead()
+    node = Harness().lead()
     for name in "bc":
-        one.hear(name, AppendReply(1, True, 1, 0))
-    one.step(TransferLeadership("c"))
-    assert any(isinstance(effect, Refused) for effect in one.step(Propose(1, b"early")))
-    one.now_ms -= 3_600_000
-    one.step(TimerFired("heartbeat"))
-    one.now_ms += one.replica.state.rules.timeouts.least_ms
-    one.hear("b", AppendReply(1, True, 1, 0))
-    one.step(TimerFired("heartbeat"))
-    effects = one.step(Propose(2, b"late"))
+        node.hear(name, AppendReply(1, True, 1, 0))
+    node.step(TransferLeadership("c"))
+    assert any(isinstance(effect, Refused) for effect in node.step(Propose(1, b"early")))
+    node.now_ms -= 3_600_000
+    node.step(TimerFired("heartbeat"))
+    node.now_ms += node.replica.state.rules.timeouts.least_ms
+    node.hear("b", AppendReply(1, True, 1, 0))
+    node.step(TimerFired("heartbeat"))
+    effects = node.step(Propose(2, b"late"))
     assert not any(isinstance(effect, Refused) for effect in effects)
-    effects = one.hear("b", AppendReply(1, True, 2, 0))
+    effects = node.hear("b", AppendReply(1, True, 2, 0))
     assert any(isinstance(effect, Decide) for effect in effects)

@@ -1,4 +1,4 @@
-"""Playing traces again: the same is the same, another rule shows, and the watch looks on."""
+"""Trace replay reproduces runs, reports divergences and checks invariants."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ from gridpact.lab.simulator.replay import replay, trace_files
 
 @pytest.fixture(scope="module")
 def company(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Three hosts over real time: the leader goes, decides nothing for a while, and is back."""
+    """Record three real hosts while the leader stops, misses a commit and restarts."""
     folder = tmp_path_factory.mktemp("company")
 
     async def work() -> None:
@@ -49,26 +49,28 @@ def company(tmp_path_factory: pytest.TempPathFactory) -> Path:
         three.start()
         first = await three.leader()
         first.host.feed(Propose(1, b"one"))
-        await three.until(lambda: decided(three, first.name) == [b"one"])
+        await three.until(lambda: list_payloads(three, first.name) == [b"one"])
         first.host.feed(Compact(first.host.replica.commit, b"one is done"))
         three.remove(first.name)
         second = await three.leader()
         second.host.feed(Propose(1, b"two"))
-        await three.until(lambda: b"two" in decided(three, second.name))
+        await three.until(lambda: b"two" in list_payloads(three, second.name))
         three.restart(first.name)
-        await three.until(lambda: b"two" in decided(three, first.name))
+        await three.until(lambda: b"two" in list_payloads(three, first.name))
         second.host.feed(Propose(2, b"three"))
-        await three.until(lambda: all(b"three" in decided(three, name) for name in three.stations))
+        await three.until(
+            lambda: all(b"three" in list_payloads(three, name) for name in three.stations)
+        )
         three.close()
 
-    def decided(three: Company, name: str) -> list[bytes]:
-        return [one.payload for one in three[name].told() if isinstance(one, Decide)]
+    def list_payloads(three: Company, name: str) -> list[bytes]:
+        return [effect.payload for effect in three[name].told() if isinstance(effect, Decide)]
 
     asyncio.run(work())
     return folder
 
 
-def written(path: Path) -> tuple[Origin, list[Step | End]]:
+def read_frames(path: Path) -> tuple[Origin, list[Step | End]]:
     origin, frames = read_trace(path.read_bytes(), str(path))
     return origin, list(frames)
 
@@ -78,30 +80,30 @@ def rewrite(path: Path, origin: Origin, frames: Iterable[Step | End]) -> Path:
     return path
 
 
-# The same
+# Faithful replay
 
 
 def test_all_traces_of_a_network_lead_to_the_same_state(company: Path) -> None:
     files = trace_files(company)
     assert len(files) == 4, "one validator began twice"
-    found = replay(files)
-    assert found.is_good
-    assert (found.violation, found.unwatched) == ("", "")
-    assert {played.ending for played in found.traces} == {"closed"}
-    payloads = [found.decided[height] for height in sorted(found.decided)]
+    result = replay(files)
+    assert result.is_good
+    assert (result.violation, result.unwatched) == ("", "")
+    assert {played.ending for played in result.traces} == {"closed"}
+    payloads = [result.decided[height] for height in sorted(result.decided)]
     assert payloads == [sha256(payload) for payload in (b"one", b"two", b"three")]
-    assert [played.name for played in found.traces] == [file.parent.name for file in files]
-    for played, file in zip(found.traces, files, strict=True):
-        *steps, end = written(file)[1]
+    assert [played.name for played in result.traces] == [file.parent.name for file in files]
+    for played, file in zip(result.traces, files, strict=True):
+        *steps, end = read_frames(file)[1]
         assert played.events == len(steps)
         assert End(played.state) == end
 
 
 def test_clocks_of_different_machines_need_not_agree(company: Path, tmp_path: Path) -> None:
-    """What is received comes after it was sent, however early its time."""
+    """A message is delivered after it was sent, even if the receiver's clock is behind."""
     files = [file for file in trace_files(company) if file.parent.name != "b"]
     for number, file in enumerate(trace_files(company / "b")):
-        origin, frames = written(file)
+        origin, frames = read_frames(file)
         early = [
             msgspec.structs.replace(frame, now_ms=frame.now_ms - 10**9)
             if isinstance(frame, Step)
@@ -109,26 +111,26 @@ def test_clocks_of_different_machines_need_not_agree(company: Path, tmp_path: Pa
             for frame in frames
         ]
         files.append(rewrite(tmp_path / f"{number}", origin, early))
-    found = replay(files)
-    assert found.is_good
-    assert found.unwatched == ""
+    result = replay(files)
+    assert result.is_good
+    assert result.unwatched == ""
 
 
 def test_a_trace_that_was_cut_is_played_as_far_as_it_goes(company: Path, tmp_path: Path) -> None:
     (file, *_) = trace_files(company)
     cut = tmp_path / "trace"
     cut.write_bytes(file.read_bytes()[:-1])
-    found = replay([cut])
-    assert found.is_good
-    assert found.traces[0].ending == "not closed"
-    assert found.traces[0].events == len(written(file)[1]) - 1
+    result = replay([cut])
+    assert result.is_good
+    assert result.traces[0].ending == "not closed"
+    assert result.traces[0].events == len(read_frames(file)[1]) - 1
 
 
-# Another rule
+# Divergence
 
 
 class Doubling(RaftReplica):
-    """Says everything twice once it has decided something."""
+    """Duplicates all effects after its first commit."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
         effects = super().step(event, now_ms)
@@ -136,7 +138,7 @@ class Doubling(RaftReplica):
 
 
 class Silent(RaftReplica):
-    """Says nothing once it has decided something."""
+    """Drops all effects after its first commit."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
         effects = super().step(event, now_ms)
@@ -144,7 +146,7 @@ class Silent(RaftReplica):
 
 
 class Failing(RaftReplica):
-    """Cannot read."""
+    """Raises on every read request."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
         if type(event) is ReadRequest:
@@ -166,124 +168,127 @@ def made_as(kind: type[RaftReplica]) -> Callable[[Origin, Signer, Verifier], Raf
     [
         (
             ForgetfulVoter,
-            "event 2, the timer election, .*: effect 3 of 3 was another, now it is a Persist",
+            "event 2, the timer election, .*: effect 3 of 3 differs; replay gives a Persist",
         ),
         (
             Doubling,
-            "event 6, .* 500 ms .* has 2 effects, recorded were 1; the first more is a Decide at 2",
+            (
+                "event 6, .* 500 ms .* has 2 effects, but the trace has 1; "
+                "the first extra one is a Decide at 2"
+            ),
         ),
-        (Silent, "event 6, a Persisted, .*: has 0 effects, recorded were 1"),
+        (Silent, "event 6, a Persisted, .*: has 0 effects, but the trace has 1"),
         (Failing, "event 7, a ReadRequest, .*: raises ArithmeticError: no reading today"),
     ],
 )
-def test_another_rule_shows_where_it_differs(
+def test_a_changed_replica_reports_its_first_divergence(
     tmp_path: Path, kind: type[RaftReplica], words: str
 ) -> None:
-    one = Alone(tmp_path)
-    one.decide(b"block")
-    one.give(ReadRequest(2))
-    found = replay([one.close()], made_as(kind))
-    assert not found.is_good
-    (played,) = found.traces
+    node = Alone(tmp_path)
+    node.decide(b"block")
+    node.give(ReadRequest(2))
+    result = replay([node.close()], made_as(kind))
+    assert not result.is_good
+    (played,) = result.traces
     assert re.match(words, played.difference)
-    assert found.unwatched == "a did not do what was recorded"
+    assert result.unwatched == "a did not do what was recorded"
 
 
 def test_other_timing_shows_at_the_start(tmp_path: Path) -> None:
-    one = Alone(tmp_path)
-    one.decide(b"block")
+    node = Alone(tmp_path)
+    node.decide(b"block")
 
     def slower(origin: Origin, signer: Signer, verifier: Verifier) -> RaftReplica:
         return replica_of(msgspec.structs.replace(origin, one_way_ms=50), signer, verifier)
 
-    (played,) = replay([one.close()], slower).traces
+    (played,) = replay([node.close()], slower).traces
     assert played.difference == (
-        "event 1, the start, 0 ms after the first: effect 1 of 1 was another, now it is a SetTimer"
+        "event 1, the start, 0 ms after the first: effect 1 of 1 differs; replay gives a SetTimer"
     )
     assert played.events == 1
 
 
 def test_another_last_state_shows(tmp_path: Path) -> None:
-    one = Alone(tmp_path)
-    one.decide(b"block")
-    path = one.close()
-    origin, (*steps, _) = written(path)
+    node = Alone(tmp_path)
+    node.decide(b"block")
+    path = node.close()
+    origin, (*steps, _) = read_frames(path)
     rewrite(path, origin, [*steps, End(bytes(32))])
-    found = replay([path])
-    assert not found.is_good
-    assert found.traces[0].difference == f"at the end: the recorded state is {bytes(32).hex()}"
-    assert found.traces[0].state == RAFT.state_hash(one.replica)
+    result = replay([path])
+    assert not result.is_good
+    assert result.traces[0].difference == f"at the end: the recorded state is {bytes(32).hex()}"
+    assert result.traces[0].state == RAFT.state_hash(node.replica)
 
 
-def test_what_a_validator_died_of_is_raised_again(tmp_path: Path) -> None:
-    one = Alone(tmp_path, make=Failing)
-    one.decide(b"block")
+def test_a_recorded_crash_is_reproduced(tmp_path: Path) -> None:
+    node = Alone(tmp_path, make=Failing)
+    node.decide(b"block")
     with pytest.raises(ArithmeticError):
-        one.give(ReadRequest(2))
-    path = one.close()
+        node.give(ReadRequest(2))
+    path = node.close()
     (played,) = replay([path], made_as(Failing)).traces
     assert (played.ending, played.difference) == ("ArithmeticError: no reading today", "")
     (played,) = replay([path]).traces
     assert played.ending == "its host could not finish the last step"
 
 
-# What several traces say together
+# Invariants across traces
 
 
 def test_two_leaders_of_one_term_are_a_violation(tmp_path: Path) -> None:
-    """Each trace alone is as recorded."""
+    """Each trace on its own matches its recording."""
     files = []
     for name in ("a", "b"):
-        one = Alone(tmp_path / name, name)
-        one.decide(b"block of " + name.encode())
-        files.append(one.close())
-    found = replay(files)
-    assert not found.is_good
-    assert [played.difference for played in found.traces] == ["", ""]
-    assert found.violation == "one leader per term: term 1: a and b"
+        node = Alone(tmp_path / name, name)
+        node.decide(b"block of " + name.encode())
+        files.append(node.close())
+    result = replay(files)
+    assert not result.is_good
+    assert [played.difference for played in result.traces] == ["", ""]
+    assert result.violation == "one leader per term: term 1: a and b"
 
 
 def test_decisions_are_compared_also_where_traces_are_missing(tmp_path: Path) -> None:
     files = []
     for name in ("a", "b"):
-        one = Alone(tmp_path / name, name, contacts="abc")
-        one.decide(b"block of " + name.encode())
-        files.append(one.close())
-    found = replay(files)
-    assert found.unwatched == "no trace of c"
-    assert found.violation == "b decides at 2 what others do not"
+        node = Alone(tmp_path / name, name, contacts="abc")
+        node.decide(b"block of " + name.encode())
+        files.append(node.close())
+    result = replay(files)
+    assert result.unwatched == "no trace of c"
+    assert result.violation == "b decides at 2 what others do not"
 
 
-def test_the_watch_sees_what_one_trace_does_not_show(tmp_path: Path) -> None:
-    """The votes of this replica are not durable, when it ran and when it is played."""
-    one = Alone(tmp_path, make=ForgetfulVoter)
-    one.decide(b"block")
-    found = replay([one.close()], made_as(ForgetfulVoter))
-    assert found.traces[0].difference == ""
-    assert found.violation.startswith("votes are durable: a for a in term 1")
-    assert not found.is_good
+def test_invariants_are_checked_when_a_trace_matches(tmp_path: Path) -> None:
+    """This replica does not persist votes, either when recorded or when replayed."""
+    node = Alone(tmp_path, make=ForgetfulVoter)
+    node.decide(b"block")
+    result = replay([node.close()], made_as(ForgetfulVoter))
+    assert result.traces[0].difference == ""
+    assert result.violation.startswith("votes are durable: a for a in term 1")
+    assert not result.is_good
 
 
 def test_without_a_restart_messages_are_missing(company: Path) -> None:
-    found = replay([file for file in trace_files(company) if file.name == "trace"])
-    assert found.is_good
-    assert "which no trace has sent" in found.unwatched
+    result = replay([file for file in trace_files(company) if file.name == "trace"])
+    assert result.is_good
+    assert "which no trace has sent" in result.unwatched
 
 
 def test_a_trace_that_begins_late_is_not_watched(company: Path) -> None:
     late = [file for file in trace_files(company) if file.name == "trace-1"]
-    found = replay([*late, *(f for f in trace_files(company) if f.parent != late[0].parent)])
-    assert found.is_good
+    result = replay([*late, *(f for f in trace_files(company) if f.parent != late[0].parent)])
+    assert result.is_good
     name = late[0].parent.name
-    assert found.unwatched == f"the first trace of {name} does not begin with an empty log"
+    assert result.unwatched == f"the first trace of {name} does not begin with an empty log"
 
 
 def test_traces_of_different_chains_are_not_mixed(tmp_path: Path) -> None:
     files = []
     for name, chain in (("a", b"c" * 32), ("b", b"d" * 32)):
-        one = Alone(tmp_path / name, name, chain=chain)
-        one.decide()
-        files.append(one.close())
+        node = Alone(tmp_path / name, name, chain=chain)
+        node.decide()
+        files.append(node.close())
     with pytest.raises(InputError, match=r"b/trace: is of another chain than .*a/trace"):
         replay(files)
 

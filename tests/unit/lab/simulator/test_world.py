@@ -1,4 +1,4 @@
-"""The parts of the simulator, one by one."""
+"""Unit tests of the simulator's components."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def test_a_cut_anywhere_leaves_a_prefix_of_the_records() -> None:
 
 
 @pytest.mark.parametrize(("kept", "left"), [(0, []), (1000, [b"a", b"b"]), (600, [b"a"])])
-def test_a_crash_keeps_what_reached_the_disk(kept: int, left: list[bytes]) -> None:
+def test_a_crash_keeps_complete_records(kept: int, left: list[bytes]) -> None:
     disk = Disk()
     disk.writing = (b"a", b"b")
     disk.crash(kept)
@@ -111,7 +111,7 @@ def operation(began: int, ended: float, height: int, payload: bytes = b"") -> Op
         [operation(0, float("inf"), 3, b"w"), operation(4, 5, 3), operation(6, 7, -1, b"x")],
     ],
 )
-def test_histories_that_could_be(history: list[Operation]) -> None:
+def test_linearizable_histories_pass(history: list[Operation]) -> None:
     check_linearizable(history)
 
 
@@ -124,21 +124,21 @@ def test_histories_that_could_be(history: list[Operation]) -> None:
         [operation(0, 5, 3), operation(6, 7, 2), operation(1, 9, 3, b"w")],
     ],
 )
-def test_histories_that_could_not(history: list[Operation]) -> None:
+def test_non_linearizable_histories_fail(history: list[Operation]) -> None:
     with pytest.raises(Violation, match="linearizability"):
         check_linearizable(history)
 
 
 def test_quorums_of_neighbours_must_meet() -> None:
     watch = QuorumWatch("abcde")
-    watch.decided(1, 4, "ab")
-    watch.elected(1, 3, "cde")  # earlier than the decision
-    watch.elected(3, 9, "cde")  # two configurations later
-    watch.elected(2, 9, "bcd")
+    watch.record_commit(1, 4, "ab")
+    watch.record_election(1, 3, "cde")  # earlier than the decision
+    watch.record_election(3, 9, "cde")  # two configurations later
+    watch.record_election(2, 9, "bcd")
     with pytest.raises(Violation, match="quorums meet"):
-        watch.elected(2, 9, "cde")
+        watch.record_election(2, 9, "cde")
     with pytest.raises(Violation, match="quorums meet"):
-        watch.decided(3, 8, "ab")
+        watch.record_commit(3, 8, "ab")
 
 
 # Runs
@@ -189,7 +189,7 @@ def small(actions: tuple[Action, ...], members: int, spare: int) -> Trial:
 
 
 def test_a_leader_that_joined_meanwhile_is_heard() -> None:
-    """Its entries tell that it is a member, and only it has them to give."""
+    """Only the new leader has the log entries that show its membership."""
     unit_us = small((), 3, 1).plan.unit_us
     trial = small(
         (
@@ -205,16 +205,16 @@ def test_a_leader_that_joined_meanwhile_is_heard() -> None:
     assert "n3" in trial.watch.leaders.values()
 
 
-# Liars: outside what Raft tolerates
+# Byzantine replicas, which are outside Raft's fault model
 
 
 def withhold(random: Random, share: float) -> Lie:
-    """Keep back a share of all messages."""
+    """Drop a share of all messages."""
     return lambda send: () if random.random() < share else (send,)
 
 
-def tampered(random: Random) -> Lie:
-    """Change a byte of the frame without the key to sign it again."""
+def tamper(random: Random) -> Lie:
+    """Change one byte of each frame without signing it again."""
 
     def lie(send: Send) -> tuple[Send]:
         data = bytearray(send.data)
@@ -225,24 +225,24 @@ def tampered(random: Random) -> Lie:
 
 
 def every_vote(message: RaftMessage) -> RaftMessage:
-    """Grant whatever vote is asked for."""
+    """Turn every vote reply into a grant."""
     if isinstance(message, VoteReply) and not message.trial:
         return VoteReply(message.term, granted=True, trial=False)
     return message
 
 
-def lying_run(name: str, make: object, profile: Profile = HARDENED) -> set[str]:
-    """Properties broken in some runs in which one replica lies."""
+def byzantine_violations(name: str, make: object, profile: Profile = HARDENED) -> set[str]:
+    """Return the properties violated in several runs with one Byzantine replica."""
 
     def replica(own: str, stored, rules, random, framing, contacts):  # type: ignore[no-untyped-def]
         honest = RaftReplica(own, stored, rules, random, framing, contacts)
         return make(honest, framing) if own == name else honest  # type: ignore[operator]
 
-    found = set()
+    violated = set()
     for seed in (1, 5, 8, 11, 46, 49):
         plan = plan_of("raft", profile, seed)
-        found.add(run_plan(plan, replica=replica).rule)
-    return found
+        violated.add(run_plan(plan, replica=replica).rule)
+    return violated
 
 
 def test_a_leader_that_equivocates_breaks_raft() -> None:
@@ -250,7 +250,7 @@ def test_a_leader_that_equivocates_breaks_raft() -> None:
         peers = ("n1", "n3", "n5")
         return Liar(honest, equivocate(framing, RaftMessage, peers, other_payloads))
 
-    assert lying_run("n0", make) & {"log matching", "state machine agreement"}
+    assert byzantine_violations("n0", make) & {"log matching", "state machine agreement"}
 
 
 def test_a_voter_that_grants_every_vote_breaks_raft() -> None:
@@ -259,11 +259,13 @@ def test_a_voter_that_grants_every_vote_breaks_raft() -> None:
             honest, equivocate(framing, RaftMessage, ("n1", "n2", "n3", "n4", "n5"), every_vote)
         )
 
-    found = lying_run("n0", make, Profile.PAPER)  # without trial votes elections are contested
-    assert {"one leader per term", "leader completeness"} <= found
+    violated = byzantine_violations(
+        "n0", make, Profile.PAPER
+    )  # Without pre-votes, elections are contested.
+    assert {"one leader per term", "leader completeness"} <= violated
 
 
-def test_who_is_silent_or_garbles_does_no_harm_to_safety() -> None:
+def test_dropped_or_garbled_messages_preserve_safety() -> None:
     def silent(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
         return Liar(honest, withhold(Random(1), 0.5))
 
@@ -271,24 +273,26 @@ def test_who_is_silent_or_garbles_does_no_harm_to_safety() -> None:
         return Liar(honest, only_to(("n1",)))
 
     def garbles(honest: RaftReplica, framing: Framing[RaftMessage]) -> Liar:
-        return Liar(honest, tampered(Random(1)))
+        return Liar(honest, tamper(Random(1)))
 
     for make in (silent, choosy, garbles):
-        assert lying_run("n0", make) <= {"", "liveness"}
+        assert byzantine_violations("n0", make) <= {"", "liveness"}
 
 
 def test_twins_with_one_key_break_raft() -> None:
-    found = {run_plan(with_twins(plan_of("raft", HARDENED, seed))).rule for seed in (0, 15, 18, 49)}
-    assert {"leader completeness", "log matching"} <= found
+    violated = {
+        run_plan(with_twins(plan_of("raft", HARDENED, seed))).rule for seed in (0, 15, 18, 49)
+    }
+    assert {"leader completeness", "log matching"} <= violated
 
 
 @pytest.mark.parametrize(
     ("protocol", "liars", "members"), [("pbft", 1, 4), ("sdbft", 1, 3), ("sdbft", 2, 5)]
 )
-def test_liars_with_two_faces_fork_nothing_that_bears_them(
+def test_equivocation_below_the_threshold_causes_no_fork(
     protocol: str, liars: int, members: int
 ) -> None:
-    """Each face speaks with one half of the others, and nothing else goes wrong."""
+    """Each twin talks to half of the other replicas, and there are no other faults."""
     plans = [two_faced(plan_of(protocol, HARDENED, seed, ()), liars, members) for seed in range(6)]
     assert {run_plan(plan).rule for plan in plans} == {""}
 
@@ -301,7 +305,7 @@ def test_a_tampered_frame_is_suspected() -> None:
     }
     sent = Send("b", framing["a"].seal(VoteReply(1, granted=True, trial=False), "b"))
     for place in range(20):
-        (bad,) = tampered(Random(place))(sent)
+        (bad,) = tamper(Random(place))(sent)
         opened = framing["b"].open("a", bad.data, ("a", "b"))
         assert isinstance(opened, Suspect)
         assert opened.reason in set(Reason)

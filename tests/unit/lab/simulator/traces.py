@@ -19,7 +19,7 @@ STEP_MS = 500
 
 
 class Alone:
-    """A replica that is the only voter, and its trace; its disk is always done at once."""
+    """A single-voter replica with a trace recorder and an instantaneous disk."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class Alone:
         self.now_ms = 1_000_000
 
     def give(self, event: Event | None) -> list[Effect]:
-        """One step, and what follows when its records are durable."""
+        """Run one step, complete its writes and return all resulting effects."""
         self.recorder.given(self.now_ms, event)
         replica, now_ms = self.replica, self.now_ms
         effects = replica.start(now_ms) if event is None else replica.step(event, now_ms)
@@ -50,7 +50,7 @@ class Alone:
         return effects
 
     def decide(self, *payloads: bytes) -> None:
-        """Start, lead, decide."""
+        """Start the replica, elect it and commit the payloads."""
         self.give(None)
         self.now_ms += STEP_MS
         self.give(TimerFired("election"))

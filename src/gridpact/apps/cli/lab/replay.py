@@ -11,7 +11,7 @@ import typer
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
 
 if TYPE_CHECKING:
-    from gridpact.lab.simulator.replay import Played, Replay
+    from gridpact.lab.simulator.replay import Replay, TraceResult
 
 
 def replay(
@@ -78,6 +78,6 @@ def _print(result: Replay) -> None:
         typer.echo("every property that the simulator checks held at every step")
 
 
-def _words(played: Played) -> str:
+def _words(played: TraceResult) -> str:
     verdict = f"differs: {played.difference}" if played.difference else "same as recorded"
     return verdict if played.ending == "closed" else f"{verdict} ({played.ending})"

@@ -1,4 +1,4 @@
-"""Slave chains, run before the master chain, of which nothing reaches them."""
+"""Simulated child chains. They receive nothing from the master chain, so they run before it."""
 
 from __future__ import annotations
 
@@ -34,16 +34,16 @@ from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node.storage.store import LedgerStore
 
 THINK_UNITS = 1
-"""Pause of a slave chain's one client, in shortest timeouts: some 20 blocks a run."""
+"""Think time of a child chain's only client, in minimum timeouts; gives about 20 blocks a run."""
 KEPT = 32
-"""Runs of slave chains that are kept for the next seeds."""
+"""Number of child-chain runs that are cached for later seeds."""
 
 
 class SlaveLedger(LedgerStore):
-    """A ledger of a slave chain, in memory, with what is read of one to anchor it.
+    """In-memory ledger of a child chain, with only the methods that anchoring needs.
 
     Args:
-        first: height of the first of these blocks.
+        first: height of the first of `records`.
     """
 
     def __init__(
@@ -53,71 +53,72 @@ class SlaveLedger(LedgerStore):
         self._records, self._proofs, self._first = records, proofs, first
 
     def height(self) -> int:
-        """See `LedgerStore.height`."""
+        """Return the height of the last block."""
         return self._first + len(self._records) - 1
 
     def record_bytes(self, height: int) -> bytes | None:
-        """See `LedgerStore.record_bytes`."""
+        """Return the encoded record at a height, or None if it is not stored."""
         is_here = self._first <= height <= self.height()
         return encode(self._records[height - self._first]) if is_here else None
 
     def record(self, height: int) -> Record:
-        """See `LedgerStore.record`."""
+        """Return the record at a height."""
         if not self._first <= height <= self.height():
             raise InputError([Problem("height", f"{height} is no block of this ledger")])
         return self._records[height - self._first]
 
     def decision_proof(self, height: int) -> bytes:
-        """See `LedgerStore.decision_proof`."""
+        """Return the commit proof of the block at a height."""
         return self._proofs[height - self._first]
 
     def next_proof(self, height: int) -> bytes:
-        """See `LedgerStore.next_proof`."""
+        """Return the first stored commit proof at or above a height."""
         return self._proofs[max(0, height - self._first)]
 
-    def rewritten(self, height: int) -> SlaveLedger:
-        """Return the ledger with another block at a height, and those after it built on that."""
+    def with_altered_block(self, height: int) -> SlaveLedger:
+        """Return a copy with the block at `height` altered and all later blocks relinked to it."""
         if not self._first <= height <= self.height():
             return self
-        place = height - self._first
+        index = height - self._first
         records = [
-            *self._records[:place],
-            msgspec.structs.replace(self._records[place], state_root=ZERO_HASH),
+            *self._records[:index],
+            msgspec.structs.replace(self._records[index], state_root=ZERO_HASH),
         ]
-        for record in self._records[place + 1 :]:
+        for record in self._records[index + 1 :]:
             records.append(msgspec.structs.replace(record, parent=record_hash(records[-1])))
         return SlaveLedger(self.genesis, records, self._proofs, self._first)
 
 
 @dataclass(slots=True)
 class Validator:
-    """The blocks that a validator of a slave chain has executed, with times."""
+    """The commit proofs and times of the blocks that a child-chain validator has executed."""
 
     first: int = 1
-    """Height of the first block in its ledger; others came as a snapshot."""
+    """Height of the first block in its ledger; earlier ones came in a snapshot."""
     proofs: list[bytes] = field(default_factory=list)
     times_us: list[int] = field(default_factory=list)
 
 
 class SlaveRun:
-    """A slave chain from beginning to end, with everything that goes wrong on it.
+    """A complete simulation run of a child chain, including its faults.
 
     Args:
-        number: of the run, which decides about everything, the engine included.
+        number: seed of the run, which also selects the engine.
 
     Raises:
-        Violation: a property of the engine does not hold.
+        Violation: the engine violated a property.
     """
 
     def __init__(self, number: int) -> None:
         engine = BEARS_LIARS[number % len(BEARS_LIARS)]
-        kinds = [kind for kind in KINDS if kind != "members"]  # the master knows the first ones
+        # The master knows only the initial members.
+        kinds = [kind for kind in KINDS if kind != "members"]
         plan = plan_of(engine, Profile.HARDENED, number, kinds)
         self.genesis = genesis_of(f"community-{number}")
         self.chain, self.engine = genesis_hash(self.genesis), engine
         self.records: list[Record] = []
         self.hashes: list[bytes] = []
-        """Of the records."""
+        """Hashes of the records."""
         self._names: dict[bytes, bytes] = {}
         """Hash of the block's header, by payload."""
         trial = Trial(
@@ -140,39 +141,39 @@ class SlaveRun:
         self.public_keys = {
             sha256(self.chain + name.encode()).digest(): name for name in plan.weights
         }
-        """Names of the validators by their keys, which are hashes of the names here."""
+        """Validator names keyed by public key; the simulated keys are hashes of the names."""
         self.validators = [
             ChainValidator(name, plan.weights[name], key)
-            for key, name in sorted(self.public_keys.items(), key=lambda one: one[1])
+            for key, name in sorted(self.public_keys.items(), key=lambda item: item[1])
         ]
 
     def ledger(self, validator: int, share: float) -> SlaveLedger:
         """Return a validator's ledger after a share of the run."""
-        held = self._validators[validator % len(self._validators)]
-        count = bisect_right(held.times_us, share * self._ended_us)
-        records = self.records[held.first - 1 :][:count]
-        return SlaveLedger(self.genesis, records, held.proofs[:count], held.first)
+        executed = self._validators[validator % len(self._validators)]
+        count = bisect_right(executed.times_us, share * self._ended_us)
+        records = self.records[executed.first - 1 :][:count]
+        return SlaveLedger(self.genesis, records, executed.proofs[:count], executed.first)
 
     def _keep(self, host: Host, effect: Decide) -> None:
-        """Keep a block that a validator has executed, its proof and the time."""
+        """Store a block that a validator has executed, with its proof and time."""
         if host.count > len(self.records):
             self.records.append(self._record(host.count, effect.payload))
             self.hashes.append(record_hash(self.records[-1]))
-        held = self._validators[host.index]
-        height = held.first + len(held.proofs)
-        if host.count > height:  # a snapshot took the place of what is missing
-            held.first, held.proofs, held.times_us = host.count, [], []
-        if host.count >= height:  # or it has started again and executes what it has
-            held.proofs.append(effect.proof)
-            held.times_us.append(self._world.now_us)
+        executed = self._validators[host.index]
+        height = executed.first + len(executed.proofs)
+        if host.count > height:  # A snapshot replaced the missing blocks.
+            executed.first, executed.proofs, executed.times_us = host.count, [], []
+        if host.count >= height:  # Lower counts are blocks re-executed after a restart.
+            executed.proofs.append(effect.proof)
+            executed.times_us.append(self._world.now_us)
 
     def _judge(self, host: Host, payload: bytes) -> bytes:
-        """Name a proposal by its header, which names the record before it."""
+        """Return the hash of a proposal's header, which includes the previous record's hash."""
         header = header_hash(header_of(self._record(host.count + 1, payload)))
         return self._names.setdefault(payload, header)
 
     def _record(self, height: int, payload: bytes) -> Record:
-        """Return the record of a block; what is of no account here is zero."""
+        """Return the record of a block, with all irrelevant fields set to zero."""
         parent = self.hashes[height - 2] if height > 1 else self.chain
         return Record(
             version=FORMAT_VERSION,
@@ -194,7 +195,7 @@ class SlaveRun:
 
 
 slave_run = lru_cache(KEPT)(SlaveRun)
-"""Each run serves the seeds of several master chains."""
+"""Cached runs; each is reused by the master chains of several seeds."""
 
 
 def genesis_of(chain: str) -> Genesis:

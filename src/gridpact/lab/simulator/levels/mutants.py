@@ -1,4 +1,4 @@
-"""Two levels with one thing wrong, each of which the checkers must catch."""
+"""Mutants of two-level anchoring with one bug each, which the checkers must detect."""
 
 from __future__ import annotations
 
@@ -20,37 +20,37 @@ from gridpact.node.storage.tables import StoredTransaction
 
 def _after_any(call: Call, body: AnchorBlocks, payload: AnchorPayload) -> Verdict:
     key = chain_key(body.chain)
-    held = call.draft.require(key, SlaveChain)
-    call.draft.put(key, replace(held, height=body.after, record=body.parent))
+    stored = call.draft.require(key, SlaveChain)
+    call.draft.put(key, replace(stored, height=body.after, record=body.parent))
     return anchor_blocks(call, body, payload)
 
 
 def _without_proof(call: Call, body: AnchorBlocks, payload: AnchorPayload) -> Verdict:
     key = chain_key(body.chain)
-    held = call.draft.require(key, SlaveChain)
-    call.draft.put(key, replace(held, validators=[]))
+    stored = call.draft.require(key, SlaveChain)
+    call.draft.put(key, replace(stored, validators=[]))
     verdict = anchor_blocks(call, body, payload)
-    now_held = call.draft.require(key, SlaveChain)
-    call.draft.put(key, replace(now_held, validators=held.validators))
+    updated = call.draft.require(key, SlaveChain)
+    call.draft.put(key, replace(updated, validators=stored.validators))
     return verdict
 
 
 class Skipping(LevelsTrial):
-    """A substation that starts again goes on from the last decided block, not the last anchored."""
+    """A restarted substation resumes at the last committed block, not the last anchored one."""
 
-    def held(self, slave: SlaveRun, ledger: MasterLedger) -> SlaveChain:
-        """See `LevelsTrial.held`."""
-        held, height = super().held(slave, ledger), len(slave.records) // 2
-        if self.world.now_us < self.plan.active_us // 2 or held.height >= height:
-            return held
-        return replace(held, height=height, record=slave.hashes[height - 1])
+    def anchored_state(self, slave: SlaveRun, ledger: MasterLedger) -> SlaveChain:
+        """In the second half of the run, claim that half of the blocks are already anchored."""
+        stored, height = super().anchored_state(slave, ledger), len(slave.records) // 2
+        if self.world.now_us < self.plan.active_us // 2 or stored.height >= height:
+            return stored
+        return replace(stored, height=height, record=slave.hashes[height - 1])
 
 
 class WithoutPayloads(MasterLedger):
-    """A ledger without what lies beside the chain."""
+    """A ledger that has lost its off-chain payloads."""
 
     def all_transactions(self) -> Iterator[StoredTransaction]:
-        """See `LedgerStore.all_transactions`."""
+        """Return all transactions without their sealed payloads."""
         return (replace(row, sealed=None) for row in super().all_transactions())
 
 
@@ -62,13 +62,13 @@ Forgetting = with_parts(LevelsTrial, ledger_kind=WithoutPayloads)
 
 @dataclass(frozen=True, slots=True)
 class BrokenLevels:
-    """Two levels with one thing wrong."""
+    """A two-level mutant and the violation that it must cause."""
 
     trial: type[LevelsTrial]
     rule: str
-    """The property that must be found broken."""
+    """The property that must be violated."""
     seeds: int
-    """Within so many seeds from 0 on it must be caught."""
+    """Number of seeds, starting at 0, within which the bug must be detected."""
 
 
 BROKEN_LEVELS = {
@@ -78,4 +78,4 @@ BROKEN_LEVELS = {
     "it skips, and the master takes it": BrokenLevels(SkippingToAny, "no gap between anchors", 6),
     "records between anchors are lost": BrokenLevels(Forgetting, "rewritten blocks are named", 3),
 }
-"""By what is wrong."""
+"""Two-level mutants, keyed by a description of the bug."""

@@ -1,8 +1,8 @@
-"""A master chain under faults, and a substation for each slave chain that anchors its blocks.
+"""A master chain under faults, with one substation per child chain that anchors its blocks.
 
-Validators of the master run PBFT. Each executes anchors by the ledger's own rule, and substations
-choose what to anchor as real ones do. Anchors have no nonces here: they come late, twice and in any
-order, so that the rule itself has to sort them out.
+The master's validators run PBFT and execute anchors with the ledger's real rule. Substations choose
+anchors with the production code. Nonces are not enforced here: anchors arrive late, duplicated and
+out of order, so the rule itself must reject the invalid ones.
 """
 
 from __future__ import annotations
@@ -48,17 +48,17 @@ from gridpact.node.verification.anchoring import compare_anchors, next_anchors
 
 SLAVES = 8
 REWRITTEN = 0.2
-"""How often a substation reads a ledger with a changed block."""
+"""Probability that a substation reads a ledger with an altered block."""
 MASTER = genesis_of("master")
 RULES = rules_of(MASTER)
 Rule = Callable[[Call, AnchorBlocks, AnchorPayload], Verdict]
 
 
 class MasterLedger(LedgerStore):
-    """The ledger of a validator of the master chain, in memory.
+    """In-memory ledger of a validator of the master chain.
 
     Args:
-        slaves: all slave chains, by genesis hash.
+        slaves: all child chains, keyed by genesis hash.
     """
 
     def __init__(self, slaves: Mapping[bytes, SlaveRun], rule: Rule) -> None:
@@ -66,7 +66,7 @@ class MasterLedger(LedgerStore):
         self.state = State(ANCHORING_LEAVES)
         self.rows: list[StoredTransaction] = []
         self.heights = dict.fromkeys(slaves, 0)
-        """Of the last anchored blocks, as counted here and not by the rule."""
+        """Last anchored height of each chain, tracked independently of the rule under test."""
         self._slaves, self._rule, self._executed = slaves, rule, 0
         for chain, slave in slaves.items():
             draft, name = self.state.draft(0), slave.genesis.chain
@@ -75,19 +75,19 @@ class MasterLedger(LedgerStore):
             draft.commit()
 
     def entries(self) -> Iterator[tuple[str, Entry]]:
-        """See `LedgerStore.entries`."""
+        """Return all state entries."""
         return iter(self.state.entries.items())
 
     def all_transactions(self) -> Iterator[StoredTransaction]:
-        """See `LedgerStore.all_transactions`."""
+        """Return all executed transactions, including rejected ones."""
         return iter(self.rows)
 
-    def held(self, slave: SlaveRun) -> SlaveChain:
-        """Return what is known here of a slave chain."""
+    def anchored_state(self, slave: SlaveRun) -> SlaveChain:
+        """Return this ledger's state entry for a child chain."""
         return self.state.draft(0).require(chain_key(slave.chain), SlaveChain)
 
     def follow(self, payloads: Sequence[bytes]) -> None:
-        """Execute those of all decided payloads that are new here."""
+        """Execute the committed payloads that this ledger has not executed yet."""
         for payload in payloads[self._executed :]:
             if not payload.startswith(b"probe"):
                 self._execute(*msgspec.msgpack.decode(payload, type=tuple[bytes, bytes]))
@@ -96,14 +96,23 @@ class MasterLedger(LedgerStore):
     def _execute(self, raw: bytes, sealed: bytes) -> None:
         envelope, payload = decode(Envelope, raw), open_payload(AnchorPayload, sealed)
         body, draft = decode(AnchorBlocks, envelope.public), self.state.draft(0)
-        found = (envelope.sender, b"", Role.SUBSTATION, body, payload, sealed, b"", self._signed)
-        verdict = self._rule(Call(RULES, draft, envelope, *found), body, payload)
+        context = (
+            envelope.sender,
+            b"",
+            Role.SUBSTATION,
+            body,
+            payload,
+            sealed,
+            b"",
+            self._verify_signature,
+        )
+        verdict = self._rule(Call(RULES, draft, envelope, *context), body, payload)
         self.rows.append(StoredTransaction(0, 0, b"", raw, sealed, int(verdict), b""))
         if verdict == Verdict.ACCEPTED:
             draft.commit()
             self._check(body, payload)
 
-    def _signed(self, public_key: bytes, data: bytes, signature: bytes) -> bool:
+    def _verify_signature(self, public_key: bytes, data: bytes, signature: bytes) -> bool:
         return any(
             slave.keys.verify(slave.public_keys[public_key], data, signature)
             for slave in self._slaves.values()
@@ -111,10 +120,10 @@ class MasterLedger(LedgerStore):
         )
 
     def _check(self, body: AnchorBlocks, payload: AnchorPayload) -> None:
-        """Compare an anchor that was taken with what the slave chain has decided.
+        """Compare an accepted anchor with the blocks that the child chain committed.
 
         Raises:
-            Violation: a block was left out, is anchored twice, or is another one.
+            Violation: a block was skipped, anchored twice or altered.
         """
         slave, last = self._slaves[body.chain], self.heights[body.chain]
         words = f"{slave.genesis.chain}: blocks {body.after + 1} to {body.height} after {last}"
@@ -128,7 +137,7 @@ class MasterLedger(LedgerStore):
 
 
 class LevelsTrial(Trial):
-    """A run of a master chain, whose clients are the substations of slave chains."""
+    """A run of a master chain whose clients are the substations of child chains."""
 
     rule: Rule = staticmethod(anchor_blocks)
     ledger_kind = MasterLedger
@@ -143,7 +152,7 @@ class LevelsTrial(Trial):
         self.world.executed = self._follow
         self._slaves: dict[bytes, SlaveRun] = {}
         self._ledgers: list[MasterLedger] = []
-        """Of the master's validators."""
+        """Ledgers of the master's validators."""
         delays_us = [int(plan.unit_us * 0.05 * 60 ** (step / 20)) for step in range(20)]
         self._link = Link(delays_us, ordered=False)
         self._link.lost = self._link.duplicated = 0.2
@@ -162,31 +171,31 @@ class LevelsTrial(Trial):
         for slave in runs:
             self._rewrite(slave)
 
-    # Substations keep nothing: one that starts again reads on both chains where it is
+    # Substations are stateless: after a restart they read their position from both chains.
 
     def _anchor(self, slave: SlaveRun) -> None:
-        """Send what a validator of the master lacks of what one of the slave chain has."""
+        """Send anchors for the blocks that a child validator has and a master validator lacks."""
         world, random = self.world, self.world.random
         pause_us = int(self.plan.unit_us * 0.3 * 12 ** random.random())
         world.at(world.now_us + pause_us, self._anchor, slave)
         share = world.now_us / self.plan.active_us
         ledger = slave.ledger(random.randrange(100), share)
         if share < 1 and random.random() < REWRITTEN:
-            ledger = ledger.rewritten(random.randint(0, ledger.height()))
+            ledger = ledger.with_altered_block(random.randint(0, ledger.height()))
         try:
-            found = next_anchors(ledger, self.held(slave, random.choice(self._ledgers)))
+            anchors = next_anchors(ledger, self.anchored_state(slave, random.choice(self._ledgers)))
         except InputError:
-            return  # another validator will have what this one lacks
-        for body, payload in found:
+            return  # Another validator will have the blocks that this one lacks.
+        for body, payload in anchors:
             for at_us in self._link.arrivals(world.now_us, random):
                 world.at(at_us, self._arrive, (slave.genesis.chain, body, payload))
 
-    def held(self, slave: SlaveRun, ledger: MasterLedger) -> SlaveChain:
-        """Return what a substation takes for anchored."""
-        return ledger.held(slave)
+    def anchored_state(self, slave: SlaveRun, ledger: MasterLedger) -> SlaveChain:
+        """Return the anchoring state from which a substation continues."""
+        return ledger.anchored_state(slave)
 
     def _arrive(self, sent: tuple[str, AnchorBlocks, AnchorPayload]) -> None:
-        """Give an anchor to the leader; one that is busy refuses it."""
+        """Propose an anchor to the leader, which rejects it if it is busy."""
         world, (sender, body, payload) = self.world, sent
         sealed = sealed_payload(bytes(SALT_BYTES), payload)
         self._nonce += 1
@@ -211,10 +220,10 @@ class LevelsTrial(Trial):
     # After the faults
 
     def _wait_until_anchored(self) -> None:
-        """Let all decided blocks be anchored but the last, which the next one would prove.
+        """Run until all blocks are anchored except the last, which only a successor could prove.
 
         Raises:
-            Violation: it takes too long.
+            Violation: anchoring exceeds the liveness bound.
         """
         world, plan = self.world, self.plan
         steps = traits_of(plan.protocol, plan.profile).live_units * PROBES_A_UNIT
@@ -226,28 +235,31 @@ class LevelsTrial(Trial):
         self.clients.acknowledged = sum(self._ledgers[0].heights.values())
 
     def _missing(self) -> list[str]:
-        """Return how far the chains are anchored that a validator of the master lacks blocks of."""
-        found = {}
+        """Describe each chain that is not fully anchored on some master validator."""
+        lagging = {}
         for host, ledger in zip(self.world.hosts, self._ledgers, strict=True):
             ledger.follow(self.watch.payloads[: host.count])
             for chain, slave in self._slaves.items():
                 height, last = ledger.heights[chain], len(slave.records) - 1
                 if height < last:
-                    found[chain] = f"{slave.genesis.chain} to {height} of {last}"
-        return list(found.values())
+                    lagging[chain] = f"{slave.genesis.chain} to {height} of {last}"
+        return list(lagging.values())
 
     def _rewrite(self, slave: SlaveRun) -> None:
-        """Change an anchored block, and compare the ledger with its anchors.
+        """Alter an anchored block and compare the ledger with its anchors.
 
         Raises:
-            Violation: the comparison does not name that block, or names one where none has changed.
+            Violation: the comparison misses the altered block, or reports an unaltered ledger.
         """
         random, last = self.world.random, len(slave.records) - 1
         master = random.choice(self._ledgers)
-        sound = SlaveLedger(slave.genesis, slave.records, ())
+        intact = SlaveLedger(slave.genesis, slave.records, ())
         changed = random.randint(1, max(1, last))
-        for ledger, words in ((sound, ""), (sound.rewritten(changed), f"block {changed} was")):
+        for ledger, words in (
+            (intact, ""),
+            (intact.with_altered_block(changed), f"block {changed} was"),
+        ):
             _, difference = compare_anchors(ledger, master)
             if last > 0 and not (difference.startswith(words) if words else difference == ""):
-                found = f"{slave.genesis.chain}, block {changed}: {difference or 'no difference'}"
-                raise Violation("rewritten blocks are named", found)
+                detail = f"{slave.genesis.chain}, block {changed}: {difference or 'no difference'}"
+                raise Violation("rewritten blocks are named", detail)

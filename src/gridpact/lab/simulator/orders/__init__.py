@@ -1,4 +1,4 @@
-"""Every order in which messages can arrive and timers can end, up to a number of events."""
+"""Bounded model checking of all interleavings of message deliveries and timeouts."""
 
 from gridpact.lab.simulator.orders.exploration import Orders, explore, search
 from gridpact.lab.simulator.orders.mutants import BROKEN_ORDERS

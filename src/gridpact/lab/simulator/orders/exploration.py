@@ -1,4 +1,4 @@
-"""All beginnings of a protocol, on all cores."""
+"""Parallel model checking of a protocol from all of its start states."""
 
 from __future__ import annotations
 
@@ -21,29 +21,31 @@ from gridpact.node.runtime.workers import worker_pool
 
 @dataclass(frozen=True, slots=True)
 class Orders:
-    """The result of all orders of up to so many events."""
+    """The results of exploring all interleavings of up to `depth` events."""
 
     protocol: str
     profile: Profile
     depth: int
     seconds: float
     found: dict[str, Found]
-    """By beginning."""
+    """Search result of each start state."""
 
     @property
     def states(self) -> int:
-        """Return the number of states."""
-        return sum(found.states for found in self.found.values())
+        """Total number of explored states."""
+        return sum(result.states for result in self.found.values())
 
     @property
     def violations(self) -> dict[str, Found]:
-        """Return the beginnings after which a property other than liveness was broken."""
-        return {name: one for name, one in self.found.items() if one.rule not in {"", LIVENESS}}
+        """Results of the start states that led to a safety violation."""
+        return {
+            name: result for name, result in self.found.items() if result.rule not in {"", LIVENESS}
+        }
 
     @property
     def liveness_failures(self) -> dict[str, Found]:
-        """Return the beginnings after which no new block was decided."""
-        return {name: one for name, one in self.found.items() if one.rule == LIVENESS}
+        """Results of the start states after which no new block was committed."""
+        return {name: result for name, result in self.found.items() if result.rule == LIVENESS}
 
     def replay(self, found: Found) -> str:
         """Return the shortest command that shows a finding again."""
@@ -52,7 +54,7 @@ class Orders:
 
 
 def search(protocol: ConsensusProtocol, beginning: Beginning, depth: int) -> Found:
-    """Try all orders of up to `depth` events after a beginning."""
+    """Explore all interleavings of up to `depth` events from a start state."""
     try:
         group, moment = beginning.begin(protocol)
     except Violation as violation:
@@ -67,20 +69,20 @@ def explore(
     depth: int,
     progress: Callable[[int, int], None] = lambda _done, _total: None,
 ) -> Orders:
-    """Try all orders of up to `depth` events from each beginning.
+    """Explore all interleavings of up to `depth` events from each start state.
 
     Args:
-        protocol: one that bears liars, by name.
+        protocol: name of a Byzantine fault-tolerant protocol.
     """
     started = perf_counter()
     names = list(beginnings_of(_protocol(protocol, profile)))
-    found = {}
+    results = {}
     with worker_pool() as pool:
         tasks = {pool.submit(_search, protocol, profile, name, depth): name for name in names}
         for task in as_completed(tasks):
-            found[tasks[task]] = task.result()
-            progress(len(found), len(names))
-    ordered = {name: found[name] for name in names}
+            results[tasks[task]] = task.result()
+            progress(len(results), len(names))
+    ordered = {name: results[name] for name in names}
     return Orders(protocol, profile, depth, perf_counter() - started, ordered)
 
 
@@ -90,7 +92,7 @@ def _search(protocol: str, profile: Profile, beginning: str, depth: int) -> Foun
 
 
 def _protocol(name: str, profile: Profile) -> ConsensusProtocol:
-    """Return the protocol of a profile; most have the same for both."""
+    """Return a protocol in the given profile; most are identical in both profiles."""
     if name in PAPERS and profile is Profile.PAPER:
         return cast(ConsensusProtocol, PAPERS[name])
     return protocol_of(name)

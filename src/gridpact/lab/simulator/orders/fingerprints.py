@@ -1,6 +1,6 @@
-"""Reduce a replica to bytes that are equal for two replicas which go on alike.
+"""State fingerprints, which are equal for replicas with the same future behaviour.
 
-No protocol is known here: all that an object holds counts, but for keys, caches and methods.
+The fingerprint is protocol-agnostic: it covers all attributes except keys, caches and methods.
 """
 
 from __future__ import annotations
@@ -20,28 +20,30 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 def memory_hash(replica: object) -> bytes:
-    """Return a hash of all that a replica remembers.
+    """Return a hash of a replica's in-memory state.
 
-    The order in which tables and sets were filled is left out: votes count the same, whichever came
-    first. That halves the states of PBFT.
+    Insertion order in dictionaries and sets is ignored, because the arrival order of votes does not
+    matter. This halves the state space of PBFT.
     """
-    return blake2b(_encode(_plain(replica, {})), digest_size=16).digest()
+    return blake2b(_encode(_canonicalize(replica, {})), digest_size=16).digest()
 
 
-def _plain(value: object, seen: dict[int, int]) -> object:
-    """Return a value as lists, numbers and bytes; `seen` numbers the objects on the way."""
+def _canonicalize(value: object, seen: dict[int, int]) -> object:
+    """Convert a value to lists, numbers and bytes; `seen` numbers the objects already visited."""
     kind: Any = type(value)
     if kind in _PLAIN:
         return value
     if isinstance(value, msgspec.Struct):
         return _encode(value)
     if isinstance(value, list | tuple | deque):
-        return [_plain(each, seen) for each in value]
+        return [_canonicalize(item, seen) for item in value]
     if isinstance(value, dict):
-        pairs = ([_plain(key, seen), _plain(held, seen)] for key, held in value.items())
+        pairs = (
+            [_canonicalize(key, seen), _canonicalize(held, seen)] for key, held in value.items()
+        )
         return sorted(map(_encode, pairs))
     if isinstance(value, set | frozenset):
-        return sorted(_encode(_plain(each, seen)) for each in value)
+        return sorted(_encode(_canonicalize(item, seen)) for item in value)
     if isinstance(value, Framing) or callable(value):
         return None
     if isinstance(value, Enum):
@@ -51,12 +53,12 @@ def _plain(value: object, seen: dict[int, int]) -> object:
     seen[id(value)] = len(seen)
     held = vars(value).values() if hasattr(value, "__dict__") else ()
     return [
-        _plain(each, seen)
-        for each in (*held, *(getattr(value, name, None) for name in _slots(kind)))
+        _canonicalize(item, seen)
+        for item in (*held, *(getattr(value, name, None) for name in _slots(kind)))
     ]
 
 
 @cache
 def _slots(kind: type) -> tuple[str, ...]:
     """Return the names of a class's slots, inherited ones included."""
-    return tuple(name for each in kind.__mro__ for name in getattr(each, "__slots__", ()))
+    return tuple(name for base in kind.__mro__ for name in getattr(base, "__slots__", ()))

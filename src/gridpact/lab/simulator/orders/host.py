@@ -1,4 +1,4 @@
-"""One replica with a host that does its effects at once: a write takes no time and never fails."""
+"""A replica host for model checking that applies effects instantly, with writes that never fail."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ from gridpact.lab.simulator.orders.fingerprints import memory_hash
 
 CHAIN = b"gridpact simulator, orders".ljust(32, b"\x00")
 NOW_MS = 10**10
-"""Time of all clocks: the steps of these protocols do not depend on it."""
+"""Constant clock reading; the steps of these protocols do not depend on the time."""
 _encode = msgspec.msgpack.Encoder().encode
 _read_frame = msgspec.msgpack.Decoder(Frame).decode
 
 
 class Members:
-    """The replicas of one chain: makes them, and reads what they say.
+    """Creates the replicas of one chain, and encodes and decodes their messages.
 
     Args:
-        liar: the one that may sign anything; empty: nobody.
+        liar: name of the Byzantine replica, which may sign anything; empty if there is none.
     """
 
     def __init__(self, protocol: ConsensusProtocol, names: Sequence[str], liar: str) -> None:
@@ -53,70 +53,70 @@ class Members:
         self._read = msgspec.msgpack.Decoder[Any](protocol.promises.grammar).decode
 
     def replica(self, name: str, records: Sequence[bytes]) -> Replica:
-        """Make a replica from what is durable."""
+        """Create a replica from its durable records."""
         stored, _ = self.protocol.recover(self._first, records)
         origin = Origin(self.protocol.name, CHAIN, name, 1, self._names, 0, stored)
         return self.protocol.replica(origin, self._keys.signer(name), self._keys)
 
     def message(self, data: bytes) -> Any:
-        """Return what a frame says."""
+        """Decode the message in a frame."""
         return self._read(_read_frame(data).body)
 
     def frame(self, sender: str, receiver: str, message: object) -> bytes:
-        """Return what a replica sends when it says this, whether its protocol lets it or not."""
+        """Return a signed frame for a message, even if the protocol forbids sending it."""
         grammar, signer = self.protocol.promises.grammar, self._keys.signer(sender)
         return Framing[Any](CHAIN, sender, grammar, signer, self._keys).seal(message, receiver)
 
     def is_proved(self, decision: Decide) -> bool:
-        """Tell whether the proof of a decision convinces a reader who knows only the members."""
+        """Return whether a decision's proof verifies using only the member list."""
         subject = sha256(decision.payload).digest()
         return self.protocol.proves(decision.proof, subject, CHAIN, self._first, self._keys)
 
 
-class Hosted:
-    """One replica, from a start of its process on, with what is durable then."""
+class ReplicaHost:
+    """Hosts one replica from a process start, given the records that were durable then."""
 
     def __init__(self, name: str, members: Members, records: Sequence[bytes]) -> None:
         self.name, self._members, self.records = name, members, list(records)
         self.replica = members.replica(name, records)
         promises = members.protocol.promises
         self._promises = promises if name != members.liar else None
-        """Rules of its signer; None for a liar, whose signer signs everything."""
+        """Double-sign protection rules; None for a Byzantine replica, which signs everything."""
         self._log = self._signed = promises.passed(promises.none, records)
         self.decided: list[tuple[int, bytes]] = []
         """(height, payload), in order."""
         self.sent: list[Send] = []
         self.judged: list[Judged] = []
-        """Answers of its application."""
+        """The application's validation results."""
         self.timers: list[SetTimer | CancelTimer] = []
 
     def start(self) -> None:
         """Start the replica."""
-        self._do(self.replica.start(NOW_MS))
+        self._apply_effects(self.replica.start(NOW_MS))
 
     def step(self, event: Event) -> None:
-        """Take an event, and do what follows.
+        """Deliver an event and apply its effects.
 
         Raises:
-            Violation: of a property that shows in one replica alone.
+            Violation: a property that can be checked on a single replica is violated.
         """
         try:
             effects = self.replica.step(event, NOW_MS)
         except Exception as error:
             raise Violation("never raises", f"{self.name}: {error!r}") from error
-        self._do(effects)
+        self._apply_effects(effects)
 
-    def forget(self) -> None:
-        """Begin new lists of what it sends, answers and waits for."""
+    def clear_outputs(self) -> None:
+        """Clear the collected messages, validation results and timer changes."""
         self.sent, self.judged, self.timers = [], [], []
 
     def memory(self) -> bytes:
-        """Return a hash of what is durable, what it remembers, and what it has promised."""
-        held = (memory_hash(self.replica), self.records, self.decided, self._signed)
-        return blake2b(_encode(held), digest_size=16).digest()
+        """Return a hash of the durable records, the in-memory state and the sign state."""
+        parts = (memory_hash(self.replica), self.records, self.decided, self._signed)
+        return blake2b(_encode(parts), digest_size=16).digest()
 
-    def _do(self, effects: Sequence[Effect]) -> None:
-        for effect in effects:  # replicas sign in the middle of a step, before any effect is done
+    def _apply_effects(self, effects: Sequence[Effect]) -> None:
+        for effect in effects:  # Replicas sign during a step, before any effect is applied.
             if self._promises and isinstance(effect, Send):
                 self._sign(self._promises, effect)
         for effect in effects:
@@ -146,7 +146,7 @@ class Hosted:
         self._signed = said
 
     def _write(self, records: Sequence[bytes]) -> None:
-        """Write records as `ReplicaSigner.advance` expects it."""
+        """Persist records and check them as `ReplicaSigner.advance` does."""
         self.records += records
         if self._promises:
             held, self._log = self._log, self._promises.passed(self._log, records)
@@ -159,5 +159,5 @@ class Hosted:
         if any(payload == effect.payload for _, payload in self.decided):
             raise Violation("decided once", f"{words} again")
         if not self._members.is_proved(effect):
-            raise Violation("decisions are proved", f"{words} without")
+            raise Violation("decisions are proved", f"{words} without a valid proof")
         self.decided.append((effect.height, effect.payload))

@@ -1,4 +1,4 @@
-"""Protocols with one thing wrong that must show in some order of events."""
+"""Protocol mutants with one bug each, which some interleaving must expose."""
 
 from __future__ import annotations
 
@@ -39,19 +39,19 @@ AGREEMENT = "state machine agreement"
 
 @dataclass(frozen=True, slots=True)
 class BrokenOrder:
-    """A protocol with one thing wrong, and where to look for it."""
+    """A protocol mutant and the start state from which its bug is reachable."""
 
     protocol: PbftProtocol
-    """The sound one."""
+    """The correct protocol."""
     replica: type[PbftReplica]
     rule: str
-    """The property that must be found broken."""
+    """The property that must be violated."""
     beginning: Beginning
     depth: int = 0
-    """So many events after the beginning suffice."""
+    """Number of events after the start state that suffice to expose the bug."""
 
     def search(self) -> Found:
-        """Try all orders up to that depth."""
+        """Explore all interleavings of the mutant up to `depth`."""
         broken = copy(self.protocol)
         broken.replica_kind = self.replica
         return search(cast(ConsensusProtocol, broken), self.beginning, self.depth)
@@ -76,4 +76,4 @@ BROKEN_ORDERS = {
         HARDENED, AbruptDelegate, AGREEMENT, IN_TIME[LEFT], 5
     ),
 }
-"""By what is wrong."""
+"""Model-checking mutants, keyed by a description of the bug."""

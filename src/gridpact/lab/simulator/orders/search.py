@@ -1,4 +1,4 @@
-"""Every order of events that may follow a beginning, up to a number of events."""
+"""Breadth-first search over all interleavings from a start state, up to a depth."""
 
 from __future__ import annotations
 
@@ -9,76 +9,75 @@ from typing import Any
 
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders.group import TIME, Group, Moment
-from gridpact.lab.simulator.orders.liveness import Calm
+from gridpact.lab.simulator.orders.liveness import LivenessChecker
 
 Layer = dict[Moment, tuple[int, frozenset[int]]]
-"""Groups after so many events, each with its number and the events that need not follow."""
+"""States at one depth, each with its number and its sleep set."""
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """The result of all orders together."""
+    """The result of a search from one start state."""
 
     states: int = 0
-    """Different states of the group; those after another number of events count apart."""
+    """Number of distinct group states; equal states at different depths count separately."""
     events: int = 0
-    """That led from one to another."""
+    """Number of transitions explored."""
     steps: int = 0
-    """Of single replicas, each computed once."""
+    """Number of distinct single-replica steps, each computed once."""
     slowest_ms: int = 0
     """Longest time until a new block was decided."""
     rule: str = ""
-    """The property that does not hold; empty when all do."""
+    """The violated property; empty if there is none."""
     words: str = ""
     depth: int = 0
-    """The fewest events after which it does not."""
+    """Minimum number of events that leads to the violation."""
     order: tuple[str, ...] = ()
-    """Those events, and what follows them."""
+    """Counterexample: those events and the final condition."""
 
 
 class Search:
-    """All orders of events that may follow a beginning.
+    """Breadth-first search with state merging and sleep sets.
 
-    Groups that are equal after as many events go on as one. Two events at different replicas may
-    change places, since the group is the same after both; one of the two orders is enough. So an
-    event that was tried before another one, at a different replica, is not tried again behind it
-    (the method of sleep sets).
+    Equal states at the same depth are merged. Events at different replicas commute, so one of their
+    two orders is enough: an event that was explored before another, at a different replica, is not
+    explored again after it (the sleep-set method).
     """
 
     def __init__(self, group: Group, first: Moment) -> None:
-        self._group, self._calm, self._first = group, Calm(group), first
+        self._group, self._liveness, self._first = group, LivenessChecker(group), first
         self._before, self._events = array("q", (0,)), array("q", (TIME,))
-        """By the number of a state: that of the one before it, and the event between them."""
+        """Predecessor of each state, and the event that led from it, indexed by state number."""
         self._tried = self._depth = 0
         self._at: tuple[int, int | str] = (0, TIME)
-        """Number of a state, and the event or words for what follows it: what is looked at now."""
+        """Current position: a state number, and the event or description that follows it."""
 
     def run(self, depth: int) -> Found:
-        """Try all orders of up to `depth` events, until a property does not hold."""
+        """Explore all interleavings of up to `depth` events, until the first violation."""
         try:
-            layer = self._waited({self._first: (0, frozenset())})
+            layer = self._add_time_steps({self._first: (0, frozenset())})
             self._check(layer)
             while self._depth < depth:
                 self._depth += 1
                 layer = self._next(layer)
                 self._check(layer)
         except Violation as violation:
-            return self._found(violation.rule, violation.words, self._depth, self._order())
-        return self._found()
+            return self._build_result(violation.rule, violation.words, self._depth, self._order())
+        return self._build_result()
 
-    def _found(self, *wrong: Any) -> Found:
-        steps, slowest_ms = len(self._group.steps), self._calm.slowest * self._group.unit_ms
-        return Found(len(self._events), self._tried, steps, slowest_ms, *wrong)
+    def _build_result(self, *violation: Any) -> Found:
+        steps, slowest_ms = len(self._group.steps), self._liveness.slowest * self._group.unit_ms
+        return Found(len(self._events), self._tried, steps, slowest_ms, *violation)
 
     def _check(self, layer: Layer) -> None:
-        """Check that each group decides a new block after the faults."""
+        """Check that a new block is committed from each state once faults stop."""
         for moment, (number, _) in layer.items():
             for words, end in self._ends(moment):
                 self._at = number, words
-                self._calm.check(end)
+                self._liveness.check(end)
 
     def _ends(self, moment: Moment) -> Iterator[tuple[str, Moment]]:
-        """Yield the last things that may go wrong, where one replica may fail."""
+        """Yield the final fault scenarios of a state, in which at most one replica fails."""
         group = self._group
         yield "then everything arrives", moment
         lost, words = moment, "then"
@@ -87,11 +86,11 @@ class Search:
         if len(group.honest) < len(moment.replicas):
             yield f"{words} all go on", lost
             return
-        for place in group.honest:
-            yield f"{words} {group.steps.names[place]} dies", group.stop(lost, place)
+        for index in group.honest:
+            yield f"{words} {group.steps.names[index]} dies", group.stop(lost, index)
 
     def _next(self, layer: Layer) -> Layer:
-        """Return the groups after one more event."""
+        """Return the states after one more event."""
         group, events = self._group, self._group.steps.events
         after: Layer = {}
         for moment, (number, asleep) in layer.items():
@@ -102,15 +101,15 @@ class Search:
                 self._tried += 1
                 self._at = number, event
                 reached = group.after(moment, event)
-                place = events[event][0]
-                still = frozenset(other for other in tried if events[other][0] != place)
+                index = events[event][0]
+                sleep_set = frozenset(other for other in tried if events[other][0] != index)
                 tried.add(event)
                 if not self._is_idle(moment, reached):
-                    self._add(after, reached, still, number, event)
-        return self._waited(after)
+                    self._add(after, reached, sleep_set, number, event)
+        return self._add_time_steps(after)
 
-    def _waited(self, layer: Layer) -> Layer:
-        """Add the same groups after some time without an event, where time counts."""
+    def _add_time_steps(self, layer: Layer) -> Layer:
+        """Add the states that are reached by only letting time pass, if time is modelled."""
         waiting = [(moment, number) for moment, (number, _) in layer.items()]
         while waiting:
             moment, number = waiting.pop()
@@ -124,18 +123,18 @@ class Search:
     def _add(
         self, layer: Layer, reached: Moment, asleep: frozenset[int], number: int, event: int
     ) -> None:
-        held = layer.get(reached)
-        if held is None:
+        existing = layer.get(reached)
+        if existing is None:
             layer[reached] = (len(self._events), asleep)
             self._before.append(number)
             self._events.append(event)
-        elif held[1]:
-            layer[reached] = (held[0], held[1] & asleep)
+        elif existing[1]:
+            layer[reached] = (existing[0], existing[1] & asleep)
 
     def _is_idle(self, before: Moment, after: Moment) -> bool:
-        """Return whether an event has done nothing that counts.
+        """Return whether an event had no relevant effect.
 
-        Where messages may be lost, one that does nothing is as good as lost.
+        Where messages may be lost, a message without effect is equivalent to a lost one.
         """
         if self._group.in_time or before.replicas != after.replicas:
             return before == after

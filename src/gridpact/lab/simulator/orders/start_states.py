@@ -1,7 +1,7 @@
-"""Moments at which the search for orders begins: those that were hard to get right.
+"""Start states for model checking, chosen around the protocols' hardest cases.
 
-Replicas are `a`, `b`, `c` and so on; `a` leads first. Where it comes twice it lies: each of the two
-follows the protocol by itself, so that together they say and sign different things.
+Replicas are named `a`, `b`, `c` and so on, and `a` is the first leader. If `a` occurs twice it is
+Byzantine: each twin follows the protocol on its own, so together they equivocate.
 """
 
 from __future__ import annotations
@@ -18,33 +18,33 @@ from gridpact.lab.simulator.orders.group import Group, Moment
 from gridpact.lab.simulator.orders.state_builder import Scene
 
 UNIT_MS = 20
-"""Of time: SDBFT relies on messages that take 50 ms at most, and here they take less than 40."""
+"""Length of a time unit. SDBFT assumes delays of at most 50 ms; here they are below 40 ms."""
 A, B, C, D = range(4)
-"""Places of the first replicas."""
+"""Indices of the first replicas."""
 
 
 @dataclass(frozen=True, slots=True)
 class Beginning:
-    """A group and what has happened to it."""
+    """A start state: a group and the script that sets it up."""
 
     names: str
-    """Of its replicas, one letter each."""
+    """Replica names, one letter each."""
     arrange: Callable[[Scene], None]
     liar: str = ""
-    """See `Group`."""
+    """Name of the Byzantine replica; empty if there is none."""
     cut: Collection[tuple[int, int]] = ()
-    """Pairs of places between which nothing is said, in neither direction."""
+    """Pairs of replica indices that are disconnected in both directions."""
     may_be_late: bool = False
-    """Whether messages take any time where the protocol relies on less."""
+    """Whether delays are unbounded even if the protocol assumes synchrony."""
 
     def begin(self, protocol: ConsensusProtocol) -> tuple[Group, Moment]:
-        """Return the group of a protocol, and where it is.
+        """Return a group that runs the protocol, and its state after the setup script.
 
         Raises:
-            Violation: a property does not hold on the way there.
+            Violation: a property is violated during the setup.
         """
         in_time = protocol.finality is Finality.SYNCHRONOUS and not self.may_be_late
-        cut = {pair for one, other in self.cut for pair in ((one, other), (other, one))}
+        cut = {pair for first, second in self.cut for pair in ((first, second), (second, first))}
         group = Group(protocol, self.names, self.liar, UNIT_MS, in_time=in_time, cut=cut)
         scene = Scene(group)
         self.arrange(scene)
@@ -59,18 +59,18 @@ def _decide_at_one(scene: Scene) -> None:
     """Let only `a` hear that all commit its block."""
     scene.propose(A, b"one")
     for _ in range(2):
-        scene.deliver(lambda kind, place: place == A or kind not in {"Commit", "Shown"})
+        scene.deliver(lambda kind, index: index == A or kind not in {"Commit", "Shown"})
         scene.end(SETTLE)
 
 
 def _decided_by_one(scene: Scene) -> None:
-    """Let all commit a block, only `a` decide it, and the others leave the view."""
+    """Let all vote to commit a block, only `a` decide it, and the others leave the view."""
     _decide_at_one(scene)
     scene.leave(*scene.others)
 
 
 def _forgotten(scene: Scene) -> None:
-    """Let only `a` decide a block, and start the others again."""
+    """Let only `a` decide a block, and restart the others."""
     _decide_at_one(scene)
     scene.lose()
     scene.restart(*scene.others)
@@ -79,7 +79,7 @@ def _forgotten(scene: Scene) -> None:
 def _prepared_by_one(scene: Scene) -> None:
     """Let only `c` learn that all have prepared a block, and then leave the view."""
     scene.propose(A, b"one")
-    scene.deliver(lambda kind, place: kind == "PrePrepare" or (kind == "Prepare" and place == C))
+    scene.deliver(lambda kind, index: kind == "PrePrepare" or (kind == "Prepare" and index == C))
     scene.leave(*scene.others)
 
 
@@ -87,7 +87,7 @@ def _views_apart(scene: Scene) -> None:
     """Put `a` in the first view, `b` and `d` in the second, and let `c` leave that one too."""
     _prepared_by_one(scene)
     scene.lose(lambda kind, _: kind == "Prepare")
-    scene.deliver(lambda kind, place: place != A and kind in {"ViewChange", "Carried", "NewView"})
+    scene.deliver(lambda kind, index: index != A and kind in {"ViewChange", "Carried", "NewView"})
     scene.leave(C)
 
 
@@ -98,7 +98,7 @@ def _two_blocks(scene: Scene) -> None:
 
 
 def _signed_by_leader(scene: Scene) -> None:
-    """Stop `a` while two of its blocks, and its votes for both, are on their way to all."""
+    """Stop `a` while two of its blocks, and its votes for both, are in flight to all."""
     scene.stop(A)
     for block in (b"one", b"other"):
         digest = sha256(block).digest()
@@ -108,13 +108,14 @@ def _signed_by_leader(scene: Scene) -> None:
 
 
 def _left_by_one(scene: Scene) -> None:
-    """Let `b` leave the view with one face of `a`, and `c` nearly commit a block of the other."""
+    """Let `b` leave the view with one twin of `a`, while `c` nearly commits the other's block."""
     second = D
     scene.propose(A, b"one")
-    scene.wait(8)  # three for the answers of two applications and the block, five until it commits
+    # Three units for two validations and the block's delivery, five until it commits.
+    scene.wait(8)
     scene.leave(B, second)
     for _ in range(2):
-        scene.deliver(lambda _, place: place in {B, second})
+        scene.deliver(lambda _, index: index in {B, second})
         scene.propose(B, b"other")
 
 
@@ -137,7 +138,7 @@ ANY_TIME = {
     TWO_BLOCKS: Beginning("abcda", _two_blocks, "a"),
     SIGNED: Beginning("abcd", _signed_by_leader, "a"),
 }
-"""For protocols whose messages may take any time."""
+"""Start states for protocols that tolerate unbounded delays."""
 IN_TIME = {
     FIRST: Beginning("abc", _nothing),
     TWO_BLOCKS: Beginning("abca", _two_blocks, "a"),
@@ -147,11 +148,11 @@ IN_TIME = {
     PREPARED: Beginning("abc", _prepared_by_one, may_be_late=True),
     LEFT: Beginning("abca", _left_by_one, "a", cut=((A, B), (C, D), (A, D))),
 }
-"""For protocols that bear liars only while messages are in time."""
+"""Start states for protocols that tolerate Byzantine faults only with timely messages."""
 FIVE = Beginning("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
-"""The same two faces, where more than half are fewer than a quorum of PBFT."""
+"""Equivocating twins in a group of five, where a majority is smaller than a PBFT quorum."""
 
 
 def beginnings_of(protocol: ConsensusProtocol) -> dict[str, Beginning]:
-    """Return the beginnings that fit a protocol."""
+    """Return the start states that suit a protocol."""
     return IN_TIME if protocol.finality is Finality.SYNCHRONOUS else ANY_TIME

@@ -1,7 +1,7 @@
-"""Steps of the replicas of a group, each computed once.
+"""Memoized steps of individual replicas.
 
-What a replica does next depends on its own state and on the event, not on the rest of its group. So
-one computed step serves all states of the group that have this replica in this state.
+A replica's step depends only on its own state and the event. One computed step therefore serves
+every group state that contains this replica state.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from typing import NamedTuple
 
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.state_machine import CancelTimer, Event, Received, SetTimer, TimerFired
-from gridpact.lab.simulator.orders.host import Hosted, Members
+from gridpact.lab.simulator.orders.host import Members, ReplicaHost
 
 STOPPED = -1
-"""In place of a timer's time."""
+"""Marks a cancelled timer instead of a duration."""
 LIVE_MAX = 1_000
-"""Replicas that are kept to go on from; others are made again from their events."""
+"""Maximum number of cached live replicas; others are rebuilt by replaying their events."""
 
 
 class Step(NamedTuple):
@@ -26,20 +26,20 @@ class Step(NamedTuple):
     state: int
     """Number of the replica's state after it."""
     caused: tuple[int, ...] = ()
-    """Numbers of events that follow: messages at others, answers of the own application."""
+    """Numbers of the resulting events: message deliveries and validation results."""
     timers: tuple[tuple[str, int], ...] = ()
-    """Timers that it sets, with their time in units, or stops, with `STOPPED`; in order."""
+    """Timer changes in order, each with its duration in units or `STOPPED`."""
 
 
 @dataclass(frozen=True, slots=True)
 class State:
     """One replica between two events."""
 
-    place: int
+    index: int
     begun: tuple[bytes, ...]
-    """Records that it was started with."""
+    """Durable records from which the replica was started."""
     events: tuple[Event, ...]
-    """Events since the start; with them the replica can be made again."""
+    """Events since the start, from which the replica can be rebuilt."""
     records: tuple[bytes, ...]
     """Durable records."""
     decided: tuple[tuple[int, bytes], ...]
@@ -51,7 +51,7 @@ class State:
 
 
 class Steps:
-    """All states that the replicas of a group were in, and what led from one to the next.
+    """All known replica states of a group, and the transitions between them.
 
     The arguments are those of `Group`.
     """
@@ -67,89 +67,89 @@ class Steps:
         self.names, self._unit_ms, self._cut = names, unit_ms, cut
         self.states: list[State] = []
         self.events: list[tuple[int, Event]] = []
-        """(place, event) by number."""
+        """(index, event) by number."""
         self.members = Members(protocol, names, liar)
         self._numbers: dict[tuple[int, Event], int] = {}
         self._known: dict[tuple[int, bytes], int] = {}
         self._steps: dict[tuple[int, tuple[int, ...]], Step] = {}
         self._dead: dict[int, int] = {}
-        """By the number of a state: that of the same replica without its process."""
-        self._live: dict[int, Hosted] = {}
-        """Replicas by the number of the state that they are in."""
+        """Maps a state number to that of the same replica after a crash."""
+        self._live: dict[int, ReplicaHost] = {}
+        """Live replicas, keyed by the number of their current state."""
 
     def __len__(self) -> int:
         return len(self._steps)
 
-    def number(self, place: int, event: Event) -> int:
+    def number(self, index: int, event: Event) -> int:
         """Return the number of an event at a replica."""
-        key = (place, event)
+        key = (index, event)
         if key not in self._numbers:
             self._numbers[key] = len(self.events)
             self.events.append(key)
         return self._numbers[key]
 
-    def start(self, place: int, records: tuple[bytes, ...] = ()) -> Step:
-        """Start a replica with what is durable."""
-        hosted = Hosted(self.names[place], self.members, records)
+    def start(self, index: int, records: tuple[bytes, ...] = ()) -> Step:
+        """Start a replica from its durable records."""
+        hosted = ReplicaHost(self.names[index], self.members, records)
         hosted.start()
-        return self._taken(hosted, place, records, ())
+        return self._record_step(hosted, index, records, ())
 
     def stop(self, number: int) -> int:
-        """Return the state of a replica whose process has died in this one."""
+        """Return the number of the state after a crash in state `number`."""
         if number not in self._dead:
             self._dead[number] = len(self.states)
             self.states.append(replace(self.states[number], is_ready=False, is_up=False))
         return self._dead[number]
 
     def step(self, number: int, events: tuple[int, ...]) -> Step:
-        """Return what events, one after the other, do to the replica in this state.
+        """Return the result of delivering `events` in order to a replica in state `number`.
 
         Raises:
-            Violation: see `Hosted.step`.
+            Violation: `ReplicaHost.step` found a violation.
         """
-        found = self._steps.get((number, events))
-        if found is None:
+        result = self._steps.get((number, events))
+        if result is None:
             if not self.states[number].is_up:
                 return Step(number)
-            found = self._steps[number, events] = self._computed(number, events)
-        return found
+            result = self._steps[number, events] = self._compute_step(number, events)
+        return result
 
-    def _computed(self, number: int, events: tuple[int, ...]) -> Step:
+    def _compute_step(self, number: int, events: tuple[int, ...]) -> Step:
         state = self.states[number]
-        hosted = self._live.pop(number, None) or self._again(state)
+        hosted = self._live.pop(number, None) or self._rebuild(state)
         happened = []
-        for event in (self.events[each][1] for each in events):
+        for event in (self.events[event_number][1] for event_number in events):
             if isinstance(event, TimerFired):
                 if any(event.timer == changed.timer for changed in hosted.timers):
-                    continue  # an event before it has stopped the timer, or set it again
+                    continue  # An earlier event has cancelled or reset the timer.
                 hosted.timers.append(CancelTimer(event.timer))
             hosted.step(event)
             happened.append(event)
-        return self._taken(hosted, state.place, state.begun, (*state.events, *happened))
+        return self._record_step(hosted, state.index, state.begun, (*state.events, *happened))
 
-    def _again(self, state: State) -> Hosted:
-        """Make a replica that is in a state which another one has left.
+    def _rebuild(self, state: State) -> ReplicaHost:
+        """Rebuild a replica in a state for which no live replica is cached.
 
-        Its events are played again: 0.4 ms for 20 of them on PBFT. A deep copy takes half of that,
-        and would share whatever a protocol keeps in closures.
+        Replaying its events takes 0.4 ms for 20 events on PBFT. A deep copy takes half as long, but
+        would share any state that a protocol keeps in closures.
         """
-        hosted = Hosted(self.names[state.place], self.members, state.begun)
+        hosted = ReplicaHost(self.names[state.index], self.members, state.begun)
         hosted.start()
         for event in state.events:
             hosted.step(event)
-        hosted.forget()
+        hosted.clear_outputs()
         return hosted
 
-    def _taken(
-        self, hosted: Hosted, place: int, begun: tuple[bytes, ...], events: tuple[Event, ...]
+    def _record_step(
+        self, hosted: ReplicaHost, index: int, begun: tuple[bytes, ...], events: tuple[Event, ...]
     ) -> Step:
-        """Note what a replica has done, and in which state it is now."""
-        key = (place, hosted.memory())
+        """Record a replica's new state and outputs as a step."""
+        key = (index, hosted.memory())
         if key not in self._known:
             self._known[key] = len(self.states)
             leadership = self.members.protocol.view(hosted.replica).leadership()
             state = State(
-                place,
+                index,
                 begun,
                 events,
                 tuple(hosted.records),
@@ -163,14 +163,17 @@ class Steps:
             self.number(other, Received(hosted.name, send.data))
             for send in hosted.sent
             for other, name in enumerate(self.names)
-            if name == send.peer and (place, other) not in self._cut
+            if name == send.peer and (index, other) not in self._cut
         ]
-        caused += [self.number(place, answer) for answer in hosted.judged]
+        caused += [self.number(index, answer) for answer in hosted.judged]
         timers = [
-            (one.timer, -(-one.delay_ms // self._unit_ms) if isinstance(one, SetTimer) else STOPPED)
-            for one in hosted.timers
+            (
+                change.timer,
+                -(-change.delay_ms // self._unit_ms) if isinstance(change, SetTimer) else STOPPED,
+            )
+            for change in hosted.timers
         ]
-        hosted.forget()
+        hosted.clear_outputs()
         self._live[number] = hosted
         if len(self._live) > LIVE_MAX:
             del self._live[next(iter(self._live))]

@@ -90,10 +90,10 @@ class Payments(Clients):
     def _hosts(self) -> Sequence[Host]:
         return [host for hosts in self.waiting.values() for host in hosts]
 
-    def decided(self, host: Host, effect: Decide) -> None:
-        """See `Clients.decided`."""
+    def on_decide(self, host: Host, effect: Decide) -> None:
+        """See `Clients.on_decide`."""
         self.waiting.pop(effect.payload, None)
-        super().decided(host, effect)
+        super().on_decide(host, effect)
 
     def reach(self, hosts: Iterable[Host], *payments: bytes) -> bool:
         """Run until all these hosts have decided these payments; False when they do not."""

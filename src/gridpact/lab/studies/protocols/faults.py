@@ -60,10 +60,10 @@ class HonestWatch(DecisionWatch):
         super().__init__()
         self._liars = liars
 
-    def decided(self, host: Host, effect: Decide) -> None:
-        """See `DecisionWatch.decided`."""
+    def on_decide(self, host: Host, effect: Decide) -> None:
+        """See `DecisionWatch.on_decide`."""
         if host.name not in self._liars:
-            super().decided(host, effect)
+            super().on_decide(host, effect)
 
 
 def play_faults(protocol: str) -> Borne:
