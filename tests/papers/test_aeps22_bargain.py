@@ -1,11 +1,11 @@
 """Claims of [AEPS22] about bargaining between four microgrids, on a stand-in for its data.
 
-The paper prints neither loads nor device parameters. `gridpact/data/microgrids/aeps22.json` stands
-in; what it should give was computed once with other software and stands in the file. The directions
-of the paper's claims are checked; its numbers (a gain of 2,133 USD each; costs without the green
-attribute) belong to data that nobody has.
+The paper prints neither loads nor device parameters, so `gridpact/data/microgrids/aeps22.json`
+replaces them. Its expected results were computed once with other software and are stored in the
+file. The tests check the direction of the paper's claims. Its numbers (a gain of 2,133 USD each;
+costs without the green attribute) depend on unpublished data.
 
-Then what the method does to those who lie or split: facts that a market's rules have to live with.
+The last tests show the payoff of misreporting and of splitting, which market rules must allow for.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ BUYERS, SELLERS = [0, 3], [1, 2]
 
 
 def gain_of(bids: list[MicrogridBid], microgrid: int, truth: MicrogridBid) -> float:
-    """What a microgrid gains with these bids, counted with its true loss for shortage."""
+    """Return a microgrid's gain under these bids, valued at its true shortage cost."""
     cleared = clear_microgrids(standin()[0], bids)
     demand = np.array(truth.green_demand_wh) / 1000
     price = truth.shortage_micro_per_kwh - bids[microgrid].shortage_micro_per_kwh
@@ -58,7 +58,7 @@ def test_microgrids_1_and_4_buy_from_2_and_3() -> None:
 
 
 def test_more_is_traded_with_the_green_attribute_than_without() -> None:
-    """Source: section 4.2, Fig. 3. Without it no one loses by unmet green demand."""
+    """Source: section 4.2, Fig. 3. Without the attribute, unmet green demand costs nothing."""
     terms, bids = standin()
     volumes = []
     for given in (bids, [changed(bid, shortage_micro_per_kwh=0) for bid in bids]):
@@ -106,8 +106,9 @@ def test_cvxpy_finds_the_transfers_that_maximise_the_product_of_gains() -> None:
 
 
 def test_a_buyer_gains_by_understating_its_loss() -> None:
-    """MG1 that states 0.3, 0.8, 0 and 1.3 of its loss gains 3012, 2486, about 3120 and 1274 instead
-    of 2275. Nothing in the method makes the truth the best answer."""
+    """If MG1 reports 0.3, 0.8, 0 or 1.3 times its loss, it gains 3012, 2486, about 3120 or 1274
+    instead of 2275. The method is not incentive compatible.
+    """
     _, bids = standin()
     truth = bids[0]
     gains = []
@@ -127,7 +128,7 @@ def test_a_seller_loses_by_understating_its_loss() -> None:
         assert gain_of(lie, seller, bids[seller]) < 2000
 
 
-def test_who_brings_nothing_takes_a_share() -> None:
+def test_a_null_player_takes_a_share() -> None:
     """A microgrid without load, generation and storage takes a fifth of the others' surplus."""
     terms, bids = standin()
     idle, empty = [0] * 24, Storage(0, 1, 1, 0, 0, 0, 0)
@@ -136,7 +137,7 @@ def test_who_brings_nothing_takes_a_share() -> None:
     assert cleared.gains[4] == pytest.approx(EXPECTED["total_surplus_usd"] / 5, abs=0.1)
 
 
-def test_who_splits_takes_two_shares() -> None:
+def test_a_split_microgrid_takes_two_shares() -> None:
     """MG4 as two halves takes 3,641 instead of 2,276, so membership must not be free."""
     terms, bids = standin()
     whole = bids[3]

@@ -1,4 +1,4 @@
-"""Claims of [AEPS22], section 3.3, about consensus between microgrids, and where they end.
+"""Claims of [AEPS22], section 3.3, about consensus between microgrids, and their limits.
 
 Microgrids 2 to 4 are delegates, 2 leads first, and 2 and 3 sell. Leaders solve the stand-in day;
 real replicas of SDBFT run in the simulator. The paper prints neither times nor prices, so outcomes
@@ -26,7 +26,7 @@ from gridpact.lab.studies.byzantine.alterations import (
     with_wasted_surplus,
 )
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED, MISSING, Market, Result, market_of
-from gridpact.lab.studies.byzantine.ledger import Hour, Sent, cleared_hour, outranking
+from gridpact.lab.studies.byzantine.ledger import Hour, Submission, clear_hour, grind_proof
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS, decide_block
 from gridpact.lab.studies.byzantine.rounds import (
     HARDENED,
@@ -34,8 +34,8 @@ from gridpact.lab.studies.byzantine.rounds import (
     PROFILES,
     REFUSED,
     Case,
-    play,
-    results_decided,
+    count_committed_results,
+    simulate_round,
 )
 from gridpact.markets.microgrid.io.days import standin_window
 
@@ -49,7 +49,7 @@ def market() -> Market:
 
 @pytest.fixture(scope="module")
 def right(market: Market) -> Result:
-    return market.solved()
+    return market.solve()
 
 
 # Case 1: a bad follower
@@ -57,20 +57,20 @@ def right(market: Market) -> Result:
 
 @both_profiles
 @pytest.mark.parametrize("case", [Case("dead", dead="mg3"), Case("silent", silent="mg3")])
-def test_a_follower_that_signs_nothing_stops_nothing(
+def test_a_silent_follower_does_not_block_a_commit(
     market: Market, right: Result, profile: str, case: Case
 ) -> None:
     """Two signatures of three are enough. Source: section 3.3, case 1."""
-    played = play(market, profile, case)
+    played = simulate_round(market, profile, case)
     assert (played.leaders, played.decided) == (("mg2",), encode(right))
 
 
 def test_a_follower_that_calls_for_the_next_leader_stops_the_paper_s_profile_only(
     market: Market, right: Result
 ) -> None:
-    """The paper lets others check such a call and does not say how. Its profile follows any."""
+    """The paper does not say how such a request is checked, so its profile obeys every one."""
     case = Case("refuses", refusing="mg3")
-    stopped, decided = (play(market, profile, case) for profile in (PAPER, HARDENED))
+    stopped, decided = (simulate_round(market, profile, case) for profile in (PAPER, HARDENED))
     assert stopped.verdicts == decided.verdicts == {"mg3": REFUSED, "mg4": ACCEPTED}
     assert stopped.decided == b""
     assert (decided.leaders, decided.decided) == (("mg2",), encode(right))
@@ -84,7 +84,7 @@ def test_the_next_delegate_solves_again_for_a_dead_leader(
     market: Market, right: Result, profile: str
 ) -> None:
     """Source: section 3.3, case 2."""
-    played = play(market, profile, Case("dead", dead="mg2"))
+    played = simulate_round(market, profile, Case("dead", dead="mg2"))
     assert (played.leaders, played.decided) == (("mg3",), encode(right))
 
 
@@ -97,45 +97,43 @@ def test_a_leader_that_moves_money_from_its_rival_is_refused(
     before, after = sale_prices(market, right), sale_prices(market, lie)
     assert after["mg2"] > before["mg2"]
     assert after["mg3"] == pytest.approx(0.9 * before["mg3"])
-    played = play(market, profile, Case("moves money", lie=lie))
+    played = simulate_round(market, profile, Case("moves money", lie=lie))
     assert played.verdicts == {"mg3": "transfers wrong", "mg4": "transfers wrong"}
     assert (played.leaders, played.decided) == (("mg2", "mg3"), encode(right))
 
 
 @both_profiles
-def test_broken_twin_does_not_check_results(
+def test_mutant_without_validation_commits_a_tampered_result(
     market: Market, right: Result, profile: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def trusting(self: Market, data: bytes, known: Collection[str]) -> str:
         return ACCEPTED
 
-    monkeypatch.setattr(Market, "judged", trusting)
+    monkeypatch.setattr(Market, "validate", trusting)
     lie = with_moved_money(right, "mg2", "mg3", 10)
-    played = play(market, profile, Case("moves money", lie=lie))
+    played = simulate_round(market, profile, Case("moves money", lie=lie))
     assert (played.leaders, played.decided) == (("mg2",), encode(lie))
 
 
 def test_a_worse_plan_for_the_rival_alone_is_refused(market: Market, right: Result) -> None:
-    """Costs and transfers fit the plan, and all others would gain 309 USD; only the bound fails."""
+    """Costs and transfers match the plan and the others would gain 309 USD; the bound fails."""
     lie = with_wasted_surplus(market, right, "mg3")
     change = {name: gain - gains(right, right)[name] for name, gain in gains(right, lie).items()}
     assert change == pytest.approx({"mg1": 309, "mg2": 309, "mg3": -927, "mg4": 309}, abs=1)
-    assert market.judged(encode(lie), ["mg2"]) == "alone gap too wide"
+    assert market.validate(encode(lie), ["mg2"]) == "alone gap too wide"
 
 
-def test_delegates_take_no_bid_twice_and_none_that_nobody_sent(
-    market: Market, right: Result
-) -> None:
-    def judged(names: list[str], *bids: int) -> str:
-        chosen = [right.bids[place] for place in bids]
-        return market.judged(encode(Result(names, chosen, right.certificate)), [])
+def test_delegates_reject_duplicate_and_forged_bids(market: Market, right: Result) -> None:
+    def validate(names: list[str], *bids: int) -> str:
+        chosen = [right.bids[index] for index in bids]
+        return market.validate(encode(Result(names, chosen, right.certificate)), [])
 
-    assert judged(["mg1", "mg1"], 0, 0) == judged(["mg1"], 0, 1) == "not one bid of each"
-    assert judged(["mg1", "mg2"], 1, 1) == judged(["mg1", "mg9"], 0, 1) == "a bid is forged"
-    assert market.judged(b"", []) == "unreadable"
+    assert validate(["mg1", "mg1"], 0, 0) == validate(["mg1"], 0, 1) == "not one bid of each"
+    assert validate(["mg1", "mg2"], 1, 1) == validate(["mg1", "mg9"], 0, 1) == "a bid is forged"
+    assert market.validate(b"", []) == "unreadable"
 
 
-# Bids that are left out
+# Omitted bids
 
 
 @pytest.mark.parametrize(
@@ -144,42 +142,43 @@ def test_delegates_take_no_bid_twice_and_none_that_nobody_sent(
 def test_bids_that_only_the_leader_knows_can_be_left_out(
     market: Market, left_out: str, profiles: list[str]
 ) -> None:
-    """In the paper bids go to the leader, so nobody misses that of microgrid 1, and only 3 its own:
-    that changes the leader in the paper's profile, and is outvoted in the hardened one.
+    """In the paper, bids go only to the leader. Nobody notices that the bid of microgrid 1 is
+    missing, and only microgrid 3 notices its own. Its rejection changes the leader in the paper's
+    profile and is outvoted in the hardened one.
     """
-    lie = market.solved(left_out)
+    lie = market.solve(left_out)
     for profile in PROFILES:
-        played = play(market, profile, Case("left out", lie=lie, bids_with_leader=True))
+        played = simulate_round(market, profile, Case("left out", lie=lie, bids_with_leader=True))
         assert (played.decided == encode(lie)) == (profile in profiles)
 
 
 @both_profiles
 def test_bids_that_all_know_cannot_be_left_out(market: Market, right: Result, profile: str) -> None:
-    played = play(market, profile, Case("left out", lie=market.solved("mg1")))
+    played = simulate_round(market, profile, Case("left out", lie=market.solve("mg1")))
     assert played.verdicts == {"mg3": MISSING, "mg4": MISSING}
     assert (played.leaders, played.decided) == (("mg2", "mg3"), encode(right))
 
 
 def test_leaving_out_its_rival_gains_a_leader_nothing(market: Market, right: Result) -> None:
     """All lose: the rival 2,276 USD over the day, the others 14 each."""
-    honest, without = gains(right, right), gains(right, market.solved("mg3"))
+    honest, without = gains(right, right), gains(right, market.solve("mg3"))
     lost = {name: honest[name] - without[name] for name in honest}
     assert lost == pytest.approx({"mg1": 13.7, "mg2": 13.7, "mg3": 2275.5, "mg4": 13.7}, abs=0.1)
 
 
-# What a leader can still do
+# Remaining manipulations by a leader
 
 
 @both_profiles
 def test_a_leader_can_choose_among_plans_of_the_same_cost(
     market: Market, right: Result, profile: str
 ) -> None:
-    """The paper says that nobody can alter a result. The first hour is paid by its own part of the
-    plans, and which part that is a leader can choose: it gets a better price and its rival a worse
-    one, 47 USD in this hour, for no cost more over the day, and everybody signs.
+    """The paper says that nobody can alter a result, but the leader can choose the first-hour part
+    of equal-cost plans, by which that hour is settled. It gains 47 USD in this hour through a
+    better price than its rival's, the daily cost is unchanged, and every delegate signs.
     """
     chosen = with_chosen_plans(market, right, "mg2")
-    played = play(market, profile, Case("chooses", lie=chosen))
+    played = simulate_round(market, profile, Case("chooses", lie=chosen))
     assert (played.leaders, played.decided) == (("mg2",), encode(chosen))
     before, after = sale_prices(market, right), sale_prices(market, chosen)
     assert after["mg2"] > before["mg2"]
@@ -189,43 +188,47 @@ def test_a_leader_can_choose_among_plans_of_the_same_cost(
     assert gains(right, chosen) == pytest.approx(gains(right, right), abs=1e-6)
 
 
-def test_a_lying_leader_of_three_gets_two_results_decided_in_the_paper_s_profile(
+def test_an_equivocating_leader_of_three_forks_the_paper_s_profile(
     market: Market, right: Result
 ) -> None:
-    """Section 2.2 lets less than half be malicious. Both results are right by themselves."""
+    """Section 2.2 allows a malicious minority. Each of the two results is valid on its own."""
     chosen = with_chosen_plans(market, right, "mg2")
-    assert results_decided(PAPER, right, chosen) == 2
-    assert results_decided(HARDENED, right, chosen) == 1
+    assert count_committed_results(PAPER, right, chosen) == 2
+    assert count_committed_results(HARDENED, right, chosen) == 1
 
 
 # On a ledger
 
 
-def received(result: Result) -> dict[str, float]:
-    """What each gets for the first hour by a result, in currency."""
+def first_transfers(result: Result) -> dict[str, float]:
+    """Return each microgrid's first-hour transfer under a result, in currency."""
     nano = result.certificate.first_transfer_nano
     return {name: amount / 1e9 for name, amount in zip(result.bidders, nano, strict=True)}
 
 
 def test_a_ledger_clears_all_bids_as_soon_as_one_sender_does(market: Market, right: Result) -> None:
-    lacking, whole = market.solved("mg3"), Sent("validator-2", right)
-    named = Sent("validator-1", lacking, ("mg3",))
-    silent = cleared_hour(market, [Sent("validator-1", lacking), named])
-    assert silent == Hour([Verdict.CLEARING_SHAPE_WRONG, Verdict.ACCEPTED], received(lacking))
+    lacking, whole = market.solve("mg3"), Submission("validator-2", right)
+    named = Submission("validator-1", lacking, ("mg3",))
+    silent = clear_hour(market, [Submission("validator-1", lacking), named])
+    assert silent == Hour(
+        [Verdict.CLEARING_SHAPE_WRONG, Verdict.ACCEPTED], first_transfers(lacking)
+    )
     for order in ((named, whole), (whole, named)):
-        assert cleared_hour(market, order) == Hour([Verdict.ACCEPTED] * 2, received(right))
+        assert clear_hour(market, order) == Hour([Verdict.ACCEPTED] * 2, first_transfers(right))
 
 
-def test_a_ledger_refuses_moved_money_and_takes_chosen_plans(market: Market, right: Result) -> None:
-    moved = Sent("validator-1", with_moved_money(right, "mg2", "mg3", 10))
-    chosen = outranking(market, with_chosen_plans(market, right, "mg2"), right)
-    sent = [moved, Sent("validator-1", chosen), Sent("validator-2", right)]
-    found = cleared_hour(market, sent)
-    assert found.verdicts == [Verdict.CLEARING_TRANSFERS_WRONG, *[Verdict.ACCEPTED] * 2]
-    assert found.transfers == received(chosen)
+def test_a_ledger_rejects_moved_money_and_accepts_chosen_plans(
+    market: Market, right: Result
+) -> None:
+    moved = Submission("validator-1", with_moved_money(right, "mg2", "mg3", 10))
+    chosen = grind_proof(market, with_chosen_plans(market, right, "mg2"), right)
+    sent = [moved, Submission("validator-1", chosen), Submission("validator-2", right)]
+    hour = clear_hour(market, sent)
+    assert hour.verdicts == [Verdict.CLEARING_TRANSFERS_WRONG, *[Verdict.ACCEPTED] * 2]
+    assert hour.transfers == first_transfers(chosen)
 
 
-# What a block costs
+# Cost of a block
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
@@ -257,9 +260,9 @@ def test_fewer_messages_save_hardly_any_time(market: Market, right: Result) -> N
 
 @pytest.mark.slow
 def test_the_command_writes_a_page_its_plots_and_the_numbers(tmp_path: Path) -> None:
-    found = CliRunner().invoke(app, ["study", "byzantine", "--out", str(tmp_path)])
-    assert found.exit_code == 0, found.output
-    assert "theirs  two signatures of three are enough" in found.output
+    result = CliRunner().invoke(app, ["study", "byzantine", "--out", str(tmp_path)])
+    assert result.exit_code == 0, result.output
+    assert "theirs  two signatures of three are enough" in result.output
     study = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
     assert all(block["messages"] == block["formula"] for block in study["blocks"])
@@ -270,6 +273,6 @@ def test_the_command_writes_a_page_its_plots_and_the_numbers(tmp_path: Path) -> 
 
 def test_the_command_refuses_options_of_other_studies() -> None:
     for option in (["--seeds", "3"], ["--day", "day.json"]):
-        found = CliRunner().invoke(app, ["study", "byzantine", *option])
-        assert found.exit_code != 0
-        assert f"leave out {option[0]}" in str(found.exception) + found.output
+        result = CliRunner().invoke(app, ["study", "byzantine", *option])
+        assert result.exit_code != 0
+        assert f"leave out {option[0]}" in str(result.exception) + result.output

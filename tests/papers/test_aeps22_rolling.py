@@ -19,16 +19,16 @@ from gridpact.apps.cli import app
 from gridpact.core.model.microgrids import Column
 from gridpact.lab.studies.microgrids.bargain import (
     bargain_of,
+    clear_window,
     misreport,
     null_player,
     split_in_two,
-    whole,
     with_feed_in,
     without_green,
 )
 from gridpact.lab.studies.microgrids.claims import CALIBRATED_MICRO
 from gridpact.lab.studies.microgrids.payments import (
-    compensated,
+    compute_compensation,
     day_surpluses_nano,
     day_transfers_nano,
     delivery_costs,
@@ -37,7 +37,7 @@ from gridpact.lab.studies.microgrids.payments import (
     totals,
     widest_choice,
 )
-from gridpact.lab.studies.microgrids.penalties import played_of
+from gridpact.lab.studies.microgrids.penalties import summarise_days
 from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
 from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN, ForecastError
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
@@ -64,7 +64,7 @@ def unified(error: ForecastError, seed: int) -> Day:
 
 
 def dollars(nano: list[int]) -> list[float]:
-    return [each / 1e9 for each in nano]
+    return [amount / 1e9 for amount in nano]
 
 
 # The bargain
@@ -72,36 +72,36 @@ def dollars(nano: list[int]) -> list[float]:
 
 def test_bargain_is_the_one_computed_before() -> None:
     expected = json.loads(CASE.read_text())["expected"]
-    found = bargain_of(whole(day()))
-    assert found.alone == pytest.approx(expected["disagreement_cost_usd"], abs=0.001)
-    assert found.surplus == pytest.approx(expected["total_surplus_usd"], abs=0.01)
-    assert found.after == pytest.approx(expected["net_cost_usd"], abs=0.01)
-    assert found.gains == pytest.approx([expected["gain_each_usd"]] * 4, abs=0.01)
-    assert max(found.gains) - min(found.gains) < 4e-9
-    assert sum(found.transfers) == pytest.approx(0, abs=1e-8)
-    assert found.traded_kwh == pytest.approx(expected["traded_kwh"], abs=1)
+    bargain = bargain_of(clear_window(day()))
+    assert bargain.alone == pytest.approx(expected["disagreement_cost_usd"], abs=0.001)
+    assert bargain.surplus == pytest.approx(expected["total_surplus_usd"], abs=0.01)
+    assert bargain.after == pytest.approx(expected["net_cost_usd"], abs=0.01)
+    assert bargain.gains == pytest.approx([expected["gain_each_usd"]] * 4, abs=0.01)
+    assert max(bargain.gains) - min(bargain.gains) < 4e-9
+    assert sum(bargain.transfers) == pytest.approx(0, abs=1e-8)
+    assert bargain.traded_kwh == pytest.approx(expected["traded_kwh"], abs=1)
 
 
 def test_one_and_four_buy_two_and_three_sell() -> None:
-    signs = [kwh > 0 for kwh in bargain_of(whole(day())).net_sales_kwh]
+    signs = [kwh > 0 for kwh in bargain_of(clear_window(day())).net_sales_kwh]
     assert signs == [False, True, True, False]
 
 
 def test_green_attribute_brings_more_trade() -> None:
-    found = bargain_of(whole(without_green(day())))
-    assert found.traded_kwh == pytest.approx(75_932.7, abs=1)
-    assert found.traded_kwh < bargain_of(whole(day())).traded_kwh
+    bargain = bargain_of(clear_window(without_green(day())))
+    assert bargain.traded_kwh == pytest.approx(75_932.7, abs=1)
+    assert bargain.traded_kwh < bargain_of(clear_window(day())).traded_kwh
 
 
 def test_calibrated_feed_in_gives_the_printed_gain() -> None:
-    gains = bargain_of(whole(with_feed_in(day(), CALIBRATED_MICRO))).gains
+    gains = bargain_of(clear_window(with_feed_in(day(), CALIBRATED_MICRO))).gains
     assert gains == pytest.approx([2133.0] * 4, abs=0.1)
 
 
 def test_surplus_falls_as_feed_in_rises() -> None:
     prices = (0, 45_000, 60_000, 100_000)
-    found = [bargain_of(whole(with_feed_in(day(), price))).surplus for price in prices]
-    assert found == pytest.approx([12_007, 9_102, 8_114, 5_238], abs=1)
+    surpluses = [bargain_of(clear_window(with_feed_in(day(), price))).surplus for price in prices]
+    assert surpluses == pytest.approx([12_007, 9_102, 8_114, 5_238], abs=1)
 
 
 # Rolling against unified
@@ -113,11 +113,13 @@ def test_perfect_forecasts_make_rolling_and_unified_cost_the_same() -> None:
     assert sum(dollars(again.costs_nano)) == pytest.approx(sum(dollars(once.costs_nano)), abs=0.01)
     assert again.penalties_nano == once.penalties_nano == [0] * 4
     assert again.end_nano == once.end_nano == [0] * 4
-    assert dollars(once.costs_nano) == pytest.approx(bargain_of(whole(day())).after, abs=0.01)
+    assert dollars(once.costs_nano) == pytest.approx(
+        bargain_of(clear_window(day())).after, abs=0.01
+    )
 
 
 def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
-    """Of the documented errors, 5 % and 0.9 % for each hour more."""
+    """Uses the documented forecast errors: 5 %, plus 0.9 % for each hour of lead time."""
     pairs = [
         (sum(rolling(STAND_IN, seed).penalties_nano), sum(unified(STAND_IN, seed).penalties_nano))
         for seed in range(SEEDS)
@@ -131,9 +133,11 @@ def test_only_sellers_pay_and_both_save() -> None:
     again = [dollars(rolling(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
     once = [dollars(unified(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
     for number in (MG2, MG3):
-        assert sum(each[number] for each in again) < sum(each[number] for each in once)
+        assert sum(penalties[number] for penalties in again) < sum(
+            penalties[number] for penalties in once
+        )
     for number in (MG1, MG4):
-        assert sum(each[number] for each in (*again, *once)) == 0
+        assert sum(penalties[number] for penalties in (*again, *once)) == 0
 
 
 def test_errors_that_grow_faster_leave_more_to_save() -> None:
@@ -145,7 +149,7 @@ def test_errors_that_grow_faster_leave_more_to_save() -> None:
 
 
 def test_errors_that_do_not_grow_leave_nothing_to_save() -> None:
-    """Only the storages differ then, as the two ways wait or do not wait for better news."""
+    """Rolling and unified clearing then differ only in their use of storage."""
     constant = ForecastError(0.05, 0.0)
     again = sum(dollars(rolling(constant, 0).penalties_nano))
     once = sum(dollars(unified(constant, 0).penalties_nano))
@@ -153,27 +157,27 @@ def test_errors_that_do_not_grow_leave_nothing_to_save() -> None:
 
 
 def test_everything_delivered_or_compensated_balances() -> None:
-    """Money between microgrids cancels: what sellers owe is what buyers are told they get."""
-    found = rolling(STAND_IN, 0)
-    paid = compensated(day(), found)
-    assert sum(each.compensation for each in paid) == pytest.approx(
-        sum(dollars(found.penalties_nano)), abs=1e-3
+    """Payments between microgrids cancel: the sellers' penalties equal the compensation."""
+    result = rolling(STAND_IN, 0)
+    paid = compute_compensation(day(), result)
+    assert sum(buyer.compensation for buyer in paid) == pytest.approx(
+        sum(dollars(result.penalties_nano)), abs=1e-3
     )
-    assert [each.who for each in paid if each.missing_kwh] == ["MG1", "MG4"]
-    for each in paid:
-        assert 0.05 * each.missing_kwh <= each.over <= 0.3 * each.missing_kwh
-    for slot in found.slots:
-        assert sum(one.transfer_nano for one in slot.agreements) == 0
+    assert [buyer.who for buyer in paid if buyer.missing_kwh] == ["MG1", "MG4"]
+    for buyer in paid:
+        assert 0.05 * buyer.missing_kwh <= buyer.over <= 0.3 * buyer.missing_kwh
+    for slot in result.slots:
+        assert sum(agreement.transfer_nano for agreement in slot.agreements) == 0
 
 
 def test_storages_stay_within_their_limits_in_both() -> None:
-    for found in (rolling(STAND_IN, 1), unified(STAND_IN, 1)):
-        for slot in found.slots:
+    for result in (rolling(STAND_IN, 1), unified(STAND_IN, 1)):
+        for slot in result.slots:
             for bid, content in zip(day().bids, slot.content_uwh, strict=True):
                 assert bid.storage.content_min_uwh <= content <= bid.storage.content_max_uwh
 
 
-# What the bargain does not protect against
+# Manipulations that the bargain does not prevent
 
 
 @pytest.mark.parametrize(
@@ -186,23 +190,23 @@ def test_storages_stay_within_their_limits_in_both() -> None:
         (MG4, 300, 3121),
     ],
 )
-def test_buyers_gain_by_telling_less(number: int, permille: int, gain: float) -> None:
-    found = misreport(day(), number, permille)
-    assert found.honest == pytest.approx(2275.5, abs=0.1)
-    assert found.gain == pytest.approx(gain, abs=1)
+def test_buyers_gain_by_underreporting(number: int, permille: int, gain: float) -> None:
+    outcome = misreport(day(), number, permille)
+    assert outcome.honest == pytest.approx(2275.5, abs=0.1)
+    assert outcome.gain == pytest.approx(gain, abs=1)
 
 
 @pytest.mark.parametrize("number", [MG2, MG3])
 @pytest.mark.parametrize("permille", [300, 800, 1300])
-def test_sellers_lose_by_any_lie(number: int, permille: int) -> None:
-    found = misreport(day(), number, permille)
-    assert found.gain < found.honest
+def test_sellers_lose_by_any_misreport(number: int, permille: int) -> None:
+    outcome = misreport(day(), number, permille)
+    assert outcome.gain < outcome.honest
 
 
-def test_truth_is_no_lie() -> None:
-    found = misreport(day(), MG1, 1000)
-    assert found.gain == pytest.approx(found.honest, abs=1e-6)
-    assert found.change == pytest.approx(0, abs=1e-9)
+def test_a_truthful_report_leaves_the_gain_unchanged() -> None:
+    outcome = misreport(day(), MG1, 1000)
+    assert outcome.gain == pytest.approx(outcome.honest, abs=1e-6)
+    assert outcome.change == pytest.approx(0, abs=1e-9)
 
 
 def test_a_microgrid_with_nothing_gains_too() -> None:
@@ -211,53 +215,55 @@ def test_a_microgrid_with_nothing_gains_too() -> None:
     assert joins == pytest.approx(9102.1 / 5, abs=0.1)
 
 
-def test_who_splits_gains() -> None:
+def test_splitting_a_microgrid_increases_its_gain() -> None:
     assert split_in_two(day(), MG4) == pytest.approx(3641, abs=1)
 
 
-# How to pay
+# Payment rules
 
 
 def test_first_periods_can_leave_a_loss_to_share() -> None:
-    negative = played_of(rolling(PERFECT, 0), unified(PERFECT, 0)).negative_slots
+    negative = summarise_days(rolling(PERFECT, 0), unified(PERFECT, 0)).negative_slots
     assert negative == [21, 22]
 
 
 def test_savings_left_add_up_to_the_days_bargain() -> None:
-    """The paper's first periods do not, by hundreds of dollars."""
-    found = rolling(PERFECT, 0)
-    by_left = totals(day_transfers_nano(found))
-    assert by_left == pytest.approx(bargain_of(whole(day())).transfers, abs=0.001)
-    assert sum(day_surpluses_nano(found)) / 1e9 == pytest.approx(9102.13, abs=0.01)
-    by_first = totals([[one.transfer_nano for one in slot.agreements] for slot in found.slots])
-    apart = [abs(a - b) for a, b in zip(by_first, by_left, strict=True)]
-    assert min(apart) > 300
-    for shared in day_transfers_nano(found):
+    """Transfers by the paper's first-period rule miss it by hundreds of dollars."""
+    result = rolling(PERFECT, 0)
+    by_left = totals(day_transfers_nano(result))
+    assert by_left == pytest.approx(bargain_of(clear_window(day())).transfers, abs=0.001)
+    assert sum(day_surpluses_nano(result)) / 1e9 == pytest.approx(9102.13, abs=0.01)
+    by_first = totals(
+        [[agreement.transfer_nano for agreement in slot.agreements] for slot in result.slots]
+    )
+    differences = [abs(a - b) for a, b in zip(by_first, by_left, strict=True)]
+    assert min(differences) > 300
+    for shared in day_transfers_nano(result):
         assert sum(shared) == 0
 
 
 def test_a_slot_without_a_clearing_moves_no_savings() -> None:
-    found = rolling(PERFECT, 0)
-    holed = Day(found.slots, [*found.windows[:5], None, *found.windows[6:]], found.end_nano)
+    result = rolling(PERFECT, 0)
+    holed = Day(result.slots, [*result.windows[:5], None, *result.windows[6:]], result.end_nano)
     shared = day_transfers_nano(holed)
     assert shared[5] == [0] * 4
-    assert totals(shared) == pytest.approx(totals(day_transfers_nano(found)), abs=1e-6)
+    assert totals(shared) == pytest.approx(totals(day_transfers_nano(result)), abs=1e-6)
 
 
-def test_proposer_may_choose_what_a_slot_costs_somebody_alone() -> None:
-    found = widest_choice(day(), rolling(PERFECT, 0), MG1)
-    assert found.who == "MG1"
-    assert found.most - found.least > 100
+def test_proposer_can_choose_the_no_trade_cost_of_a_slot() -> None:
+    choice = widest_choice(day(), rolling(PERFECT, 0), MG1)
+    assert choice.who == "MG1"
+    assert choice.most - choice.least > 100
 
 
 def test_pair_prices_pay_the_transfers() -> None:
-    found = rolling(PERFECT, 0)
-    for period, slot in enumerate(found.slots):
+    result = rolling(PERFECT, 0)
+    for period, slot in enumerate(result.slots):
         pairs = pairs_of(day(), slot, period)
         assert pairs.side == pytest.approx([0.0] * 4, abs=1e-6)
-    outside, every = outside_tariffs(day(), found)
-    assert every == 4 * PERIODS
-    assert 0 < outside < every
+    outside, total = outside_tariffs(day(), result)
+    assert total == 4 * PERIODS
+    assert 0 < outside < total
 
 
 def test_paying_for_deliveries_pays_buyers_twice() -> None:
@@ -267,18 +273,18 @@ def test_paying_for_deliveries_pays_buyers_twice() -> None:
     assert none.delivered_share == pytest.approx(0.0)
     assert full.paid_by_contract == full.paid_by_delivery
     assert none.paid_by_delivery < 0 < full.paid_by_delivery
-    falls = [each.paid_by_delivery for each in costs]
+    falls = [cost.paid_by_delivery for cost in costs]
     assert falls == sorted(falls)
 
 
 def test_paying_for_contracts_makes_buyers_more_than_whole_by_known_amounts() -> None:
-    """The network fee that is not paid, and the loss of green energy beyond the green demand."""
+    """The excess is the unpaid network fee plus the green loss on energy beyond green demand."""
     window = day()
-    found = rolling(PERFECT, 0)
-    costs = delivery_costs(window, found, 12, MG1)
-    bought_wh = sum(flow.energy_wh for flow in found.slots[12].agreements[MG1].purchases)
+    result = rolling(PERFECT, 0)
+    costs = delivery_costs(window, result, 12, MG1)
+    bought_wh = sum(flow.energy_wh for flow in result.slots[12].agreements[MG1].purchases)
     bid = window.bids[MG1]
-    beyond_wh = found.slots[12].agreements[MG1].green_wh - bid.green_demand_wh[12]
+    beyond_wh = result.slots[12].agreements[MG1].green_wh - bid.green_demand_wh[12]
     assert beyond_wh > 0
     fee = bought_wh * window.terms.fee_per_side_micro_per_kwh / 1e9
     green = beyond_wh * bid.shortage_micro_per_kwh / 1e9
@@ -314,9 +320,9 @@ def test_day_that_cannot_be_read_is_refused(tmp_path: Path) -> None:
 
 
 def test_penalties_count_missing_energy_at_retail_and_green_loss() -> None:
-    """Equation (19), worked out from what was sold and what was sent."""
-    window, found = day(), rolling(STAND_IN, 0)
-    for period, slot in enumerate(found.slots):
+    """Equation (19), computed from the contracted and the delivered energy."""
+    window, result = day(), rolling(STAND_IN, 0)
+    for period, slot in enumerate(result.slots):
         retail = window.terms.retail_micro_per_kwh[period]
         for number, agreement in enumerate(slot.agreements):
             owed = 0
@@ -329,25 +335,27 @@ def test_penalties_count_missing_energy_at_retail_and_green_loss() -> None:
 
 @pytest.mark.parametrize("seed", [0, 4])
 def test_unified_plan_is_followed_as_far_as_storages_allow(seed: int) -> None:
-    """With forecasts that are far off; in seed 4 a storage would otherwise run over."""
-    found = unified(ForecastError(3.0, 0.0), seed)
-    planned = found.windows[0]
+    """Uses very large forecast errors; in seed 4 a storage would otherwise overflow."""
+    result = unified(ForecastError(3.0, 0.0), seed)
+    planned = result.windows[0]
     assert planned is not None
-    given = np.array([[one.discharge_wh for one in slot.agreements] for slot in found.slots])
+    discharged = np.array(
+        [[agreement.discharge_wh for agreement in slot.agreements] for slot in result.slots]
+    )
     wanted = planned.plan[Column.DISCHARGE].T
-    assert (given <= wanted).all()
-    assert (given < wanted).any()
-    for slot in found.slots:
+    assert (discharged <= wanted).all()
+    assert (discharged < wanted).any()
+    for slot in result.slots:
         for bid, content in zip(day().bids, slot.content_uwh, strict=True):
             assert bid.storage.content_min_uwh <= content <= bid.storage.content_max_uwh
 
 
 def test_stored_energy_that_is_missing_after_the_day_is_paid_for() -> None:
-    found = unified(ForecastError(3.0, 0.0), 0)
+    result = unified(ForecastError(3.0, 0.0), 0)
     for number, bid in enumerate(day().bids):
-        missing_uwh = max(0, bid.storage.content_end_uwh - found.slots[-1].content_uwh[number])
+        missing_uwh = max(0, bid.storage.content_end_uwh - result.slots[-1].content_uwh[number])
         owed = missing_uwh // 10**6 * day().terms.end_micro_per_kwh
-        assert found.end_nano[number] == owed
-        spent = sum(slot.cost_nano[number] for slot in found.slots)
-        assert found.costs_nano[number] == spent + owed
-    assert sum(found.end_nano) > 0
+        assert result.end_nano[number] == owed
+        spent = sum(slot.cost_nano[number] for slot in result.slots)
+        assert result.costs_nano[number] == spent + owed
+    assert sum(result.end_nano) > 0

@@ -1,4 +1,4 @@
-"""Claims of [CESDT23], 4.2, about a community that trades by requests, and what its price does."""
+"""Claims of [CESDT23], 4.2, about a community that trades by requests, and about its price."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from gridpact.lab.studies.community.days import (
     Day,
     cost_share,
     per_home_kwh,
-    play_day,
+    simulate_day,
 )
 from gridpact.lab.studies.community.homes import PEAK_HOURS, neighbourhood, sydney
 from gridpact.lab.studies.community.price import SUPPLY_WH, price_path, requests_by_minute
@@ -26,7 +26,7 @@ HOMES = 10
 def days() -> dict[tuple[int, bool], Day]:
     """Ten homes of which 3 or 7 generate, with the market and without."""
     return {
-        (generators, trading): play_day(
+        (generators, trading): simulate_day(
             neighbourhood(sydney(), HOMES, generators, 1, trading=trading)
         )
         for generators in (3, 7)
@@ -73,7 +73,7 @@ def test_random_intervals_spread_requests() -> None:
 def test_the_paper_s_price_falls_and_never_rises(
     scarcity_percent: int, spare: float, scarce: float
 ) -> None:
-    """Half of the supply needed, and twice the supply. The middle of the band is 0.175.
+    """Demand is half the supply, then twice the supply. The middle of the price band is 0.175.
 
     Source: 3.3.1, (5) and (6). Ours: the term of scarcity as a ratio.
     """
@@ -81,10 +81,10 @@ def test_the_paper_s_price_falls_and_never_rises(
     assert round(price_path(scarcity_percent, 2 * SUPPLY_WH)[-1] / 1e6, 3) == scarce
 
 
-def test_the_study_writes_theirs_beside_ours(
+def test_the_study_reports_published_and_own_results(
     days: dict[tuple[int, bool], Day], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(study, "play_day", lambda _: days[3, True])
+    monkeypatch.setattr(study, "simulate_day", lambda _: days[3, True])
     done = call("study", "community", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}

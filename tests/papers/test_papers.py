@@ -1,4 +1,4 @@
-"""The study of all papers: how claims are judged, and that its page in the docs is true."""
+"""The overview of all papers: how claims are evaluated, and that the docs match the results."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from gridpact.lab.studies.delegates.study import run_study as delegates
 from gridpact.lab.studies.microgrids.study import run_study as microgrids
 from gridpact.lab.studies.page import Claim, Study
 from gridpact.lab.studies.papers.claims import (
+    EvaluatedClaim,
     Finding,
-    Judged,
     Verdict,
-    played,
+    from_claim,
+    from_numbers,
+    not_simulated,
     share,
-    shown,
     unknown,
-    untried,
 )
 from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "papers.md"
 
 
-def documented() -> dict[str, list[int]]:
-    """Claims by verdict of each paper, as the docs have them."""
+def read_documented_counts() -> dict[str, list[int]]:
+    """Return each paper's claim counts by verdict, as listed in the docs."""
     rows = re.findall(r"^\| ([A-Z]+\d\d) \| ([\d |]+) \|", PAGE.read_text("utf-8"), re.MULTILINE)
     return {key: [int(count) for count in counts.split(" | ")] for key, counts in rows}
 
@@ -45,7 +45,7 @@ def documented() -> dict[str, list[int]]:
         (0.60, "our own loads", Verdict.SHAPE),
     ],
 )
-def test_a_share_is_reproduced_within_its_tolerance_unless_we_chose_what_decides_it(
+def test_a_share_is_reproduced_within_its_tolerance_unless_our_assumption_decides_it(
     ours: float, chosen: str, verdict: Verdict
 ) -> None:
     claim = share("4", "pay", 0.6, lambda _: ours, 0.05, shape=lambda it: it > 0, chosen=chosen)
@@ -53,25 +53,25 @@ def test_a_share_is_reproduced_within_its_tolerance_unless_we_chose_what_decides
 
 
 def test_a_study_s_own_claim_is_reproduced_where_it_says_the_same() -> None:
-    found = Study("one", "", "", [], {}, [Claim("a", "17", "17", "none"), Claim("b", "1", "2", "")])
-    assert played("one", "a")({"one": found}) == Finding("17", "none", Verdict.REPRODUCED)
-    assert played("one", "b")({"one": found}).verdict == Verdict.NOT
-    assert played("one", "b", lambda _: True, Verdict.SHAPE)({"one": found}).ours == "2"
-    assert shown(lambda _: "3", lambda _: False, otherwise="less")({}).gap == "less"
+    study = Study("one", "", "", [], {}, [Claim("a", "17", "17", "none"), Claim("b", "1", "2", "")])
+    assert from_claim("one", "a")({"one": study}) == Finding("17", "none", Verdict.REPRODUCED)
+    assert from_claim("one", "b")({"one": study}).verdict == Verdict.NOT
+    assert from_claim("one", "b", lambda _: True, Verdict.SHAPE)({"one": study}).ours == "2"
+    assert from_numbers(lambda _: "3", lambda _: False, otherwise="less")({}).gap == "less"
 
 
-def test_what_has_no_number_has_a_reason() -> None:
+def test_a_claim_without_a_result_states_the_reason() -> None:
     assert unknown("not printed")({}) == Finding("none", "not printed", Verdict.UNKNOWN)
-    assert untried("no time")({}) == Finding("none", "no time", Verdict.UNTRIED)
+    assert not_simulated("no time")({}) == Finding("none", "no time", Verdict.UNTRIED)
 
 
 def test_every_paper_is_documented_with_all_its_claims() -> None:
     assert {paper.key: len(paper.claims) for paper in PAPERS} == {
-        key: sum(counts) for key, counts in documented().items()
+        key: sum(counts) for key, counts in read_documented_counts().items()
     }
 
 
-def test_the_command_has_no_draws_of_its_own() -> None:
+def test_the_command_rejects_the_seeds_option() -> None:
     assert call("study", "papers", "--seeds", 3).code == 2
 
 
@@ -79,7 +79,7 @@ def test_the_command_has_no_draws_of_its_own() -> None:
 def test_all_claims_are_answered_as_documented(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With fewer draws than the command, which changes numbers and no verdict."""
+    """Uses fewer samples than the command, which changes the numbers but none of the verdicts."""
     monkeypatch.setattr(consensus, "SWEEP_MS", (1,))
     monkeypatch.setattr(consensus, "WANTED", (1.0,))
     monkeypatch.setattr(chains, "COMMUNITIES", (1, 16))
@@ -89,16 +89,18 @@ def test_all_claims_are_answered_as_documented(
         "delegates": lambda: delegates(seeds=20),
         "microgrids": lambda: microgrids(seeds=3),
     }
-    study = study_of({name: (fewer.get(name) or play)() for name, play in STUDIES.items()})
-    judged: dict[str, list[Judged]] = {key: [] for key in documented()}
+    study = study_of({name: (fewer.get(name) or run)() for name, run in STUDIES.items()})
+    by_paper: dict[str, list[EvaluatedClaim]] = {key: [] for key in read_documented_counts()}
     for claim in study.numbers["claims"]:
-        judged[claim.paper].append(claim)
+        by_paper[claim.paper].append(claim)
         assert claim.ours
         assert claim.gap
-    found = {key: Counter(claim.verdict for claim in claims) for key, claims in judged.items()}
+    counts_by_paper = {
+        key: Counter(claim.verdict for claim in claims) for key, claims in by_paper.items()
+    }
     assert {
-        key: [counts[each] for each in Verdict] for key, counts in found.items()
-    } == documented()
+        key: [counts[verdict] for verdict in Verdict] for key, counts in counts_by_paper.items()
+    } == read_documented_counts()
     study.write(tmp_path)
     assert {path.parent.name for path in tmp_path.glob("*/index.html")} == set(study.pages)
     assert all(len(line) <= 80 for table in study.tables for line in table.text.splitlines())

@@ -1,4 +1,4 @@
-"""Why there are several chains, and what speaks for collecting parameters by UDP."""
+"""The arguments of [SUN23] for several chains and for collecting parameters over UDP."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from gridpact.lab.studies.chains.study import (
     GROUP,
     ORDERS,
     SEED,
-    play,
+    simulate_slot,
     study_of,
 )
 from gridpact.lab.studies.chains.study import (
@@ -24,12 +24,12 @@ READINGS = 12
 _, pbft_messages = PROTOCOLS["PBFT"]
 
 
-def test_a_community_sends_as_much_however_many_others_there_are(
+def test_traffic_of_a_community_is_independent_of_the_number_of_communities(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Source: [SUN23], 3.1: "the computing pressure of some nodes" without slave chains."""
     monkeypatch.setattr(chains, "OWN_RUNS", 1)
-    few, many = play(1), play(5)
+    few, many = simulate_slot(1), simulate_slot(5)
     assert few.own.messages == many.own.messages == pbft_messages(4)
     assert few.own.sent_kb == many.own.sent_kb
     assert many.master.messages == pbft_messages(4)
@@ -37,9 +37,13 @@ def test_a_community_sends_as_much_however_many_others_there_are(
     assert left == 0
     assert blocks >= 5 * ORDERS * 400 // BLOCK_BYTES
     lossy = Network(0.3, one_way_s=0.01, repeat_s=0.2)
-    ways = [collect(way, each, 5) for each in (Network(0.0), lossy) for way in (UDP, ANSWERED, TLS)]
+    collected = [
+        collect(transport, network, 5)
+        for network in (Network(0.0), lossy)
+        for transport in (UDP, ANSWERED, TLS)
+    ]
     costs = [measure(protocol, GROUP, SEED) for protocol in COMPARED]
-    study = study_of([few, many], ways, costs)
+    study = study_of([few, many], collected, costs)
     assert len(study.claims) == 6
     assert all(len(row) == len(table.head) for table in study.tables for row in table.rows)
     assert "Orders per second" in study.html
@@ -57,13 +61,13 @@ def test_udp_is_shorter_than_tls_while_nothing_is_lost() -> None:
     datagram, tls = (collect(way, Network(0.0), READINGS) for way in (UDP, TLS))
     assert (datagram.packets, datagram.missing, tls.missing) == (1, 0, 0)
     assert tls.sent_bytes > 4 * datagram.sent_bytes
-    # One way against five: two to connect, three until the reading is there.
+    # UDP takes one one-way delay. TLS takes five: two to connect and three to deliver the reading.
     assert datagram.median_ms >= 10
     assert tls.median_ms >= 50
 
 
 @pytest.mark.parametrize(("way", "arrives"), [(UDP, False), (ANSWERED, True), (TLS, True)])
-def test_only_single_datagrams_leave_readings_out(way: str, arrives: bool) -> None:
-    found = collect(way, Network(0.3), READINGS)
-    assert (found.missing == 0) is arrives
-    assert collect(way, Network(0.3), READINGS).missing == found.missing
+def test_only_unacknowledged_datagrams_lose_readings(way: str, arrives: bool) -> None:
+    result = collect(way, Network(0.3), READINGS)
+    assert (result.missing == 0) is arrives
+    assert collect(way, Network(0.3), READINGS).missing == result.missing

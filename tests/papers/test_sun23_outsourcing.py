@@ -1,9 +1,10 @@
-"""[SUN23], sections 4.1-4.3: masked outsourcing, and which lies its double check sees.
+"""[SUN23], sections 4.1-4.3: masked outsourcing, and the attacks that its double check detects.
 
-The paper's text names no lies. Those below are of the kinds it means ("negatively treat computing
-tasks in order to reduce costs"), on two published networks, whose flows pandapower solved:
-`write_flows.py`. For each the verdict of the double check, of the residual check and of
-conservation is expected. The paper's numbers are in tables that are not reproduced in its text.
+The paper's text names no attacks. Those below fit its threat model ("negatively treat computing
+tasks in order to reduce costs"). They run on two published networks whose flows `write_flows.py`
+solved with pandapower. Each test states the expected results of the double check, the residual
+check and the conservation check. The paper's numbers are in tables that its text does not
+reproduce.
 """
 
 from __future__ import annotations
@@ -35,16 +36,16 @@ from gridpact.energy.carbon.masking.masks import Mask, MaskedProblem, uniform
 from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
 from gridpact.lab.studies.tracing.attacks import (
+    CheckResults,
     Lie,
-    Passed,
     bits,
     check_both,
     exchanged_shares,
-    given_back,
     honest,
     one_entry,
     single_precision,
     tenth_more,
+    unmask_answer,
     without_offset,
     zeros,
 )
@@ -62,10 +63,10 @@ def case(name: str) -> Problem:
     return problem_of(read_solved_flow(FLOWS / f"{name}.json").flow)
 
 
-HONEST = Passed(double=True, residual=True, conserved=True)
-CAUGHT = Passed(double=False, residual=False, conserved=False)
-MISSED_BY_DOUBLE = Passed(double=True, residual=False, conserved=False)
-MISSED_BY_BOTH = Passed(double=True, residual=False, conserved=True)
+HONEST = CheckResults(double=True, residual=True, conserved=True)
+CAUGHT = CheckResults(double=False, residual=False, conserved=False)
+MISSED_BY_DOUBLE = CheckResults(double=True, residual=False, conserved=False)
+MISSED_BY_BOTH = CheckResults(double=True, residual=False, conserved=True)
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -82,61 +83,61 @@ MISSED_BY_BOTH = Passed(double=True, residual=False, conserved=True)
     ],
 )
 def test_lies_without_collusion(
-    name: str, family: Callable[..., Mask], first: Lie, second: Lie, expected: Passed
+    name: str, family: Callable[..., Mask], first: Lie, second: Lie, expected: CheckResults
 ) -> None:
-    """With an offset every lie told alone, even the same one by both, is seen by all checks."""
+    """With an offset, all checks detect every independent attack, even if both use the same."""
     problem = case(name)
-    one = given_back(problem, family(problem, bits(1)), first)
-    other = given_back(problem, family(problem, bits(2)), second)
-    assert check_both(problem, one, other) == expected
+    first_answer = unmask_answer(problem, family(problem, bits(1)), first)
+    second_answer = unmask_answer(problem, family(problem, bits(2)), second)
+    assert check_both(problem, first_answer, second_answer) == expected
     if first is second is honest:
-        assert difference(one, other) < 1e-2 * SAME
-        assert residual(problem, one, bits(3)) < 0.1 * RESIDUAL_MAX
-        assert difference(one, solve_clear(problem)) < 1e-2 * SAME
+        assert difference(first_answer, second_answer) < 1e-2 * SAME
+        assert residual(problem, first_answer, bits(3)) < 0.1 * RESIDUAL_MAX
+        assert difference(first_answer, solve_clear(problem)) < 1e-2 * SAME
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_single_precision_solvers_are_seen(name: str) -> None:
-    """Not only rounded results: the arithmetic itself in 32 bits."""
+def test_single_precision_solvers_are_detected(name: str) -> None:
+    """The providers compute in 32 bits, instead of only rounding their results."""
     problem = case(name)
-    found = []
+    answers = []
     for seed in (1, 2):
         mask = dense_mask(problem, bits(seed))
         task = mask_problem(problem, mask)
         matrix, right = task.matrix.toarray().astype(np.float32), task.right.astype(np.float32)
         solved = np.linalg.solve(matrix, right).astype(np.float64)
-        found.append(unmask_solution(solved, mask))
-    assert check_both(problem, *found) == CAUGHT
-    assert difference(*found) > 5 * SAME
+        answers.append(unmask_solution(solved, mask))
+    assert check_both(problem, *answers) == CAUGHT
+    assert difference(*answers) > 5 * SAME
 
 
 @pytest.mark.parametrize("name", CASES)
 @pytest.mark.parametrize("lie", [tenth_more, zeros])
 def test_without_an_offset_lazy_providers_agree(name: str, lie: Lie) -> None:
-    """The "random vector" of section 4.1.2 is needed: masks are linear, and so are these lies.
+    """The "random vector" of section 4.1.2 is needed, because masks and these attacks are linear.
 
-    Two providers who never speak to each other give the same wrong answer, and the double check
-    takes it. Our masks refuse to be without an offset.
+    Two providers that never communicate give the same wrong answer, and the double check accepts
+    it. Our masks therefore require an offset.
     """
     problem = case(name)
-    found = [without_offset(problem, seed, lie) for seed in (1, 2)]
-    assert check_both(problem, *found) == MISSED_BY_DOUBLE
+    answers = [without_offset(problem, seed, lie) for seed in (1, 2)]
+    assert check_both(problem, *answers) == MISSED_BY_DOUBLE
 
 
 def rank_one(problem: Problem, mask: Mask, seed: int) -> Mask:
-    """The same with an offset u v^T."""
+    """Return the mask with its offset replaced by one of rank one, u v^T."""
     nodes, sources = problem.right.shape
-    chance = bits(seed)
-    u, v = 2.0 * uniform(nodes, chance) - 1.0, 2.0 * uniform(sources, chance) - 1.0
+    random_bytes = bits(seed)
+    u, v = 2.0 * uniform(nodes, random_bytes) - 1.0, 2.0 * uniform(sources, random_bytes) - 1.0
     offset = np.abs(mask.offset).max() * np.outer(u, v)
     return Mask(mask.left, mask.right, mask.scale, offset)
 
 
-def stripped(task: MaskedProblem) -> np.ndarray:
-    """B' without an offset of rank one, found from B' alone.
+def remove_offset(task: MaskedProblem) -> np.ndarray:
+    """Remove a rank-one offset from B', using only B' itself.
 
-    Where L is sparse, most entries of each column of B' are of the offset only, so that columns are
-    in one ratio almost everywhere: the median.
+    If L is sparse, most entries of each column of B' hold only the offset. The ratio of two columns
+    is then the same almost everywhere, and the median recovers it.
     """
     right = task.right
     full = int(np.argmax(np.abs(right).sum(axis=0)))
@@ -149,29 +150,29 @@ def stripped(task: MaskedProblem) -> np.ndarray:
 
 @pytest.mark.parametrize("family", [diagonal_mask, sparse_mask])
 def test_an_offset_of_rank_one_can_be_taken_off(family: Callable[..., Mask]) -> None:
-    """Why ours has full rank: lazy providers who take u v^T off are as without an offset."""
+    """Our offset has full rank because lazy providers can remove an offset u v^T."""
     problem = case("case118")
-    found = []
+    answers = []
     for seed in (1, 2):
         mask = rank_one(problem, family(problem, bits(seed)), seed + 10)
         task = mask_problem(problem, mask)
-        own = stripped(task)
-        # What is left over names the places of the sources: it is L B D to the last digits.
-        assert difference(own, np.asarray(mask.left @ (problem.right * mask.scale))) < 1e-9
+        recovered = remove_offset(task)
+        # The remainder reveals the positions of the sources: it equals L B D up to rounding.
+        assert difference(recovered, np.asarray(mask.left @ (problem.right * mask.scale))) < 1e-9
         solved = solve_masked(task)
-        wrong = solved + 0.1 * solve_masked(MaskedProblem(task.matrix, own))
-        found.append(unmask_solution(wrong, mask))
-    assert check_both(problem, *found) == MISSED_BY_DOUBLE
+        wrong = solved + 0.1 * solve_masked(MaskedProblem(task.matrix, recovered))
+        answers.append(unmask_solution(wrong, mask))
+    assert check_both(problem, *answers) == MISSED_BY_DOUBLE
     mask = family(problem, bits(1))
-    own = stripped(mask_problem(problem, mask))
-    assert difference(own, np.asarray(mask.left @ (problem.right * mask.scale))) > 0.5
+    recovered = remove_offset(mask_problem(problem, mask))
+    assert difference(recovered, np.asarray(mask.left @ (problem.right * mask.scale))) > 0.5
 
 
 @pytest.mark.parametrize("name", CASES)
 def test_colluders_who_exchange_shares(name: str) -> None:
-    """Two providers who know the masks move power between two sources at two nodes.
+    """Two providers that know the masks swap power between two sources at two buses.
 
-    Rows and columns still add up. Only the equations themselves tell; the double check never can.
+    Row and column sums still hold. Only the residual check detects this; the double check cannot.
     """
     problem = case(name)
     wrong = exchanged_shares(problem)
@@ -180,7 +181,7 @@ def test_colluders_who_exchange_shares(name: str) -> None:
 
 
 def test_diagonal_masks_show_the_degrees_of_all_nodes() -> None:
-    """What section 4 of the paper does not say: the graph stays what it is, up to labels."""
+    """Section 4 of the paper does not mention that the graph is preserved up to relabelling."""
     problem = case("case118")
     plain = problem.matrix.toarray() != 0.0
 
@@ -201,7 +202,7 @@ def test_carbon_of_four_nodes_through_masks(family: Callable[..., Mask]) -> None
     """
     flow, curves = four_nodes()
     problem = problem_of(flow)
-    x = given_back(problem, family(problem, bits(5)), honest)
+    x = unmask_answer(problem, family(problem, bits(5)), honest)
     masked, mask = mask_curves(curves, flow.p_source_mw[0], bits(6))
     coal, carbon = unmask_curves(*price_masked(masked), mask)
     assert coal == pytest.approx([0.293370, 0.289088], abs=0.6e-6)
@@ -215,17 +216,17 @@ def test_carbon_of_four_nodes_through_masks(family: Callable[..., Mask]) -> None
 
 @pytest.mark.parametrize(("name", "loops"), [("case33bw", 0), ("case118", 186 - 118 + 1)])
 def test_diagonal_masks_show_a_number_for_each_loop(name: str, loops: int) -> None:
-    """Who knows the topology, which is often public, reads so many numbers of A_u exactly.
+    """A provider that knows the topology, which is often public, learns exact invariants of A_u.
 
-    Scales of rows and columns are a_i + b_j in the logarithm of each entry. What no such scales
-    explain stays: as many numbers as the network has independent loops, none in a radial one.
+    Row and column scales add a_i + b_j to the logarithm of each entry. The part that no such scales
+    explain is preserved: one number per independent loop, and none in a radial network.
     """
     problem = case(name)
     mask = diagonal_mask(problem, bits(8))
     task = mask_problem(problem, mask)
     plain = problem.matrix.tocoo()
     row_label, column_label = mask.left.indices, mask.right.tocsr().indices
-    seen = task.matrix.toarray()[row_label[plain.row], column_label[plain.col]]
+    masked_entries = task.matrix.toarray()[row_label[plain.row], column_label[plain.col]]
     live = np.flatnonzero(plain.data)
     nodes = len(problem.through_mw)
     edges = np.zeros((len(live), 2 * nodes))
@@ -236,6 +237,6 @@ def test_diagonal_masks_show_a_number_for_each_loop(name: str, loops: int) -> No
     around = left[:, rank:]
     assert around.shape[1] == loops
     if loops:
-        told = around.T @ np.log(np.abs(seen[live]))
-        np.testing.assert_allclose(told, around.T @ np.log(np.abs(plain.data[live])), atol=1e-10)
-        assert np.abs(told).max() > 0.1
+        leaked = around.T @ np.log(np.abs(masked_entries[live]))
+        np.testing.assert_allclose(leaked, around.T @ np.log(np.abs(plain.data[live])), atol=1e-10)
+        assert np.abs(leaked).max() > 0.1

@@ -1,4 +1,4 @@
-"""Claims of [WANG24] about the two-stage auction, section 4.1: what sellers and buyers gain.
+"""Claims of [WANG24], section 4.1, about the gains of sellers and buyers in the auction.
 
 The paper publishes one day's averages, +16.7 % for sellers and -7.6 % for buyers, and no data. Both
 follow from three numbers that it does not print: the mean price p, the share of generation that is
@@ -30,7 +30,7 @@ GENERATION_WH = (120_000, 93_000, 140_000, 110_000)
 NOON_LOAD_WH = (100_000, 96_229, 120_000)
 """Three buyers at noon, 316.229 kWh = 0.683 x 463 kWh."""
 EVENING_LOAD_WH = (121_000, 119_771, 126_000)
-"""The same buyers without sun, 366.771 kWh: 683 kWh in all, of which 0.463 at noon."""
+"""Load of the same buyers without sun, 366.771 kWh. The total is 683 kWh, 46.3 % at noon."""
 
 
 def side(price: int, energy_wh: tuple[int, ...]) -> Orders:
@@ -68,7 +68,7 @@ def test_gains_fix_the_ratio_of_generation_to_load() -> None:
 
 @pytest.fixture(params=TieRule)
 def day(request: pytest.FixtureRequest) -> tuple[Matching, Matching]:
-    """Noon and evening of three buyers and four sellers that quote the prices outside."""
+    """Noon and evening of three buyers and four sellers that quote the grid's prices."""
     nobody = side(FEED_IN, ())
     return (
         match(side(RETAIL, NOON_LOAD_WH), side(FEED_IN, GENERATION_WH), request.param),
@@ -124,7 +124,7 @@ def test_volume_is_the_smaller_of_both_heads_and_the_rest_goes_on() -> None:
         zip(trades.offer.tolist(), trades.bid.tolist(), trades.energy_wh.tolist(), strict=True)
     ) == [
         (1, 1, 15),  # the lowest offer, 15 Wh, meets the highest bid, 20 Wh
-        (0, 1, 5),  # what is left of that bid
+        (0, 1, 5),  # the remainder of that bid
         (0, 0, 30),
     ]
     assert result.remaining_offer_wh.tolist() == [5, 0]

@@ -1,6 +1,6 @@
-"""Where the consensus of [WANG24], section 3.3.2, forks, and what does not fork in its place.
+"""Cases in which the consensus of [WANG24], section 3.3.2, forks while stricter ones do not.
 
-Nobody crashes or lies unless a test says so; messages between halves may come late.
+No delegate is faulty unless a test says so, but messages between the halves may be delayed.
 """
 
 from __future__ import annotations
@@ -13,16 +13,16 @@ from tests.unit.consensus.pbft_world import world_of
 from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.paper_protocols import PAPERS
-from gridpact.lab.studies.delegates.partition import go_apart
+from gridpact.lab.studies.delegates.partition import run_partition
 
 PAPER, SDBFT = PAPERS["score-dpos"], PAPERS["sdbft"]
 
 
 def forks(protocol: Any, names: str, side: str) -> bool:
-    """Whether two delegates decide different blocks at one height."""
+    """Return whether two delegates commit different blocks at one height."""
     world, _ = world_of(names, protocol=protocol)
     try:
-        go_apart(world, side)
+        run_partition(world, side)
     except Violation as violation:
         return violation.rule == "state machine agreement"
     return False
@@ -40,7 +40,7 @@ def test_halves_of_four_decide_nothing_where_more_is_needed(protocol: Any) -> No
 
 @pytest.mark.parametrize("protocol", [PAPER, SDBFT], ids=["half", "more than half"])
 def test_one_delegate_that_approves_twice_forks_three(protocol: Any) -> None:
-    """`a` has two faces; of an odd number, half is more than half."""
+    """Delegate `a` equivocates. In a group of odd size, half rounds up to a majority."""
     assert forks(protocol, "abca", "01")
 
 

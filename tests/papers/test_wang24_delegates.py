@@ -1,4 +1,4 @@
-"""Claims of [WANG24], section 4.2, about malicious delegates, and the reading that they hold in."""
+"""Claims of [WANG24], section 4.2, about malicious delegates, and the reading they need."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from gridpact.lab.studies.delegates.reputation import (
     DELEGATES,
     NODES,
     Rules,
-    elected,
+    elect,
     malicious_share,
 )
 from gridpact.lab.studies.delegates.study import (
@@ -23,18 +23,20 @@ from gridpact.lab.studies.delegates.study import (
     PLAIN,
     QUEUE,
     SOON,
-    Played,
-    play,
+    DelegateResults,
+    simulate,
 )
 from gridpact.ledger.rules.delegates import chosen
 
 
 @pytest.fixture(scope="module")
-def study() -> Played:
-    return play(60)
+def study() -> DelegateResults:
+    return simulate(60)
 
 
-def test_the_share_stays_below_half_where_banned_nodes_are_honest_again(study: Played) -> None:
+def test_the_share_stays_below_half_where_banned_nodes_are_honest_again(
+    study: DelegateResults,
+) -> None:
     """Source: "has not exceeded 50% in 24 consensus times"; for bans of up to 12 rounds."""
     assert study.shares[SOON].max() < 0.5
     assert study.worst == sorted(study.worst)
@@ -43,41 +45,41 @@ def test_the_share_stays_below_half_where_banned_nodes_are_honest_again(study: P
         assert np.median(shares, axis=0).max() < 0.3
 
 
-def test_in_plain_dpos_the_share_keeps_growing(study: Played) -> None:
-    """Source: figure 3; but for its start, where both elect nodes that nobody knows."""
+def test_in_plain_dpos_the_share_keeps_growing(study: DelegateResults) -> None:
+    """Source: figure 3, except for its start, where both rules elect nodes without a history."""
     median = study.median(PLAIN)
     assert (np.diff(median) >= 0).all()
     assert median[-1] > 0.9
     assert abs(median[0] - study.median(SOON)[0]) < 0.05
 
 
-def test_nodes_that_turn_for_good_outnumber_the_honest_ones(study: Played) -> None:
-    """No election can help from round 17 on: 150 nodes with 0.9 a round leave fewer than 25."""
+def test_nodes_that_turn_for_good_outnumber_the_honest_ones(study: DelegateResults) -> None:
+    """From round 17 on no election helps: at 10 % a round, about 25 of 150 nodes are honest."""
     assert NODES * 0.9**17 < DELEGATES / 2 + 0.1
     once = np.median([malicious_share(Rules(1), seed) for seed in range(60)], axis=0)
     assert 15 <= np.flatnonzero(once >= 0.5)[0] + 1 <= 18
     assert study.median(LITERAL)[-1] > 0.5
 
 
-def test_bans_of_proposers_alone_come_too_late(study: Played) -> None:
-    """Source: 3.3.2, who loses its slot is banned, and an empty queue brings an election."""
+def test_bans_of_proposers_alone_come_too_late(study: DelegateResults) -> None:
+    """Source: 3.3.2: losing a slot brings a ban, and an empty queue starts an election."""
     assert study.median(QUEUE)[8] > 0.5
 
 
 def test_the_study_elects_as_a_ledger_does() -> None:
-    """Where nobody votes; `voting = "delegates"`."""
+    """Compares with a ledger that has `voting = "delegates"` and on which nobody votes."""
     scores = np.random.default_rng(3).integers(0, 20, 60)
-    names = [f"n{place:03}" for place in range(60)]
+    names = [f"n{index:03}" for index in range(60)]
     ledger = chosen({}, dict(zip(names, scores.tolist(), strict=True)), names, DELEGATES)
-    found = elected(scores.astype(float), np.ones(60, dtype=bool))
-    assert sorted(names[place] for place in found) == ledger
+    winners = elect(scores.astype(float), np.ones(60, dtype=bool))
+    assert sorted(names[index] for index in winners) == ledger
 
 
 def test_the_command_writes_a_page(tmp_path: Path) -> None:
     arguments = ["study", "delegates", "--seeds", "2", "--out", str(tmp_path)]
-    found = CliRunner().invoke(app, arguments)
-    assert found.exit_code == 0, found.output
-    assert "malicious delegates, plain DPoS" in found.output
+    result = CliRunner().invoke(app, arguments)
+    assert result.exit_code == 0, result.output
+    assert "malicious delegates, plain DPoS" in result.output
     content = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert len(content["claims"]) == 5
     assert content["halves_fork"] == {"paper": True, "hardened": False}

@@ -1,4 +1,4 @@
-"""The market as a contract on an Ethereum virtual machine: gridpact's integers, and its guards.
+"""The market as an Ethereum contract: exact agreement with gridpact, and the contract's guards.
 
 Source: [WANG24], 4.1.
 """
@@ -16,28 +16,28 @@ from tests.unit.apps.cli.small_run import call as command
 
 import gridpact
 from gridpact.core.errors import InputError
-from gridpact.lab.studies.auction.year import year
+from gridpact.lab.studies.auction.year import load_year
 from gridpact.lab.studies.ethereum import study
-from gridpact.lab.studies.ethereum.books import Trade, cleared_apart, random_book
+from gridpact.lab.studies.ethereum.books import Trade, clear_on_evm, random_book
 from gridpact.lab.studies.ethereum.day import (
     FROM_S,
     HOUR_S,
     MEMBERS,
     RULES,
-    billed,
-    billed_apart,
+    bill_day,
+    bill_on_evm,
     careless_day,
     honest_day,
 )
 from gridpact.lab.studies.ethereum.evm_client import (
     DEPOSIT_NANO,
     Call,
-    Game,
+    CallSequence,
+    Executor,
     Order,
-    Play,
     machine,
-    opening,
-    placing,
+    order_call,
+    setup_calls,
 )
 
 pytestmark = [pytest.mark.service, pytest.mark.studies]
@@ -50,10 +50,10 @@ MONTH_S = 30 * 86_400
 
 
 @pytest.fixture(scope="module")
-def play() -> Iterator[Play]:
+def play() -> Iterator[Executor]:
     try:
-        with machine() as found:
-            yield found
+        with machine() as executor:
+            yield executor
     except InputError as missing:
         if os.environ.get("GRIDPACT_REQUIRE_SERVICES"):
             raise
@@ -80,21 +80,21 @@ def in_gridpact(book: list[Order]) -> list[Trade]:
 
 
 @pytest.mark.parametrize(("node", "count"), [(True, 200), (False, 10)])
-def test_random_books_clear_alike(play: Play, node: bool, count: int) -> None:
+def test_random_books_clear_alike(play: Executor, node: bool, count: int) -> None:
     chance = Random(7)
     books = [random_book(chance) for _ in range(count)]
-    assert cleared_apart(play, books, node=node) == [in_gridpact(book) for book in books]
+    assert clear_on_evm(play, books, node=node) == [in_gridpact(book) for book in books]
 
 
-def test_a_day_has_the_same_bills_though_meters_miss_orders(play: Play) -> None:
-    hours = careless_day(honest_day(year(), SUNNY), Random(7))
-    found, refusals = billed_apart(play, hours, node=True)
-    assert found == billed(hours)
+def test_a_day_has_the_same_bills_though_meters_miss_orders(play: Executor) -> None:
+    hours = careless_day(honest_day(load_year(), SUNNY), Random(7))
+    totals, refusals = bill_on_evm(play, hours, node=True)
+    assert totals == bill_day(hours)
     assert not refusals
 
 
-def test_refusals_say_why_and_change_nothing(play: Play) -> None:
-    """Each call before a gate, after it, and after settlement; then all balances are the same."""
+def test_reverts_give_a_reason_and_change_nothing(play: Executor) -> None:
+    """Invalid calls before the gate, after it and after settlement leave the balances intact."""
     low, high = (True, 1, 2, 1), (False, 1, 1, 2)
     stages = [
         [
@@ -103,17 +103,17 @@ def test_refusals_say_why_and_change_nothing(play: Play) -> None:
             (Call("deposit", sender=9, nano=1), "ask the operator to register you"),
             (Call("withdraw", [DEPOSIT_NANO + 1], sender=3), "more than you have free"),
             (Call("withdraw", [DEPOSIT_NANO], sender=1), "more than you have free"),
-            (placing(0, [(SLOT, SELL)]), "the operator does not trade"),
-            (placing(3, [(SLOT + 1, SELL)]), "no slot begins then"),
-            (placing(3, [(SLOT, (True, 2_000_000, 1, 1))]), "more than a connection carries"),
-            (placing(3, [(SLOT, (True, 1, 2**31, 2**31))]), "a price is above 2^31-1"),
-            (placing(3, [(SLOT, low)]), "the limit is below the bid"),
-            (placing(3, [(SLOT, high)]), "the limit is above the offer"),
-            (placing(3, [(SLOT, (True, 10**6, 2**31 - 1, 2**31 - 1))]), "deposit more"),
+            (order_call(0, [(SLOT, SELL)]), "the operator does not trade"),
+            (order_call(3, [(SLOT + 1, SELL)]), "no slot begins then"),
+            (order_call(3, [(SLOT, (True, 2_000_000, 1, 1))]), "more than a connection carries"),
+            (order_call(3, [(SLOT, (True, 1, 2**31, 2**31))]), "a price is above 2^31-1"),
+            (order_call(3, [(SLOT, low)]), "the limit is below the bid"),
+            (order_call(3, [(SLOT, high)]), "the limit is above the offer"),
+            (order_call(3, [(SLOT, (True, 10**6, 2**31 - 1, 2**31 - 1))]), "deposit more"),
             (Call("clear", [SLOT]), "the gate is open"),
         ],
         [
-            (placing(3, [(SLOT, SELL)]), "the gate is closed"),
+            (order_call(3, [(SLOT, SELL)]), "the gate is closed"),
             (Call("settle", [SLOT, [0, 0, 0]]), "the slot is not over"),
             (Call("clear", [SLOT], sender=3), None),
             (Call("clear", [SLOT], sender=3), "cleared already"),
@@ -127,14 +127,14 @@ def test_refusals_say_why_and_change_nothing(play: Play) -> None:
             (Call("settle", [SLOT, [1_000, -1_000, 0]]), "not cleared yet, or settled already"),
         ],
     ]
-    calls = [*opening(3), placing(1, [(SLOT, SELL)]), placing(2, [(SLOT, BUY)])]
+    calls = [*setup_calls(3), order_call(1, [(SLOT, SELL)]), order_call(2, [(SLOT, BUY)])]
     expected: list[str | None] = [None] * len(calls)
     for stage, at_s in zip(stages, (SLOT - 60, SLOT, SLOT + HOUR_S), strict=True):
         first = Call("clear", [SLOT + 9 * HOUR_S], at_s=at_s)
         calls += [first, *(made for made, _ in stage)]
         expected += ["the gate is open", *(reason for _, reason in stage)]
     calls += [Call("balances", [member]) for member in range(4)]
-    answers = play(Game(RULES, calls, FROM_S, node=False)).answers
+    answers = play(CallSequence(RULES, calls, FROM_S, node=False)).answers
     assert [answer.refusal for answer in answers[:-4]] == expected
     # 1,000 Wh at 0.5500005, which is a whole number of nano.
     traded = 550_000_500
@@ -142,37 +142,39 @@ def test_refusals_say_why_and_change_nothing(play: Play) -> None:
     assert balances == [0, traded, -traded, 0]
 
 
-def test_everybody_can_withdraw_what_is_theirs_and_no_more(play: Play) -> None:
-    """A member that owes, a silent operator, and an empty contract in the end."""
+def test_each_account_can_withdraw_exactly_its_balance(play: Executor) -> None:
+    """Covers a member in debt and an absent operator, and ends with an empty contract."""
     owing, later = 4, SLOT + HOUR_S
-    calls = opening(3)
+    calls = setup_calls(3)
     calls += [
         Call("register", [owing]),
-        placing(1, [(SLOT, SELL), (later, SELL)]),
-        placing(2, [(SLOT, BUY), (later, BUY)]),
+        order_call(1, [(SLOT, SELL), (later, SELL)]),
+        order_call(2, [(SLOT, BUY), (later, BUY)]),
         Call("clear", [SLOT], at_s=SLOT),
         Call("settle", [SLOT, [900, -1_100, 0, -500]], at_s=later),
         Call("clear", [later]),
         Call("release", [later], sender=2, at_s=later + HOUR_S + MONTH_S),
     ]
     balances = [Call("balances", [member]) for member in range(5)]
-    found = play(Game(RULES, [*calls, *balances], FROM_S, node=False))
-    assert not found.refusals
-    operator, *members = (answer.value for answer in found.answers[-5:])
+    results = play(CallSequence(RULES, [*calls, *balances], FROM_S, node=False))
+    assert not results.refusals
+    operator, *members = (answer.value for answer in results.answers[-5:])
     debt = 500 * 670_000
     assert members[-1] == -debt
     assert operator + sum(members) == 4 * DEPOSIT_NANO
-    asked = {0: operator - debt, 1: members[0], 2: members[1], 3: members[2]}
+    claims = {0: operator - debt, 1: members[0], 2: members[1], 3: members[2]}
     for more in (0, 1):
-        withdrawn = [Call("withdraw", [nano + more], sender=one) for one, nano in asked.items()]
-        ends = play(Game(RULES, [*calls, *withdrawn], FROM_S, node=False)).refusals
+        withdrawn = [
+            Call("withdraw", [nano + more], sender=account) for account, nano in claims.items()
+        ]
+        ends = play(CallSequence(RULES, [*calls, *withdrawn], FROM_S, node=False)).refusals
         assert ends == ["more than you have free"] * 4 * more
     paid = [Call("deposit", sender=owing, nano=debt), Call("withdraw", [operator])]
-    assert not play(Game(RULES, [*calls, *paid], FROM_S, node=False)).refusals
+    assert not play(CallSequence(RULES, [*calls, *paid], FROM_S, node=False)).refusals
 
 
 def test_the_study_compares_and_counts(
-    play: Play, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    play: Executor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(study, "machine", lambda: nullcontext(play))
     monkeypatch.setattr(study, "BOOKS", 20)
@@ -181,21 +183,21 @@ def test_the_study_compares_and_counts(
     monkeypatch.setattr(study, "measure_ledger", lambda: study.LedgerDay(10.0, 0.5))
     done = command("study", "ethereum", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
-    assert {one["different"] for one in done.json["compared"]} == {0}
-    assert {one["results"] for one in done.json["compared"]} == {20, 2, MEMBERS + 1}
+    assert {comparison["different"] for comparison in done.json["compared"]} == {0}
+    assert {comparison["results"] for comparison in done.json["compared"]} == {20, 2, MEMBERS + 1}
     small, large = done.json["gas"]
     assert all(small[step] < large[step] for step in ("clearing", "settlement"))
     assert (tmp_path / "out" / "index.html").exists()
 
 
-def test_a_full_market_clears_in_one_transaction(play: Play) -> None:
-    """Offers that come in the worst order for sorting; a node refuses more than 2^24 gas."""
+def test_a_full_market_clears_in_one_transaction(play: Executor) -> None:
+    """Offers arrive in the worst order for sorting; a node rejects more than 2^24 gas."""
     homes = 127
     book = [(False, 977 + 7 * home, 600_000 - home, 450_000) for home in range(1, homes)]
     book.append((True, 50_000, 670_000, 670_000))
-    calls = opening(homes)
-    calls += [placing(home, [(SLOT, order)]) for home, order in enumerate(book, 1)]
+    calls = setup_calls(homes)
+    calls += [order_call(home, [(SLOT, order)]) for home, order in enumerate(book, 1)]
     calls.append(Call("clear", [SLOT], at_s=SLOT))
-    played = play(Game(RULES, calls, FROM_S))
-    assert not played.refusals
-    assert played.answers[-1].gas < 2**23
+    results = play(CallSequence(RULES, calls, FROM_S))
+    assert not results.refusals
+    assert results.answers[-1].gas < 2**23

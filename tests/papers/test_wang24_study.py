@@ -10,7 +10,7 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.auction import study
 from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, SELLERS, Days, clear_days
-from gridpact.lab.studies.auction.year import year as whole_year
+from gridpact.lab.studies.auction.year import load_year as whole_year
 
 EVERY = 30
 
@@ -22,15 +22,15 @@ def days() -> Days:
 
 
 def test_gains_are_price_difference_times_traded_part(days: Days) -> None:
-    """All quote the grid's prices, so what both sides have in an hour meets in the middle."""
+    """All quote the grid's prices, so each hour's matched energy trades at the midpoint."""
     cleared = clear_days(days)
     load, sun = days.load_wh.sum(axis=0), days.sun_wh.sum(axis=0)
     traded = np.minimum(load, sun).sum(axis=1)
-    room = (RETAIL - FEED_IN) / 2
+    half_spread = (RETAIL - FEED_IN) / 2
     sunny = sun.sum(axis=1) > 0
-    sellers = room * traded[sunny] / (FEED_IN * sun.sum(axis=1)[sunny])
+    sellers = half_spread * traded[sunny] / (FEED_IN * sun.sum(axis=1)[sunny])
     assert cleared.seller_gain[sunny] == pytest.approx(sellers)
-    assert cleared.buyer_gain == pytest.approx(room * traded / (RETAIL * load.sum(axis=1)))
+    assert cleared.buyer_gain == pytest.approx(half_spread * traded / (RETAIL * load.sum(axis=1)))
 
 
 def test_published_gains_lie_within_the_range_of_days(days: Days) -> None:
@@ -43,7 +43,7 @@ def test_published_gains_lie_within_the_range_of_days(days: Days) -> None:
     assert less == pytest.approx(0.076, abs=0.03)
 
 
-def test_who_asks_for_more_than_honest_sellers_is_served_after_them(days: Days) -> None:
+def test_a_seller_with_a_markup_is_matched_after_truthful_sellers(days: Days) -> None:
     def shading(_: int) -> np.ndarray:
         parts = np.zeros(len(BUYERS) + len(SELLERS))
         parts[len(BUYERS)] = 0.1
@@ -54,11 +54,11 @@ def test_who_asks_for_more_than_honest_sellers_is_served_after_them(days: Days) 
     assert shaded[1:].sum() > honest[1:].sum()
 
 
-def test_the_study_writes_theirs_beside_ours(
+def test_the_study_reports_published_and_own_results(
     days: Days, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(study, "year", lambda: days)
-    monkeypatch.setattr(study, "EVERY", 1)
+    monkeypatch.setattr(study, "load_year", lambda: days)
+    monkeypatch.setattr(study, "DAY_STRIDE", 1)
     done = call("study", "auction", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     assert done.json["claims"][0]["theirs"] == "16.7\u00a0%"

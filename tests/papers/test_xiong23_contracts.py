@@ -1,6 +1,7 @@
-"""Claims of [XIONG23], section 5.1, about contracts, penalties and who gets them.
+"""Claims of [XIONG23], section 5.1, about contracts, penalties and their distribution.
 
-The paper gives no volumes or prices; tests hold what its text says, on a short season.
+The paper gives no volumes or prices, so the tests check its qualitative statements on a short
+season.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from gridpact.core.model import LineKind
 from gridpact.lab.studies.consensus.market import DEFAULTERS, NAMES
 from gridpact.lab.studies.contracts import study
 from gridpact.lab.studies.contracts.incentives import OUR_RULES, WASHERS, joint_default, mean_score
-from gridpact.lab.studies.contracts.season import Season, agree, play_season
+from gridpact.lab.studies.contracts.season import Season, agree, simulate_season
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
 
 ROUNDS = 8
@@ -25,7 +26,7 @@ ROUNDS = 8
 
 @cache
 def season() -> Season:
-    return play_season(OUR_RULES, rounds=ROUNDS)
+    return simulate_season(OUR_RULES, rounds=ROUNDS)
 
 
 def test_only_those_who_default_pay_penalties() -> None:
@@ -44,9 +45,9 @@ def test_fines_go_to_the_others_in_full() -> None:
     assert sum(settled.sum_nano(name, LineKind.FINE_SHARE) for name in NAMES) == -fines
 
 
-def test_credit_of_who_keeps_contracts_grows_ever_slower_and_that_of_17_falls() -> None:
+def test_credit_grows_ever_slower_with_compliance_and_falls_after_a_default() -> None:
     """Source: 5.3.1, figure 7."""
-    credit = [each["p01"] for each in season().credit]
+    credit = [day["p01"] for day in season().credit]
     steps = [after - before for before, after in zip([0, *credit], credit, strict=False)]
     assert steps[0] > steps[3] > steps[7] > 0
     default, kept = season().credit[-1]["p17"], season().credit[-2]["p17"]
@@ -60,24 +61,26 @@ def test_a_joint_default_is_free_by_the_paper_without_credit_and_not_by_our_rule
     assert joint_default(PAPER_RULES, 50) == 100
 
 
-def test_who_trades_with_itself_lowers_others_only_where_pairs_count_in_full() -> None:
+def test_wash_trading_lowers_other_scores_only_without_a_cap() -> None:
     """A member sells itself as much as all others trade. Ours."""
     capped = msgspec.structs.replace(DEFAULT_RULES, scored_pair_wh=500_000)
 
     def others_lose(rules: BilateralRules) -> float:
         washed = agree(*WASHERS, 10_000_000, 550_000)
-        alone = play_season(rules, rounds=ROUNDS).settled
-        beside = play_season(rules, lambda agreed: [*agreed, washed], rounds=ROUNDS).settled
+        alone = simulate_season(rules, rounds=ROUNDS).settled
+        beside = simulate_season(rules, lambda agreed: [*agreed, washed], rounds=ROUNDS).settled
         return mean_score(alone) - mean_score(beside)
 
     assert others_lose(capped) < 1
     assert others_lose(OUR_RULES) > 10
 
 
-def test_the_study_writes_theirs_beside_ours(
+def test_the_study_reports_published_and_own_results(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(study, "play_season", lambda rules: play_season(rules, rounds=ROUNDS))
+    monkeypatch.setattr(
+        study, "simulate_season", lambda rules: simulate_season(rules, rounds=ROUNDS)
+    )
     monkeypatch.setattr(study, "cheats", list)
     done = call("study", "contracts", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err

@@ -1,8 +1,8 @@
-"""The lies that harm weighted Raft in `test_xiong23_study.py`, told to PBFT by the same members.
+"""The attacks on weighted Raft in `test_xiong23_study.py`, run against PBFT.
 
-[XIONG23], section 6, leaves malicious members to later work. PBFT never decides two payments at one
-height. It still stops when a member with a third of the weight is silent, and its proofs do not say
-who voted first.
+[XIONG23], section 6, leaves malicious members to later work. PBFT never commits two payments at one
+height. It still halts when a member with a third of the weight is silent, and its certificates do
+not show the order of the votes.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.quorum import majority
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.studies.byzantine.attacks import (
+    attack_pbft,
     favouring_leader,
     leave_view,
-    lies_to_pbft,
     repeating_voter,
     signers_of,
 )
@@ -29,9 +29,9 @@ from gridpact.lab.studies.consensus.attacks import (
     FORKED,
     REQUESTS,
     TWO_SIDES,
+    attack_raft,
     decides_without,
     forgetful_voter,
-    lies_to_raft,
     restless_voter,
     silent_leader,
     two_sides,
@@ -43,15 +43,17 @@ LEADING = next(iter(TWO_SIDES.values()))
 
 
 @pytest.mark.parametrize(("weights", "liar", "left"), TWO_SIDES.values())
-def test_a_liar_on_two_sides_forks_nothing(weights: dict[str, int], liar: str, left: str) -> None:
-    """At most one side decides, and soon after they meet all have both payments in one order."""
+def test_equivocation_across_a_partition_causes_no_fork(
+    weights: dict[str, int], liar: str, left: str
+) -> None:
+    """At most one side commits, and soon after healing all have both payments in one order."""
     decided, after_s = two_sides(PBFT, weights, liar, left)
     assert decided <= 1
     assert after_s < 10
 
 
 def with_majorities(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let more than half of the weight decide, as in Raft."""
+    """Replace PBFT's quorum by a simple weighted majority, as in Raft."""
 
     def is_quorum(self: Members, names: Iterable[str]) -> bool:
         return majority(self.weight(names), self.total)
@@ -59,14 +61,14 @@ def with_majorities(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Members, "is_quorum", is_quorum)
 
 
-def test_broken_twin_forks_by_majorities(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> None:
     with_majorities(monkeypatch)
     with pytest.raises(Violation, match="state machine agreement"):
         two_sides(PBFT, *LEADING)
 
 
-def test_a_liar_with_a_third_of_the_weight_can_stop_everything() -> None:
-    """Such weights stay out of force on a ledger; of equal members any one may be silent."""
+def test_a_silent_member_with_a_third_of_the_weight_halts_consensus() -> None:
+    """A ledger never activates such weights; with equal weights any one member may be silent."""
     for weights, liar, _ in TWO_SIDES.values():
         assert decides_without(PBFT, weights, liar) == (3 * weights[liar] < sum(weights.values()))
         assert decides_without(PBFT, weights, liar) == tolerates(weights, 1, Faults.BYZANTINE)
@@ -76,7 +78,9 @@ def test_a_voter_that_forgets_loses_no_decision() -> None:
     assert forgetful_voter(PBFT) == [ANN, BOB]
 
 
-def test_broken_twin_loses_a_decision_with_its_voter(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_with_majority_quorums_loses_a_commit_when_a_voter_forgets(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     with_majorities(monkeypatch)
     with pytest.raises(Violation):
         forgetful_voter(PBFT)
@@ -106,10 +110,10 @@ def test_a_leader_can_still_choose_whose_votes_it_reports() -> None:
     assert favoured == 100.0
 
 
-def test_every_lie_of_the_weighted_raft_study_is_told() -> None:
-    """Eight of eleven harm weighted Raft. Three harm PBFT: two by silence, one by its proofs."""
+def test_every_attack_on_weighted_raft_also_runs_against_pbft() -> None:
+    """Eight of eleven attacks harm weighted Raft, three PBFT: two by silence, one by its proofs."""
     rtts_us = draw_rtts_us(0, NEAR_US)
-    raft, pbft = lies_to_raft(rtts_us[LEADER], LEADER), lies_to_pbft(rtts_us, LEADER)
+    raft, pbft = attack_raft(rtts_us[LEADER], LEADER), attack_pbft(rtts_us, LEADER)
     assert list(raft) == list(pbft)
     assert sum(answer.harm for answer in raft.values()) == 8
     assert [lie for lie, answer in pbft.items() if answer.harm] == [

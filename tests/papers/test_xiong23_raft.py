@@ -19,7 +19,7 @@ from gridpact.consensus.raft import Profile, Rules, Timing, raft, weighted_raft
 WEIGHTS = {"a": 40, "b": 33, "c": 31, "d": 26, "e": 21}
 LAN_MS = 1
 WIDE_MS = (40, 100)
-"""One way; the paper's ranks are 5 ms apart."""
+"""Bounds of the one-way delay; the paper's ranks are 5 ms apart."""
 HORIZON_MS = 20_000
 SEEDS = 30
 
@@ -33,26 +33,26 @@ def within(low_ms: int, high_ms: int, seed: int) -> Delay:
 
 def by_link(low_ms: int, high_ms: int, seed: int) -> Delay:
     random = Random(seed)
-    drawn: dict[tuple[str, str], int] = {}
-    for one in WEIGHTS:
-        for other in WEIGHTS:
-            drawn[one, other] = random.randint(low_ms, high_ms)
-    return lambda sender, receiver: drawn[sender, receiver]
+    delays: dict[tuple[str, str], int] = {}
+    for source in WEIGHTS:
+        for target in WEIGHTS:
+            delays[source, target] = random.randint(low_ms, high_ms)
+    return lambda sender, receiver: delays[sender, receiver]
 
 
-def tell(line: str) -> None:
+def report(line: str) -> None:
     print(line)  # noqa: T201 - shown by `pytest -s`, and when the test fails
 
 
 def election_ms(rules: Rules, delay_ms: Delay, seed: int) -> int | None:
-    """From the first timer to the first leader; None when there is none within the horizon."""
+    """Return the time from the first timer to the first leader, or None after the horizon."""
     group = Group(rules, WEIGHTS, seed=seed, delay_ms=delay_ms)
     group.run(HORIZON_MS, stop=lambda: bool(group.leaders()))
     return group.now_ms if group.leaders() else None
 
 
 def next_leader(rules: Rules, delay_ms: Delay, seed: int) -> tuple[str, int | None]:
-    """(who led first, time from its crash to the next leader)."""
+    """Return the first leader, and the time from its crash until the next one is elected."""
     group = Group(rules, WEIGHTS, seed=seed, delay_ms=delay_ms)
     group.run(HORIZON_MS, stop=lambda: bool(group.leaders()))
     (first,) = group.leaders()
@@ -63,7 +63,7 @@ def next_leader(rules: Rules, delay_ms: Delay, seed: int) -> tuple[str, int | No
     return first, group.now_ms - crashed_ms if group.leaders() else None
 
 
-def test_on_a_lan_ranks_elect_faster_than_chance_and_the_heaviest_first() -> None:
+def test_on_a_lan_ranks_elect_the_heaviest_faster_than_random_timeouts() -> None:
     """About 105 ms and a round trip, where 150..300 takes about 175; the heaviest leads always,
     and the second when the heaviest is gone. Source: section 4.1.2, eq. (7)."""
     timing = Timing(LAN_MS)
@@ -71,14 +71,14 @@ def test_on_a_lan_ranks_elect_faster_than_chance_and_the_heaviest_first() -> Non
         election_ms(weighted_raft(Profile.PAPER, timing), within(1, 1, seed), seed)
         for seed in range(SEEDS)
     ]
-    chance = [
+    randomized = [
         election_ms(raft(Profile.PAPER, timing), within(1, 1, seed), seed) for seed in range(SEEDS)
     ]
     assert ranked == [107] * SEEDS
-    found = [each for each in chance if each is not None]
-    assert len(found) == SEEDS
-    tell(f"first leader on a LAN: ranks {ranked[0]} ms, chance {mean(found):.0f} ms")
-    assert 155 < mean(found) < 195
+    elected_ms = [time_ms for time_ms in randomized if time_ms is not None]
+    assert len(elected_ms) == SEEDS
+    report(f"first leader on a LAN: ranks {ranked[0]} ms, chance {mean(elected_ms):.0f} ms")
+    assert 155 < mean(elected_ms) < 195
     for seed in range(5):
         first, gap_ms = next_leader(weighted_raft(Profile.PAPER, timing), within(1, 1, seed), seed)
         assert first == "a"
@@ -90,7 +90,7 @@ def test_on_a_lan_ranks_elect_faster_than_chance_and_the_heaviest_first() -> Non
 def test_once_a_round_trip_takes_longer_than_the_timeout_ranks_elect_nobody(
     one_way_ms: int,
 ) -> None:
-    """Everybody stands again before the answers have come, in every term.
+    """In every term, all candidates time out before the votes arrive.
 
     Source: section 4.1.2, eq. (7). Up to 50 ms it still elects, after several terms.
     """
@@ -100,22 +100,22 @@ def test_once_a_round_trip_takes_longer_than_the_timeout_ranks_elect_nobody(
 
 
 def test_where_links_take_40_to_100_ms_ranks_elect_nobody_and_hardened_ones_always_do() -> None:
-    """Each link has its own delay, as places on a map have. Source: section 4.1.2, eq. (7).
+    """Each link has a fixed delay, as between real sites. Source: section 4.1.2, eq. (7).
 
-    Where every message draws anew, luck ends it in some seconds, terms later: stated, since a claim
-    of "never" would be too strong there.
+    If each message draws its own delay, a lucky term elects a leader after some seconds. The test
+    records this because a claim of "never" would be too strong in that case.
     """
     timing = Timing(WIDE_MS[1])
     paper, hardened = (weighted_raft(profile, timing) for profile in Profile)
     seeds = range(8)
     ranked = [election_ms(paper, by_link(*WIDE_MS, seed), seed) for seed in seeds]
-    drawn = [election_ms(paper, within(*WIDE_MS, seed), seed) for seed in seeds]
+    per_message = [election_ms(paper, within(*WIDE_MS, seed), seed) for seed in seeds]
     ours = [election_ms(hardened, by_link(*WIDE_MS, seed), seed) for seed in seeds]
-    tell(f"links of 40-100 ms, {HORIZON_MS} ms: the paper's {ranked}, hardened {ours}")
-    tell(f"messages of 40-100 ms: the paper's {drawn}")
+    report(f"links of 40-100 ms, {HORIZON_MS} ms: the paper's {ranked}, hardened {ours}")
+    report(f"messages of 40-100 ms: the paper's {per_message}")
     assert ranked == [None] * len(seeds)
     assert None not in ours
-    lucky = [each for each in drawn if each is not None]
+    lucky = [time_ms for time_ms in per_message if time_ms is not None]
     assert lucky
     assert mean(lucky) > 1_000
 
@@ -130,10 +130,12 @@ def test_hardened_timeouts_elect_on_every_network(one_way_ms: int) -> None:
     rules = weighted_raft(Profile.HARDENED, timing)
     low_ms = min(one_way_ms, 40)
     times = [election_ms(rules, within(low_ms, one_way_ms, seed), seed) for seed in range(SEEDS)]
-    found = [each for each in times if each is not None]
-    assert len(found) == SEEDS
-    tell(f"{low_ms}-{one_way_ms} ms one way, hardened: first leader after {mean(found):.0f} ms")
-    assert max(found) <= 2 * (timing.least_ms + 7 * timing.step_ms)
+    elected_ms = [time_ms for time_ms in times if time_ms is not None]
+    assert len(elected_ms) == SEEDS
+    report(
+        f"{low_ms}-{one_way_ms} ms one way, hardened: first leader after {mean(elected_ms):.0f} ms"
+    )
+    assert max(elected_ms) <= 2 * (timing.least_ms + 7 * timing.step_ms)
 
 
 def test_a_vote_beyond_half_of_the_weight_elects_and_half_does_not() -> None:

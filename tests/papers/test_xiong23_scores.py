@@ -44,7 +44,7 @@ def points(micro: int) -> float:
     return round(micro / POINT_MICRO, 1)
 
 
-def test_credit_of_who_always_complies_climbs_to_a_saw_tooth() -> None:
+def test_credit_of_a_complying_member_climbs_to_a_saw_tooth() -> None:
     """Figure 8, participant A: from 0, slower and slower, with a dent at each decay.
 
     Source: section 5.3.1, eq. (14), (15), (24).
@@ -66,7 +66,7 @@ def test_the_saw_tooth_has_a_limit_cycle() -> None:
     ("delivered_wh", "round_number", "expected"),
     [(700, 10, 2.8), (700, 13, 1.0), (900, 44, 1.0)],
 )
-def test_credit_of_who_always_defaults_tends_to_zero(
+def test_credit_of_a_defaulting_member_tends_to_zero(
     delivered_wh: int, round_number: int, expected: float
 ) -> None:
     """Figure 8, participant B: from 100; 2.8 at k = 10, below 1 at k = 13 with 30 % shortfall,

@@ -1,4 +1,4 @@
-"""Claims of [XIONG23], section 5.2, about elections and times, and where they end.
+"""Claims of [XIONG23], section 5.2, about elections and latency, and their limits.
 
 The paper gives no delays, volumes or tariffs, so single numbers cannot match; each test states what
 it compares and how close. All runs are seeded and give the same numbers everywhere. "(N)" marks
@@ -71,7 +71,7 @@ from gridpact.lab.studies.consensus.savings import (
     season_of,
 )
 from gridpact.lab.studies.consensus.savings import PAPER as BY_SCORE
-from gridpact.lab.studies.replicas import US_PER_MS, begin, note_decisions, world_of
+from gridpact.lab.studies.replicas import US_PER_MS, begin, record_decisions, world_of
 
 pytestmark = pytest.mark.studies
 
@@ -129,7 +129,7 @@ def test_weighted_rounds_fluctuate_and_fall() -> None:
     place of the intermediate node falls from 13 to 15 down to 11. Source: figures 1 to 3.
     """
     for scenario in scenarios(0):
-        times = [each.time_us for each in scenario.weighted]
+        times = [entry.time_us for entry in scenario.weighted]
         assert len(set(times)) >= 3
         assert sum(times[-50:]) <= sum(times[:50])
         assert 13 <= scenario.replies[0] <= 15
@@ -146,7 +146,7 @@ def test_total_time_falls_behind_plain_in_all_three_scenarios() -> None:
 
 
 def test_equal_delays_save_nothing() -> None:
-    """(N) 0, exactly, whatever the weights: 3 seeds."""
+    """(N) The saving is exactly 0 under every weighting; 3 seeds."""
     assert {mean.mean for mean in savings(EQUAL_US, 3).values()} == {0.0}
 
 
@@ -182,7 +182,7 @@ def test_counting_thirteen_saves_nearly_as_much(
 
 
 @pytest.mark.studies
-def test_most_of_the_saving_is_the_part_for_taking_part(near: dict[str, Mean]) -> None:
+def test_most_of_the_saving_comes_from_the_participation_score(near: dict[str, Mean]) -> None:
     """Ours: 2.2 % of 9.1 % are left without it; bounded weights that change by epoch save 4.0 %
     (9 of 30 may crash) and 2.6 % (13 may).
     """
@@ -191,7 +191,7 @@ def test_most_of_the_saving_is_the_part_for_taking_part(near: dict[str, Mean]) -
     assert bounded == pytest.approx([0.040, 0.026], abs=0.1 * POINT)
 
 
-# Where weights cost time
+# Cases in which weights increase latency
 
 
 @pytest.mark.studies
@@ -217,20 +217,20 @@ def test_savings_fall_as_heavy_members_move_away() -> None:
 
 
 def test_after_the_heaviest_crash_it_is_slower() -> None:
-    """(N) slower; here -4.2 % in the ten rounds after, until who answers has gained weight."""
+    """(N) slower; here -4.2 % for ten rounds, until the live followers have gained weight."""
     assert SEEDS == 40
-    found = crash_savings()
-    assert found["100 rounds before"].mean > 5 * POINT
-    assert found["10 rounds after"].mean == pytest.approx(-0.042, abs=0.1 * POINT)
-    assert found["100 rounds after"].mean < 3 * POINT
+    by_span = crash_savings()
+    assert by_span["100 rounds before"].mean > 5 * POINT
+    assert by_span["10 rounds after"].mean == pytest.approx(-0.042, abs=0.1 * POINT)
+    assert by_span["100 rounds after"].mean < 3 * POINT
 
 
 # Real replicas
 
 
-def test_the_model_of_a_round_is_what_real_replicas_do() -> None:
-    """Thirty replicas over the drawn links, weights of a late round: the leader's decision comes
-    to the microsecond when the model says, plain and weighted.
+def test_the_round_model_matches_real_replicas() -> None:
+    """With 30 replicas on the sampled links and the weights of a late round, the leader commits at
+    the exact microsecond that the model predicts, both plain and weighted.
     """
     rtts_us = draw_rtts_us(0, WIDE_US)
     season = season_of(0)
@@ -245,20 +245,20 @@ def test_the_model_of_a_round_is_what_real_replicas_do() -> None:
         world = world_of(
             RaftProtocol("raft", lambda *_, rules=rules: rules),
             weights,
-            one_way_us=lambda one, other: rtts_us[one].get(other, 0) // 2,
+            one_way_us=lambda source, target: rtts_us[source].get(target, 0) // 2,
             disk_us=0,
         )
         begin(world)
         leader = world.leader()
         assert leader is not None
         world.run(world.now_us + 10**6)
-        began_us, found = world.now_us, note_decisions(world)
+        began_us, decisions = world.now_us, record_decisions(world)
         world.step(leader, Propose(1, b"entry"))
         world.run(began_us + 10**6)
-        there = {name: us // 2 * 2 for name, us in rtts_us[leader.name].items()}
-        model = decide_round(there, weights, leader.name, WeightMajority())
+        even_rtts_us = {name: us // 2 * 2 for name, us in rtts_us[leader.name].items()}
+        model = decide_round(even_rtts_us, weights, leader.name, WeightMajority())
         assert model is not None
-        first = found[0]
+        first = decisions[0]
         assert (first.host, first.at_us) == (leader, began_us + model.time_us)
 
 
@@ -283,14 +283,14 @@ def test_few_members_with_fast_links_may_still_elect() -> None:
     assert wan.elected[HARDENED_RANK] == 20
 
 
-# One liar
+# One Byzantine member
 
 
 @pytest.mark.parametrize("lie", TWO_SIDES)
-def test_one_liar_forks_weighted_raft(lie: str) -> None:
-    """Section 6 leaves it to later work: as leader or as voter, one is enough among five.
+def test_one_equivocating_member_forks_weighted_raft(lie: str) -> None:
+    """Section 6 leaves this to later work. Among five, one equivocating leader or voter suffices.
 
-    Four equal members leave one liar no second majority; twice the weight gives it one.
+    Among four equal members it cannot form a second majority, but with twice the weight it can.
     """
     if "4 equal" in lie:
         assert two_sides(WEIGHTED_RAFT, *TWO_SIDES[lie])[0] == 1
@@ -308,13 +308,13 @@ def test_a_leader_that_ignores_its_clients_is_never_replaced() -> None:
     assert silent_leader(WEIGHTED_RAFT) == (0, 0)
 
 
-def test_a_voter_that_always_stands_stops_the_paper_and_not_the_hardened_profile() -> None:
+def test_a_disruptive_candidate_halts_only_the_paper_s_profile() -> None:
     assert restless_voter(PAPER, vote_request)[0] == 0
     assert restless_voter(WEIGHTED_RAFT, vote_request)[:2] == (REQUESTS, 0)
 
 
-def test_a_leader_can_give_its_friends_the_part_for_taking_part() -> None:
-    """Signed acknowledgements prove that they were sent, not in which order they came."""
+def test_a_leader_can_steer_participation_scores_to_its_allies() -> None:
+    """Signatures prove that acknowledgements were sent, but not their order of arrival."""
     honest, favoured = favouring_leader(draw_rtts_us(0, NEAR_US)[LEADER], LEADER)
     assert favoured == 100.0
     assert honest < 10
@@ -326,9 +326,9 @@ def test_the_command_writes_a_page_its_plots_and_the_numbers(
 ) -> None:
     """`gridpact study consensus --seeds 2 --out ...`: plots and numbers."""
     monkeypatch.setattr(study_module, "sweep_point", partial(sweep_point, seeds=2))
-    found = CliRunner().invoke(app, ["study", "consensus", "--seeds", "2", "--out", str(tmp_path)])
-    assert found.exit_code == 0, found.output
-    assert "theirs  146 / 24 / 30" in found.output
+    result = CliRunner().invoke(app, ["study", "consensus", "--seeds", "2", "--out", str(tmp_path)])
+    assert result.exit_code == 0, result.output
+    assert "theirs  146 / 24 / 30" in result.output
     study = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert len(study["claims"]) > 20
     assert [lie["harm"] for lie in study["lies"]].count(False) == 3
@@ -338,8 +338,8 @@ def test_the_command_writes_a_page_its_plots_and_the_numbers(
 
 def test_links_are_drawn_once_for_both_directions() -> None:
     rtts_us = draw_rtts_us(7, NEAR_US)
-    one, other = Random(1).sample(NAMES, 2)
-    assert rtts_us[one][other] == rtts_us[other][one]
-    assert min(rtts_us[one].values()) >= NEAR_US[0]
-    assert max(rtts_us[one].values()) <= NEAR_US[1]
+    source, target = Random(1).sample(NAMES, 2)
+    assert rtts_us[source][target] == rtts_us[target][source]
+    assert min(rtts_us[source].values()) >= NEAR_US[0]
+    assert max(rtts_us[source].values()) <= NEAR_US[1]
     assert US_PER_MS * 30 == sum(NEAR_US) // 2 == sum(WIDE_US) // 2

@@ -1,6 +1,7 @@
-"""Writes the solved flows that lie in `flows/`: `python -m tests.papers.write_flows`.
+"""Write the solved power flows in `flows/`: `python -m tests.papers.write_flows`.
 
-Needs pandapower, whose published cases they are. case33bw has two plants, so that lines turn.
+This needs pandapower, which publishes the cases. Two generators are added to case33bw so that some
+flows reverse.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ def write() -> None:
     for name, net in (("case33bw", feeder), ("case118", networks.case118())):
         solve(net)
         path = solved_file(net, FOLDER / f"{name}.json")
-        found = json.loads(path.read_text(encoding="utf-8"))
-        lines = [f'"{key}": {_lines(value)}' for key, value in found.items()]
+        content = json.loads(path.read_text(encoding="utf-8"))
+        lines = [f'"{key}": {_lines(value)}' for key, value in content.items()]
         path.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
 
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.support.microgrid_strategies import duals, rough_plans, windows
 
 from gridpact.core.model.microgrids import Column
-from gridpact.lab.studies.microgrids.windows import random_bids, solved
+from gridpact.lab.studies.microgrids.windows import random_bids, solve_window
 from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
@@ -166,7 +166,7 @@ def test_turbines_of_places_stop_where_the_grid_is_cheaper() -> None:
 def test_solved_rounded_and_repaired_is_certified_within_a_millionth(seed: int) -> None:
     """Microgrids of some MW; the plain twin of the check agrees in other tests."""
     microgrids, periods = (2, 4, 7, 12, 3, 5)[seed], (24, 24, 24, 24, 48, 7)[seed]
-    found = solved(*random_bids(microgrids, periods, seed))
+    found = solve_window(*random_bids(microgrids, periods, seed))
     weights = [1] * microgrids
     verdict = verify(found.terms, found.bids, weights, found.certificate, GAP_PPB_DEFAULT)
     assert verdict is ClearingVerdict.ACCEPTED

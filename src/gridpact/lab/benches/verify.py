@@ -10,7 +10,12 @@ from time import perf_counter
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import invariant
-from gridpact.lab.studies.microgrids.windows import Solved, piqp_seconds, random_bids, solved
+from gridpact.lab.studies.microgrids.windows import (
+    SolvedWindow,
+    piqp_seconds,
+    random_bids,
+    solve_window,
+)
 from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
@@ -45,7 +50,7 @@ def bench_verify(
     figures: dict[str, dict[str, float | int]] = {}
     for size in sizes:
         terms, bids = random_bids(size, periods, seed=size)
-        found = solved(terms, bids)
+        found = solve_window(terms, bids)
         programme = programme_of(terms, bids)
         separate = alone(programme)
         seconds = [
@@ -63,7 +68,7 @@ def bench_verify(
     return figures
 
 
-def _checked(found: Solved) -> float:
+def _checked(found: SolvedWindow) -> float:
     """Seconds of one check."""
     weights = [1] * len(found.bids)
     started = perf_counter()

@@ -17,7 +17,12 @@ import numpy as np
 
 from gridpact.core.model.microgrids import Certificate, Column
 from gridpact.lab.fuzzing.corruption import mutate_bytes
-from gridpact.lab.studies.microgrids.windows import Solved, opened, random_bids, solved
+from gridpact.lab.studies.microgrids.windows import (
+    SolvedWindow,
+    random_bids,
+    solve_window,
+    unpack_certificate,
+)
 from gridpact.markets.microgrid.exact import (
     GAP_PPB_DEFAULT,
     ClearingVerdict,
@@ -58,7 +63,7 @@ def fuzz_certificates(count: int, seed: int, progress: Progress | None = None) -
     """Try `count` corruptions, each kind in turn, on certificates of `WINDOWS` small windows."""
     rng = Random(seed)
     report = CertificateReport()
-    goods = [solved(*random_bids(MICROGRIDS, PERIODS, seed + n)) for n in range(WINDOWS)]
+    goods = [solve_window(*random_bids(MICROGRIDS, PERIODS, seed + n)) for n in range(WINDOWS)]
     for number in range(count):
         good = goods[number // len(KINDS) % WINDOWS]
         name, kind = KINDS[number % len(KINDS)]
@@ -74,7 +79,7 @@ def fuzz_certificates(count: int, seed: int, progress: Progress | None = None) -
 
 
 def _check_corruption(
-    report: CertificateReport, good: Solved, bad: Certificate, name: str, where: str
+    report: CertificateReport, good: SolvedWindow, bad: Certificate, name: str, where: str
 ) -> None:
     """Count a corruption and record a violation if the two verifiers disagree."""
     verdict = verify(good.terms, good.bids, WEIGHTS, bad, GAP_PPB_DEFAULT)
@@ -94,11 +99,11 @@ def _draw_amount(rng: Random) -> int:
     return rng.choice((-1, 1)) * rng.randrange(1, 1 << rng.choice((1, 4, 16, 40)))
 
 
-def _corrupt_number(name: str) -> Callable[[Solved, Random], Certificate]:
+def _corrupt_number(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
     """Return a corruption that changes one number of a packed field."""
 
-    def kind(good: Solved, rng: Random) -> Certificate:
-        joint, alone = opened(good.window, good.certificate)
+    def kind(good: SolvedWindow, rng: Random) -> Certificate:
+        joint, alone = unpack_certificate(good.window, good.certificate)
         numbers = {
             "plan": joint.plan,
             "duals": joint.duals,
@@ -112,20 +117,20 @@ def _corrupt_number(name: str) -> Callable[[Solved, Random], Certificate]:
     return kind
 
 
-def _corrupt_bytes(name: str) -> Callable[[Solved, Random], Certificate]:
+def _corrupt_bytes(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
     """Return a corruption that mutates the raw bytes of a packed field."""
 
-    def kind(good: Solved, rng: Random) -> Certificate:
+    def kind(good: SolvedWindow, rng: Random) -> Certificate:
         data = mutate_bytes(getattr(good.certificate, name), b"", rng)
         return msgspec.structs.replace(good.certificate, **{name: data})
 
     return kind
 
 
-def _corrupt_amount(name: str) -> Callable[[Solved, Random], Certificate]:
+def _corrupt_amount(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
     """Return a corruption that moves money between microgrids or misstates a cost."""
 
-    def kind(good: Solved, rng: Random) -> Certificate:
+    def kind(good: SolvedWindow, rng: Random) -> Certificate:
         numbers = list(getattr(good.certificate, name))
         amount = _draw_amount(rng)
         giver, taker = rng.sample(range(len(numbers)), 2)
@@ -137,15 +142,15 @@ def _corrupt_amount(name: str) -> Callable[[Solved, Random], Certificate]:
     return kind
 
 
-def _raise_cost(name: str) -> Callable[[Solved, Random], Certificate]:
+def _raise_cost(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
     """Return a corruption that yields a costlier feasible plan with matching costs and transfers.
 
     Applied to a microgrid's no-trade plan, it would increase the payment to that microgrid.
     """
     swaps = ((Column.TURBINE, Column.BUY), (Column.EXPORT, Column.CURTAIL))
 
-    def kind(good: Solved, rng: Random) -> Certificate:
-        parts = opened(good.window, good.certificate)
+    def kind(good: SolvedWindow, rng: Random) -> Certificate:
+        parts = unpack_certificate(good.window, good.certificate)
         plan = parts[name == "alone_plan"].plan
         first, second = rng.choice(swaps)
         at = rng.randrange(plan.shape[1]), rng.randrange(plan.shape[2])
@@ -162,9 +167,9 @@ def _raise_cost(name: str) -> Callable[[Solved, Random], Certificate]:
     return kind
 
 
-def _unbalance_trade(good: Solved, rng: Random) -> Certificate:
+def _unbalance_trade(good: SolvedWindow, rng: Random) -> Certificate:
     """Turn exports into sales, or the reverse, without a matching purchase."""
-    together, alone = opened(good.window, good.certificate)
+    together, alone = unpack_certificate(good.window, good.certificate)
     plan, upper = together.plan, good.window.upper
     at = rng.randrange(plan.shape[1]), rng.randrange(plan.shape[2])
     source, target = rng.sample((Column.SELL, Column.EXPORT), 2)
@@ -175,7 +180,7 @@ def _unbalance_trade(good: Solved, rng: Random) -> Certificate:
     return _replace_plans(good, together, alone)
 
 
-def _replace_plans(good: Solved, together: Solution, alone: Solution) -> Certificate:
+def _replace_plans(good: SolvedWindow, together: Solution, alone: Solution) -> Certificate:
     """Return the certificate with new plans and recomputed costs and transfers."""
     account = account_of(good.window, together)
     apart = account_of(without_trade(good.window), alone)
@@ -193,7 +198,7 @@ def _replace_plans(good: Solved, together: Solution, alone: Solution) -> Certifi
 
 PACKED = ("plan", "duals", "balance_duals", "alone_plan", "alone_duals")
 LISTS = ("cost_nano", "alone_cost_nano", "transfer_nano", "first_transfer_nano")
-KINDS: tuple[tuple[str, Callable[[Solved, Random], Certificate]], ...] = (
+KINDS: tuple[tuple[str, Callable[[SolvedWindow, Random], Certificate]], ...] = (
     *((name, _corrupt_number(name)) for name in PACKED),
     *((f"{name} bytes", _corrupt_bytes(name)) for name in PACKED),
     *((name, _corrupt_amount(name)) for name in LISTS),

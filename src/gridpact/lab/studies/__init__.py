@@ -1,1 +1,1 @@
-"""Claims of the papers, reproduced: theirs, ours, and the gap."""
+"""Studies that reproduce the claims of the source papers and compare them with our results."""

@@ -1,4 +1,4 @@
-"""What all studies give: claims, tables and plots, on one page, as JSON, and on a terminal."""
+"""Study reports: claims, tables and plots, rendered as HTML, JSON and terminal text."""
 
 from __future__ import annotations
 
@@ -20,27 +20,27 @@ from gridpact.simulation.reports.page.elements import Heading, Section, pairs, p
 PAGE = "index.html"
 MINUS, SPACE = "\N{MINUS SIGN}", "\N{NO-BREAK SPACE}"
 TERMINAL = 80
-"""Columns."""
+"""Terminal width in columns."""
 WORDS = 20
-"""Cells that are longer are words, which are wrapped."""
+"""A column with a cell longer than this many characters is treated as prose and wrapped."""
 
 Progress = Callable[[int, int], object]
-"""Given how many steps are done, and how many there are."""
+"""Callback that receives the number of finished steps and the total."""
 
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """One line of a comparison."""
+    """A claim of a paper, compared with our result."""
 
     name: str
     theirs: str
-    """Of the paper; or, marked (N), of our own earlier reading of its formulas."""
+    """The paper's value or, if marked (N), that of our own earlier reading of its formulas."""
     ours: str
     gap: str
 
     @property
     def cells(self) -> tuple[str, ...]:
-        """What a table of claims has of it, in the order of `Claims.head`."""
+        """The claim's table cells, in the order of `Claims.head`."""
         return (self.name, self.theirs, self.ours, self.gap)
 
 
@@ -53,11 +53,11 @@ class Table:
     rows: Sequence[tuple[str, ...]]
     """Cells are text, or `Html` with links."""
     words: str = ""
-    """Paragraphs above it."""
+    """Introductory paragraphs above the table."""
 
     @property
     def text(self) -> str:
-        """The rows for a terminal: columns where these fit, else a paragraph for each row."""
+        """The table for a terminal: columns if they fit, otherwise one paragraph per row."""
         plain = [
             tuple(text_of(cell) if isinstance(cell, Html) else cell for cell in row)
             for row in self.rows
@@ -72,7 +72,7 @@ class Table:
 
     @property
     def html(self) -> Html:
-        """The words and the rows."""
+        """The introduction and the table as HTML."""
         columns = zip(self.head, *self.rows, strict=True)
         headings = [
             Heading(head, holds="words" if any(len(cell) > WORDS for cell in cells) else "")
@@ -83,7 +83,7 @@ class Table:
 
 @dataclass(frozen=True, slots=True)
 class Claims:
-    """A table of claims, on the page alone; a page has one."""
+    """A table of claims that appears only in the HTML page; a page has at most one."""
 
     claims: Sequence[Claim]
     head: tuple[str, ...] = ("claim", "theirs", "ours", "gap")
@@ -91,21 +91,21 @@ class Claims:
 
     @property
     def html(self) -> Html:
-        """A row for each claim."""
+        """The table as HTML, with one row per claim."""
         headings = [Heading(head, holds="words") for head in self.head]
-        return wide_table(self.title, headings, [each.cells for each in self.claims])
+        return wide_table(self.title, headings, [claim.cells for claim in self.claims])
 
 
 @dataclass(frozen=True, slots=True)
 class Pairs:
-    """Terms with what is said of each, on the page alone."""
+    """A definition list that appears only in the HTML page."""
 
     title: str
     words: Mapping[str, str]
 
     @property
     def html(self) -> Html:
-        """The terms, beside what is said of them where there is room."""
+        """The list as HTML, with descriptions beside their terms on wide screens."""
         return pairs(self.words)
 
 
@@ -117,36 +117,36 @@ class Study:
     """All results of a study."""
 
     name: str
-    """First part of the names of files that plots are saved as."""
+    """Prefix of the file names under which plots are saved."""
     title: str
     lead: str
-    """Paragraphs that say what is played."""
+    """Introductory paragraphs that describe the simulation."""
     parts: Sequence[Part]
-    """In the order of the page."""
+    """Sections, in page order."""
     numbers: Mapping[str, object]
-    """For JSON, besides claims: also dataclasses and arrays."""
+    """Data to write as JSON besides the claims; it may contain dataclasses and arrays."""
     claims: Sequence[Claim] = ()
     numbers_file: str = "study.json"
     pages: Mapping[str, Study] = field(default_factory=dict)
-    """What is written into folders of these names beside the page."""
+    """Sub-pages, by the name of the folder that each is written to."""
 
     @property
     def tables(self) -> list[Table]:
-        """All tables but that of the claims."""
+        """All tables except the table of claims."""
         return [part for part in self.parts if isinstance(part, Table)]
 
     @property
     def json(self) -> dict[str, object]:
-        """Claims and numbers as JSON has them; what is infinite becomes null."""
-        found = ({"claims": self.claims} if self.claims else {}) | dict(self.numbers)
-        plain: dict[str, object] = decode(encode(found, enc_hook=lambda value: value.tolist()))
+        """Claims and data as JSON values; infinite numbers become null."""
+        content = ({"claims": self.claims} if self.claims else {}) | dict(self.numbers)
+        plain: dict[str, object] = decode(encode(content, enc_hook=lambda value: value.tolist()))
         return plain
 
     @property
     def html(self) -> str:
-        """The page, which needs nothing from elsewhere."""
+        """The self-contained HTML page."""
         sections = [self._section("", Claims(self.claims))] if self.claims else []
-        sections += [self._section(f"part-{place}", part) for place, part in enumerate(self.parts)]
+        sections += [self._section(f"part-{index}", part) for index, part in enumerate(self.parts)]
         masthead = tag("div", tag("strong", "gridpact"), class_="masthead")
         body = joined(
             tag("header", masthead, tag("h1", self.title), _paragraphs(self.lead, class_="lead")),
@@ -158,14 +158,14 @@ class Study:
     def _section(self, name: str, part: Part) -> Section:
         if isinstance(part, Plot):
             return plotted(name, part.title, part.caption, part.figure, self.name)
-        # The style of claims on a phone goes by this name.
+        # The stylesheet's phone layout for claims selects on this id.
         return Section("claims" if isinstance(part, Claims) else name, part.title, part.html)
 
     def write(self, folder: Path) -> Path:
-        """Write the page and the numbers, and return the page's path.
+        """Write the page and the data, and return the path of the page.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the folder or a file could not be written.
         """
         try:
             folder.mkdir(parents=True, exist_ok=True)
@@ -181,11 +181,13 @@ class Study:
 
 
 def _paragraphs(text: str, **attributes: str) -> Html:
-    return joined(*(tag("p", each, **attributes) for each in text.split("\n\n") if each))
+    return joined(
+        *(tag("p", paragraph, **attributes) for paragraph in text.split("\n\n") if paragraph)
+    )
 
 
 def short(value: float) -> str:
-    """Return a figure with three digits, or with all before the point; `n/a` where there is none.
+    """Format a number with about three significant digits, or as `n/a` if it is not finite.
 
     >>> short(0.1234), short(12.34), short(1234.5), short(3.0), short(math.inf)
     ('0.12', '12.3', '1,234', '3', 'n/a')
@@ -197,7 +199,7 @@ def short(value: float) -> str:
 
 
 def percent(share: float) -> str:
-    """Return a share as a percentage that does not break across lines.
+    """Format a fraction as a percentage, with a no-break space before the sign.
 
     >>> percent(-0.0763).split(SPACE)
     ['\N{MINUS SIGN}7.6', '%']
@@ -206,7 +208,7 @@ def percent(share: float) -> str:
 
 
 def points(difference: float) -> str:
-    """Return the difference of two shares.
+    """Format the difference of two fractions in percentage points.
 
     >>> points(0.0123)
     '+1.2 points'

@@ -1,4 +1,4 @@
-"""Curves and bars of studies, drawn as the plots of a report are."""
+"""Line and bar charts for studies, in the style of the report's plots."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.page.plots import Figure, Spec, frame, title
 
 COLOURS = {"a": "bid", "b": "offer", "c": "trade", "d": "pv", "e": "load", "grid": "grid"}
-"""Of the report's palette."""
+"""Maps the studies' colour keys to names in the report's palette."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +17,7 @@ class Line:
     """One curve. A value that is None or not finite leaves a gap."""
 
     name: str
-    """Empty: not in the legend."""
+    """Legend label; an empty name is omitted from the legend."""
     xs: Sequence[float | None]
     ys: Sequence[float | str | None]
     colour: str
@@ -41,7 +41,7 @@ class Bars:
 
 @dataclass(frozen=True, slots=True)
 class Plot:
-    """A plot and what to see in it."""
+    """A plot with its title and caption."""
 
     title: str
     caption: str
@@ -57,11 +57,11 @@ def draw_lines(
     *,
     log_y: bool = False,
 ) -> Plot:
-    """Draw curves.
+    """Draw a line chart.
 
     Args:
-        name: of the plot in its page, and of files that it is saved as.
-        axes: names with units, below and beside.
+        name: the plot's id in its page, also used in the names of exported files.
+        axes: labels of the x and y axes, with units.
     """
     data = [
         {
@@ -92,29 +92,29 @@ def draw_bars(
     labels: Sequence[str],
     bars: Sequence[Bars],
 ) -> Plot:
-    """Draw a group of bars for each label, errors as whiskers; other arguments as of lines."""
+    """Draw a grouped bar chart with error bars; the other arguments are those of `draw_lines`."""
     data = [
         {
             "type": "bar",
-            "name": each.name,
+            "name": series.name,
             "x": list(labels),
-            "y": _plain(each.values),
-            "error_y": {"array": _plain(each.errors), "visible": bool(each.errors)},
-            "marker": {"color": f"@{COLOURS[each.colour]}"},
+            "y": _plain(series.values),
+            "error_y": {"array": _plain(series.errors), "visible": bool(series.errors)},
+            "marker": {"color": f"@{COLOURS[series.colour]}"},
         }
-        for each in bars
+        for series in bars
     ]
     rows = [
-        (each.name, label, value)
-        for each in bars
-        for label, value in zip(labels, each.values, strict=True)
+        (series.name, label, value)
+        for series in bars
+        for label, value in zip(labels, series.values, strict=True)
     ]
     return _plot(name, heading, caption, axes, data, rows)
 
 
 def _plain(values: Sequence[float | str | None]) -> list[float | str | None]:
-    """Return numbers as JSON takes them; some are numpy's."""
-    return [each if each is None or isinstance(each, str) else float(each) for each in values]
+    """Convert NumPy numbers to floats that JSON can encode."""
+    return [value if value is None or isinstance(value, str) else float(value) for value in values]
 
 
 def _plot(

@@ -1,6 +1,6 @@
 """Real replicas of Raft, SDBFT and PBFT on a simulated network, with clients.
 
-This module knows neither what is decided nor who lies.
+This module is independent of the payloads and of the attacks.
 """
 
 from __future__ import annotations
@@ -35,24 +35,24 @@ SEED = 0
 US_PER_MS = 1000
 SECOND_US = 1000 * US_PER_MS
 ONE_WAY_MS = 10
-"""How long a message takes, within the region of a distribution grid."""
+"""Message delay within the region of a distribution grid."""
 DISK_US = 500
-BEGUN_US = 100 * US_PER_MS
-"""After so long all replicas have started and have asked each other for what they lack."""
+STARTUP_US = 100 * US_PER_MS
+"""Time by which all replicas have started and exchanged their catch-up requests."""
 SIGNATURE_BYTES = 64
-"""As of Ed25519, so that bytes are those of a real network."""
+"""Size of an Ed25519 signature, so that traffic matches a real network."""
 PAPER_PATIENCE_MS = 5_000
-"""How long a delegate of SDBFT's paper profile waits for a result: see its `PROTOCOL.md`."""
+"""Leader timeout of a delegate in SDBFT's paper profile; see its `PROTOCOL.md`."""
 JUDGE_US = US_PER_MS
-"""How long it takes to check a clearing: `gridpact bench verify`."""
-LOOK_US = 10 * US_PER_MS
-"""How often a leader is offered what waits."""
+"""Time to verify a clearing, as measured by `gridpact bench verify`."""
+POLL_US = 10 * US_PER_MS
+"""Interval at which pending payloads are offered to the leader."""
 OVERDUE_US = SECOND_US // 2
-"""After so long without a decision a host tells its replica, as validators do."""
+"""Time without a commit after which a host signals `Overdue` to its replica, as validators do."""
 
 
 class PaperDelegates(PaperSdbft):
-    """SDBFT's profile `paper`, which no validator runs, in the shape of the other protocols."""
+    """Adapts SDBFT's `paper` profile, which no validator runs, to the common protocol interface."""
 
     name = "sdbft-paper"
     patience_ms = PAPER_PATIENCE_MS
@@ -62,7 +62,7 @@ Kind = PbftProtocol | PaperSdbft | RaftProtocol
 
 
 class Keys:
-    """Keyed hashes in place of Ed25519 signatures; counts how many are written and checked."""
+    """Keyed hashes that replace Ed25519 signatures, with counts of signing and verification."""
 
     def __init__(self) -> None:
         self.signed = self.checked = 0
@@ -72,29 +72,29 @@ class Keys:
         return _KeyedSigner(self, name)
 
     def sign_as(self, name: str, data: bytes) -> bytes:
-        """Return the signature of a name over data."""
+        """Return the named member's signature of the data."""
         return hashlib.blake2b(data, key=name.encode(), digest_size=SIGNATURE_BYTES).digest()
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """See `Verifier.verify`."""
+        """Verify a signature and count the verification."""
         self.checked += 1
         return self.sign_as(sender, data) == signature
 
 
 class _KeyedSigner:
-    """See `Signer`."""
+    """Signer of one replica, backed by `Keys`."""
 
     def __init__(self, keys: Keys, name: str) -> None:
         self._keys, self._name = keys, name
 
     def sign(self, data: bytes) -> bytes:
-        """See `Signer.sign`."""
+        """Sign the data and count the signature."""
         self._keys.signed += 1
         return self._keys.sign_as(self._name, data)
 
 
 Wrap = Callable[[Host, Replica], Replica]
-"""Gives the replica that runs on a host, from the honest one."""
+"""Maps a host and its honest replica to the replica that actually runs there."""
 
 
 def world_of(
@@ -108,21 +108,23 @@ def world_of(
     disk_us: int = DISK_US,
     seed: int = SEED,
 ) -> World:
-    """Make hosts that have not started, and check the proof of every decision where it has one.
+    """Create a world of stopped hosts that verifies every commit proof, if the protocol has them.
 
     Args:
-        twins: names that run a second time with the same key.
-        disk_us: mean time of a write.
+        twins: members that run a second instance with the same key.
+        disk_us: mean duration of a disk write.
     """
     members, keys = configuration_of(0, weights), keys or Keys()
     names = [*weights, *twins]
-    tables = [[[one_way_us(one, other)] for other in names] for one in names]
+    tables = [[[one_way_us(source, target)] for target in names] for source in names]
     one_way_ms = -(-max(table[0] for row in tables for table in row) // US_PER_MS)
 
     def make(host: Host, random: Random) -> Replica:
         stored, _ = kind.recover(members, host.disk.records)
-        chance = random.getrandbits(32)
-        origin = Origin(kind.name, CHAIN, host.name, one_way_ms, list(weights), chance, stored)
+        replica_seed = random.getrandbits(32)
+        origin = Origin(
+            kind.name, CHAIN, host.name, one_way_ms, list(weights), replica_seed, stored
+        )
         return wrap(host, kind.replica(origin, keys.signer(host.name), keys))
 
     def is_proved(proof: bytes, payload: bytes) -> bool:
@@ -131,16 +133,16 @@ def world_of(
 
     network = NetworkPlan("constant", tables, ordered=True, lost=0.0, duplicated=0.0)
     world = World(names, make, network, Random(seed), disk_us=disk_us)
-    is_believed = kind.finality is Finality.CRASH
-    world.watch = DecisionWatch() if is_believed else ProofWatch(is_proved)
+    is_crash_tolerant = kind.finality is Finality.CRASH
+    world.watch = DecisionWatch() if is_crash_tolerant else ProofWatch(is_proved)
     return world
 
 
 def begin(world: World) -> None:
-    """Start all hosts, and let them find each other and a leader."""
+    """Start all hosts and run until they have a leader."""
     for host in world.hosts:
         world.start(host)
-    world.run(world.now_us + BEGUN_US)
+    world.run(world.now_us + STARTUP_US)
     while world.leader() is None:
         world.run(world.now_us + US_PER_MS)
 
@@ -155,24 +157,24 @@ class Decision:
     proof: bytes
 
 
-def note_decisions(world: World) -> list[Decision]:
-    """Return a list that gets every decision when a host has executed it."""
-    found: list[Decision] = []
+def record_decisions(world: World) -> list[Decision]:
+    """Return a list to which every commit is appended when a host executes it."""
+    decisions: list[Decision] = []
 
     def note(host: Host, effect: Decide) -> None:
-        found.append(Decision(world.now_us, host, effect.payload, effect.proof))
+        decisions.append(Decision(world.now_us, host, effect.payload, effect.proof))
 
     world.executed = note
-    return found
+    return decisions
 
 
 class Clients:
-    """Offers payloads to leaders, and tells replicas when a decision is overdue.
+    """Offers payloads to leaders and signals to replicas when a commit is overdue.
 
     Args:
-        world: with all hosts.
-        offer: gives the payload for a host that takes itself for the leader; b"": none.
-        waiting_at: gives the hosts at which a payload waits.
+        world: the simulation with all hosts.
+        offer: returns the payload for a host that considers itself leader, or b"" for none.
+        waiting_at: returns the hosts at which a payload is pending.
     """
 
     def __init__(
@@ -182,39 +184,39 @@ class Clients:
         waiting_at: Callable[[], Sequence[Host]],
     ) -> None:
         self._world, self._offer, self._waiting_at = world, offer, waiting_at
-        self.decisions = note_decisions(world)
-        """In the order of time."""
+        self.decisions = record_decisions(world)
+        """All commits, in chronological order."""
         world.clients = self
-        self._asked: dict[int, tuple[Replica, int, bytes]] = {}
-        """By index of the host: its replica, in which term, and what it was asked to propose."""
-        self._moved_us = world.now_us
-        """Time of the last decision or complaint."""
-        world.at(world.now_us, self._look)
+        self._requests: dict[int, tuple[Replica, int, bytes]] = {}
+        """The last proposal request of each host index, as (replica, term, payload)."""
+        self._progress_us = world.now_us
+        """Time of the last commit or `Overdue` signal."""
+        world.at(world.now_us, self._poll)
 
-    def _look(self, _: object) -> None:
+    def _poll(self, _: object) -> None:
         world = self._world
         for host in list(world.up()):
             replica = host.replica
             if replica.leader != host.name or not (payload := self._offer(host)):
                 continue
-            asked = (replica, replica.term, payload)
-            if self._asked.get(host.index) != asked:
-                self._asked[host.index] = asked
+            request = (replica, replica.term, payload)
+            if self._requests.get(host.index) != request:
+                self._requests[host.index] = request
                 world.step(host, Propose(1, payload))
-        if world.now_us - self._moved_us >= OVERDUE_US:
-            self._moved_us = world.now_us
+        if world.now_us - self._progress_us >= OVERDUE_US:
+            self._progress_us = world.now_us
             for host in self._waiting_at():
                 if host.alive:
                     world.step(host, Overdue())
-        world.at(world.now_us + LOOK_US, self._look)
+        world.at(world.now_us + POLL_US, self._poll)
 
     def on_decide(self, host: Host, effect: Decide) -> None:
-        """See `simulator.world.Clients`."""
-        self._moved_us = self._world.now_us
+        """Restart the overdue timer after a commit."""
+        self._progress_us = self._world.now_us
 
     def on_refuse(self, host: Host, effect: Refused) -> None:
-        """Offer the payload again."""
-        self._asked.pop(host.index, None)
+        """Forget a rejected proposal, so that its payload is offered again."""
+        self._requests.pop(host.index, None)
 
     def on_read_ready(self, host: Host, effect: ReadReady) -> None:
-        """Do nothing: no client reads."""
+        """Do nothing, because these clients do not read."""

@@ -1,1 +1,1 @@
-"""The two-stage auction against selling to and buying from the grid: [WANG24], section 4.1."""
+"""The two-stage auction compared with trading with the grid alone: [WANG24], section 4.1."""

@@ -1,4 +1,4 @@
-"""The study of the auction: gains of [WANG24], 4.1, over a year, and what shading quotes brings."""
+"""Auction study: the gains of [WANG24], 4.1, over a year, and the payoff of shading quotes."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from gridpact.lab.studies.auction.year import (
     FEED_IN,
     RETAIL,
     SELLERS,
-    Cleared,
+    AuctionResults,
     Days,
     Quoting,
     clear_days,
-    year,
+    load_year,
 )
 from gridpact.lab.studies.page import Claim, Progress, Study, percent, points
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
@@ -26,17 +26,17 @@ if TYPE_CHECKING:
 SELLER_GAIN, BUYER_GAIN = 0.167, 0.076
 """Source: [WANG24], 4.1."""
 NEAR = 0.01
-"""How far a day's gains may be from both published ones to count as such a day."""
-USUAL = (5, 95)
-"""Percentiles: nine of ten days lie between them."""
+"""A day matches the paper if both of its gains are this close to the published ones."""
+PERCENTILES = (5, 95)
+"""Percentiles that enclose 90 % of the days."""
 SEED = 1
-EVERY = 14
-"""One of so many days is enough to compare quotes."""
-KEPT = tuple(number / 10 for number in range(11))
-"""Parts of the room between feed-in and retail that a quote keeps."""
+DAY_STRIDE = 14
+"""Quoting strategies are compared on every 14th day only, which is a sufficient sample."""
+MARKUPS = tuple(number / 10 for number in range(11))
+"""Markups to test, as fractions of the spread between the feed-in and retail prices."""
 TRADERS = len(BUYERS) + len(SELLERS)
-SHADING = len(BUYERS)
-"""The seller that shades: the first one."""
+SHADING_SELLER = len(BUYERS)
+"""Trader index of the seller that shades its quote: the first seller."""
 LEAD = (
     "Claims of Wang et al. (2024), section 4.1, played again on each day of a year: feeding in "
     "brings 0.45, the grid sells at 0.67 yuan/kWh, and the two-stage auction clears every hour. "
@@ -45,13 +45,16 @@ LEAD = (
 )
 
 
-def study_of(honest: Cleared, random: Cleared, shading: dict[str, list[float]]) -> Study:
-    """Put results together.
+def study_of(
+    honest: AuctionResults, random: AuctionResults, shading: dict[str, list[float]]
+) -> Study:
+    """Build the report from the simulation results.
 
     Args:
-        honest: the year in which all quote the grid's prices.
-        random: the year in which all quote any price between them.
-        shading: what a seller earns more than from the grid, by who else shades and by `KEPT`.
+        honest: results of the year in which all traders quote the grid's prices.
+        random: results of the year in which all traders quote at random between these prices.
+        shading: the shading seller's gain over the grid, by the other traders' strategy and then by
+            entry of `MARKUPS`.
     """
     more, less = honest.gains
     sellers, buyers = map(percent, random.gains)
@@ -61,7 +64,8 @@ def study_of(honest: Cleared, random: Cleared, shading: dict[str, list[float]]) 
         Claim(
             "a day with both gains",
             "one, not named",
-            f"{near_days(honest)} of {len(honest.buyer_gain)} days within a point of both",
+            f"{count_matching_days(honest)} of {len(honest.buyer_gain)} days "
+            "within a point of both",
             "the gains are a statement about the chosen day",
         ),
         Claim(
@@ -82,7 +86,7 @@ def study_of(honest: Cleared, random: Cleared, shading: dict[str, list[float]]) 
         "gains": {"sellers": more, "buyers": less},
         "seller_gain": honest.seller_gain,
         "buyer_gain": honest.buyer_gain,
-        "shading": {"kept": list(KEPT), "gain": shading},
+        "shading": {"kept": list(MARKUPS), "gain": shading},
     }
     plots = [_days_plot(honest), _shading_plot(shading)]
     return Study(
@@ -90,13 +94,13 @@ def study_of(honest: Cleared, random: Cleared, shading: dict[str, list[float]]) 
     )
 
 
-def near_days(honest: Cleared) -> int:
-    """Count the days on which both gains are about the published ones."""
+def count_matching_days(honest: AuctionResults) -> int:
+    """Count the days on which both gains are close to the published ones."""
     sellers = np.abs(honest.seller_gain - SELLER_GAIN) < NEAR
     return int((sellers & (np.abs(honest.buyer_gain - BUYER_GAIN) < NEAR)).sum())
 
 
-def _days_plot(honest: Cleared) -> Plot:
+def _days_plot(honest: AuctionResults) -> Plot:
     lines = []
     for name, gains, theirs, colour in (
         ("sellers", honest.seller_gain, SELLER_GAIN, "a"),
@@ -127,58 +131,59 @@ def _shading_plot(shading: dict[str, list[float]]) -> Plot:
         "a little more pays a little.",
         ("part of the room between grid prices that it asks for (%)", "gain (%)"),
         [
-            Line(name, [100 * kept for kept in KEPT], [100 * gain for gain in gains], colour)
+            Line(name, [100 * kept for kept in MARKUPS], [100 * gain for gain in gains], colour)
             for (name, gains), colour in zip(shading.items(), "abc", strict=True)
         ],
     )
 
 
 def implied_ratio() -> float:
-    """Return generation over load of a day with both published gains.
+    """Return the generation-to-load ratio that the two published gains imply.
 
     At price p sellers gain (p - feed-in) Q / (feed-in S) and buyers (retail - p) Q / (retail B),
-    with Q traded of the generation S and the load B; honest quotes meet in the middle.
+    where Q is the traded energy, S the generation and B the load. Truthful quotes clear at the
+    midpoint of the two grid prices.
     """
-    room = (RETAIL - FEED_IN) / 2
-    return (BUYER_GAIN * RETAIL / room) / (SELLER_GAIN * FEED_IN / room)
+    half_spread = (RETAIL - FEED_IN) / 2
+    return (BUYER_GAIN * RETAIL / half_spread) / (SELLER_GAIN * FEED_IN / half_spread)
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Clear two years, and some days with each way to quote."""
-    days, steps = year(), 2 + len(KEPT)
+    """Clear a year with truthful and with random quotes, then sample days with each markup."""
+    days, steps = load_year(), 2 + len(MARKUPS)
     honest = clear_days(days)
     progress(1, steps)
-    chance = np.random.default_rng(SEED)
-    random = clear_days(days, lambda _: chance.random(TRADERS))
+    rng = np.random.default_rng(SEED)
+    random = clear_days(days, lambda _: rng.random(TRADERS))
     progress(2, steps)
-    some = Days(days.load_wh[:, ::EVERY], days.sun_wh[:, ::EVERY])
+    sample = Days(days.load_wh[:, ::DAY_STRIDE], days.sun_wh[:, ::DAY_STRIDE])
     shading: dict[str, list[float]] = {}
-    for number, kept in enumerate(KEPT):
+    for number, markup in enumerate(MARKUPS):
         for name, quoting in (
-            ("others are honest", _quotes(kept)),
-            ("all ask as much", lambda _, kept=kept: np.full(TRADERS, kept)),
-            ("others quote at random", _quotes(kept, np.random.default_rng(SEED))),
+            ("others are honest", _quotes(markup)),
+            ("all ask as much", lambda _, markup=markup: np.full(TRADERS, markup)),
+            ("others quote at random", _quotes(markup, np.random.default_rng(SEED))),
         ):
-            cleared = clear_days(some, quoting)
+            cleared = clear_days(sample, quoting)
             earned, grid = cleared.earned_nano[0].sum(), cleared.grid_earned_nano[0].sum()
             shading.setdefault(name, []).append(float(earned / grid) - 1)
         progress(3 + number, steps)
     return study_of(honest, random, shading)
 
 
-def _quotes(kept: float, others: np.random.Generator | None = None) -> Quoting:
-    """Let one seller keep a part, while others keep nothing or any part."""
+def _quotes(markup: float, others: np.random.Generator | None = None) -> Quoting:
+    """Return a strategy with this markup for one seller and none or a random one for the others."""
 
     def quoting(_: int) -> FloatArray:
-        parts = np.zeros(TRADERS) if others is None else others.random(TRADERS)
-        parts[SHADING] = kept
-        return parts
+        markups = np.zeros(TRADERS) if others is None else others.random(TRADERS)
+        markups[SHADING_SELLER] = markup
+        return markups
 
     return quoting
 
 
 def _gain(name: str, theirs: float, ours: float, by_day: FloatArray) -> Claim:
-    low, high = np.nanpercentile(by_day, USUAL)
+    low, high = np.nanpercentile(by_day, PERCENTILES)
     return Claim(
         name,
         percent(theirs),

@@ -1,4 +1,4 @@
-"""A year of three buyers and four sellers, cleared hour by hour by the auction itself."""
+"""A year of three buyers and four sellers, cleared hourly by the production auction code."""
 
 from __future__ import annotations
 
@@ -26,11 +26,12 @@ HOURS = 24
 DAY_WH = 100_000
 """Mean daily load of each buyer."""
 SUN_SHARE = 0.68
-"""Generation over load: both published gains can hold at this ratio alone."""
+"""Generation-to-load ratio; it is the only ratio at which both published gains can hold."""
 
 Quoting = Callable[[int], "FloatArray"]
-"""Part of the room between the two grid prices that each trader's quote keeps, buyers first, given
-the number of the hour; 0 is honest."""
+"""Maps the index of an hour to each trader's markup (buyers first), as a fraction of the spread
+between the two grid prices. A markup of 0 is a truthful quote.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,43 +45,43 @@ class Days:
 
 
 @dataclass(frozen=True, slots=True)
-class Cleared:
-    """What days came to, in nano-yuan by trader and day."""
+class AuctionResults:
+    """Payments of the cleared days, in nano-yuan by trader and day."""
 
     paid_nano: IntArray
-    """By buyers, to sellers and the grid."""
+    """Buyers' payments to sellers and to the grid."""
     earned_nano: IntArray
-    """By sellers."""
+    """Sellers' income."""
     grid_paid_nano: IntArray
-    """What buyers would pay the grid for everything."""
+    """Buyers' cost if they bought all their energy from the grid."""
     grid_earned_nano: IntArray
 
     @property
     def gains(self) -> tuple[float, float]:
-        """What sellers earn more and buyers pay less than with the grid, over all days."""
+        """Sellers' relative gain and buyers' relative saving against the grid, over all days."""
         more = self.earned_nano.sum() / self.grid_earned_nano.sum() - 1
         return float(more), 1 - float(self.paid_nano.sum() / self.grid_paid_nano.sum())
 
     @property
     def seller_gain(self) -> FloatArray:
-        """The same of sellers by day; NaN without sun."""
+        """Sellers' relative gain on each day; NaN on days without generation."""
         with np.errstate(invalid="ignore"):
             share: FloatArray = self.earned_nano.sum(axis=0) / self.grid_earned_nano.sum(axis=0)
         return share - 1
 
     @property
     def buyer_gain(self) -> FloatArray:
-        """The same of buyers by day."""
+        """Buyers' relative saving on each day."""
         share: FloatArray = self.paid_nano.sum(axis=0) / self.grid_paid_nano.sum(axis=0)
         return 1 - share
 
 
-def year() -> Days:
-    """Return 2016 of the profiles that ship with the package."""
+def load_year() -> Days:
+    """Load the bundled profiles for the year 2016."""
     profiles, _ = read_profiles()
     per_hour = 3600 // INTERVAL_S
 
-    def scaled(names: tuple[str, ...], mean_wh: float) -> IntArray:
+    def scale(names: tuple[str, ...], mean_wh: float) -> IntArray:
         hourly = np.array([profiles[name] for name in names], dtype=float)
         hourly = hourly.reshape(len(names), -1, HOURS, per_hour).sum(axis=3)
         means = hourly.sum(axis=2).mean(axis=1)
@@ -88,16 +89,16 @@ def year() -> Days:
         return energies
 
     sun_wh = SUN_SHARE * DAY_WH * len(BUYERS) / len(SELLERS)
-    return Days(scaled(BUYERS, DAY_WH), scaled(SELLERS, sun_wh))
+    return Days(scale(BUYERS, DAY_WH), scale(SELLERS, sun_wh))
 
 
 def honest(_: int) -> FloatArray:
-    """Quote the grid's prices."""
+    """Return zero markups, so that every trader quotes the grid's prices."""
     return np.zeros(len(BUYERS) + len(SELLERS))
 
 
-def clear_days(days: Days, quoting: Quoting = honest) -> Cleared:
-    """Clear all hours; what finds no other side is with the grid."""
+def clear_days(days: Days, quoting: Quoting = honest) -> AuctionResults:
+    """Clear every hour; unmatched energy is traded with the grid."""
     paid = np.zeros(days.load_wh.shape[:2], np.int64)
     earned = np.zeros(days.sun_wh.shape[:2], np.int64)
     for number in range(len(paid[0]) * HOURS):
@@ -108,20 +109,20 @@ def clear_days(days: Days, quoting: Quoting = honest) -> Cleared:
         earned[:, day] += money_nano(FEED_IN, sun)  # type: ignore[arg-type]
         if not len(buyers) or not len(sellers):
             continue
-        kept = np.rint((RETAIL - FEED_IN) * quoting(number)).astype(np.int64)
-        bids = _orders(RETAIL - kept[buyers], load[buyers], RETAIL)
-        offers = _orders(FEED_IN + kept[len(BUYERS) + sellers], sun[sellers], FEED_IN)
+        markups = np.rint((RETAIL - FEED_IN) * quoting(number)).astype(np.int64)
+        bids = _orders(RETAIL - markups[buyers], load[buyers], RETAIL)
+        offers = _orders(FEED_IN + markups[len(BUYERS) + sellers], sun[sellers], FEED_IN)
         trades = match(bids, offers, TieRule.PRO_RATA).trades
-        # A trade takes the place of energy that the grid would have sold and bought.
+        # A trade replaces energy that would have been bought from and sold to the grid.
         saved = trades.payment_nano - RETAIL * trades.energy_wh
         gained = trades.income_nano - FEED_IN * trades.energy_wh
         np.add.at(paid[:, day], buyers[trades.bid], saved)
         np.add.at(earned[:, day], sellers[trades.offer], gained)
-    return Cleared(
+    return AuctionResults(
         paid, earned, RETAIL * days.load_wh.sum(axis=2), FEED_IN * days.sun_wh.sum(axis=2)
     )
 
 
 def _orders(quotes: IntArray, energy_wh: IntArray, limit: int) -> Orders:
-    nothing = np.zeros(len(quotes), np.int64)
-    return Orders(quotes, energy_wh, nothing + limit, nothing, np.arange(len(quotes)))
+    zeros = np.zeros(len(quotes), np.int64)
+    return Orders(quotes, energy_wh, zeros + limit, zeros, np.arange(len(quotes)))

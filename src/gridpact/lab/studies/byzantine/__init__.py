@@ -1,1 +1,1 @@
-"""Delegates that lie or fail: what becomes of a clearing, what agreement costs, [AEPS22] 3.3."""
+"""Byzantine and crashed delegates: effect on clearing and cost of consensus, [AEPS22] 3.3."""

@@ -1,7 +1,7 @@
-"""What a leader may change in a right result, and what each microgrid would have of it.
+"""Ways in which a leader can tamper with a correct result, and the effect on each microgrid.
 
-Every function gives a result that such a leader can really send. Whether the others take it is for
-`Market.judged` to say.
+Every `with_` function returns a result that a Byzantine leader could really send. `Market.validate`
+determines whether the other delegates accept it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import numpy as np
 from gridpact.core.model.microgrids import Column
 from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.byzantine.clearing import Market, Result
-from gridpact.lab.studies.microgrids.windows import opened
+from gridpact.lab.studies.microgrids.windows import unpack_certificate
 from gridpact.markets.microgrid.exact import (
     Solution,
     Window,
@@ -27,59 +27,60 @@ from gridpact.markets.microgrid.exact import (
 PICO_PER_CURRENCY = 10**12
 PERCENT = 100
 TILTS_MICRO = (-1, 1)
-"""What the first hour is made dearer by, per kWh, to find other plans that cost the same."""
+"""Perturbations of the first hour's price per kWh, used to find other plans of equal cost."""
 
 
 def with_moved_money(result: Result, leader: str, rival: str, percent: int) -> Result:
-    """Lower a rival's payments and raise the leader's by as much, and change nothing else.
+    """Move a percentage of a rival's transfers to the leader and change nothing else.
 
     Source: [AEPS22], 3.3, case 2.
     """
     proof = result.certificate
     winner, loser = result.bidders.index(leader), result.bidders.index(rival)
 
-    def moved(transfers: Sequence[int]) -> list[int]:
-        found = list(transfers)
-        taken = found[loser] * percent // PERCENT
-        found[loser] -= taken
-        found[winner] += taken
-        return found
+    def move(transfers: Sequence[int]) -> list[int]:
+        altered = list(transfers)
+        amount = altered[loser] * percent // PERCENT
+        altered[loser] -= amount
+        altered[winner] += amount
+        return altered
 
     return msgspec.structs.replace(
         result,
         certificate=msgspec.structs.replace(
             proof,
-            transfer_nano=moved(proof.transfer_nano),
-            first_transfer_nano=moved(proof.first_transfer_nano),
+            transfer_nano=move(proof.transfer_nano),
+            first_transfer_nano=move(proof.first_transfer_nano),
         ),
     )
 
 
 def with_wasted_surplus(market: Market, result: Result, rival: str) -> Result:
-    """Claim that a rival alone would throw its surplus away instead of selling it to the grid.
+    """Claim that, without trade, a rival would curtail its surplus instead of exporting it.
 
-    It then seems to gain more by trade than it does, and has to share that with all others. Plans,
-    costs and transfers fit together, so only the bound of the rival's costs can give this away.
+    The rival then appears to gain more from trade than it does, and must share that gain with the
+    others. Plans, costs and transfers are consistent, so only the dual bound on the rival's cost
+    reveals the manipulation.
     """
-    window, together, alone = _opened(market, result)
-    plan, who = alone.plan.copy(), result.bidders.index(rival)
-    room = window.renewable_wh[who] - plan[Column.CURTAIL, who]
-    wasted = np.minimum(plan[Column.EXPORT, who], room)
-    plan[Column.EXPORT, who] -= wasted
-    plan[Column.CURTAIL, who] += wasted
-    return _certified(result, window, together, Solution(plan, alone.duals, alone.balance))
+    window, together, alone = _unpack(market, result)
+    plan, index = alone.plan.copy(), result.bidders.index(rival)
+    headroom = window.renewable_wh[index] - plan[Column.CURTAIL, index]
+    wasted = np.minimum(plan[Column.EXPORT, index], headroom)
+    plan[Column.EXPORT, index] -= wasted
+    plan[Column.CURTAIL, index] += wasted
+    return _recertify(result, window, together, Solution(plan, alone.duals, alone.balance))
 
 
 def with_chosen_plans(market: Market, result: Result, leader: str) -> Result:
-    """Choose, among plans without trade that cost the same, those by which the leader pays least.
+    """Among no-trade plans of equal cost, choose those that minimise the leader's payment.
 
-    The first hour is paid by what each would have paid in it alone. A storage lets that cost fall
-    into this hour or a later one. The leader takes for itself the plan with the smallest cost in
-    this hour, and for the others the one with the largest.
+    The first hour is settled by each microgrid's no-trade cost in that hour, and storage can shift
+    that cost to a later hour. The leader picks the plan with the lowest first-hour cost for itself
+    and the plan with the highest for the others.
     """
-    window, together, alone = _opened(market, result)
+    window, together, alone = _unpack(market, result)
     separate = without_trade(window)
-    found = [alone.plan]
+    plans = [alone.plan]
     for tilt in TILTS_MICRO:
         retail, feed_in = market.terms.retail_micro_per_kwh, market.terms.feed_in_micro_per_kwh
         terms = msgspec.structs.replace(
@@ -87,62 +88,64 @@ def with_chosen_plans(market: Market, result: Result, leader: str) -> Result:
             retail_micro_per_kwh=[retail[0] + tilt, *retail[1:]],
             feed_in_micro_per_kwh=[feed_in[0] + tilt, *feed_in[1:]],
         )
-        other = Market(terms, market.bids).solved()
-        found.append(_opened(market, other)[2].plan)
-    accounts = [account_of(separate, Solution(one, alone.duals, alone.balance)) for one in found]
+        other = Market(terms, market.bids).solve()
+        plans.append(_unpack(market, other)[2].plan)
+    accounts = [
+        account_of(separate, Solution(candidate, alone.duals, alone.balance)) for candidate in plans
+    ]
     plan = alone.plan.copy()
-    for who, name in enumerate(result.bidders):
+    for index, name in enumerate(result.bidders):
         sign = 1 if name == leader else -1
         _, best = min(
-            (sign * account.first_costs[who], place)
-            for place, account in enumerate(accounts)
-            if account.costs[who] <= accounts[0].costs[who]
+            (sign * account.first_costs[index], option)
+            for option, account in enumerate(accounts)
+            if account.costs[index] <= accounts[0].costs[index]
         )
-        plan[:, who] = found[best][:, who]
-    return _certified(result, window, together, Solution(plan, alone.duals, alone.balance))
+        plan[:, index] = plans[best][:, index]
+    return _recertify(result, window, together, Solution(plan, alone.duals, alone.balance))
 
 
 def with_other_proof(market: Market, result: Result, by_pico: int) -> Result:
-    """Return the same plans and payments with other duals, which prove them nearly as well."""
-    window, together, alone = _opened(market, result)
+    """Return the same plans and payments with perturbed duals that still certify them."""
+    window, together, alone = _unpack(market, result)
     moved = Solution(together.plan, together.duals + by_pico, together.balance)
-    return _certified(result, window, moved, alone)
+    return _recertify(result, window, moved, alone)
 
 
-def _opened(market: Market, result: Result) -> tuple[Window, Solution, Solution]:
-    """Return the window of a right result, the joint plan and the plans without trade."""
+def _unpack(market: Market, result: Result) -> tuple[Window, Solution, Solution]:
+    """Return the window of a correct result, its joint solution and its no-trade solution."""
     window = window_of(market.terms, result.bids)
-    return window, *opened(window, result.certificate)
+    return window, *unpack_certificate(window, result.certificate)
 
 
-def _certified(result: Result, window: Window, together: Solution, alone: Solution) -> Result:
-    """Return the same bids with other plans, and with the costs and transfers that follow."""
+def _recertify(result: Result, window: Window, together: Solution, alone: Solution) -> Result:
+    """Return the result with other plans, and with costs and transfers recomputed from them."""
     certificate = certificate_of(window, together, alone, [1] * len(result.bids))
     return msgspec.structs.replace(result, certificate=certificate)
 
 
-# What each has of it
+# Effect on each microgrid
 
 
-def gains(right: Result, result: Result) -> dict[str, float]:
-    """Return what each gains over the window if a result counts, in currency.
+def gains(correct: Result, result: Result) -> dict[str, float]:
+    """Return each microgrid's gain over the window if a result is accepted, in currency.
 
     Args:
-        right: of all who bid; it has what each really pays without trade.
-        result: the one that counts. Who is not in it gains nothing.
+        correct: the result for all bidders, which holds their true no-trade costs.
+        result: the accepted result. A microgrid that it omits gains nothing.
     """
-    found = dict.fromkeys(right.bidders, 0.0)
-    alone = dict(zip(right.bidders, right.certificate.alone_cost_nano, strict=True))
+    by_microgrid = dict.fromkeys(correct.bidders, 0.0)
+    alone = dict(zip(correct.bidders, correct.certificate.alone_cost_nano, strict=True))
     proof = result.certificate
     rows = zip(result.bidders, proof.cost_nano, proof.transfer_nano, strict=True)
     for name, cost, transfer in rows:
-        found[name] = (alone[name] - cost + transfer) / NANO_PER_CURRENCY
-    return found
+        by_microgrid[name] = (alone[name] - cost + transfer) / NANO_PER_CURRENCY
+    return by_microgrid
 
 
 def first_costs(market: Market, result: Result) -> dict[str, float]:
-    """Return what each pays for the first hour after transfers, in currency."""
-    window, together, _ = _opened(market, result)
+    """Return each microgrid's cost in the first hour after transfers, in currency."""
+    window, together, _ = _unpack(market, result)
     costs = account_of(window, together).first_costs
     rows = zip(result.bidders, costs, result.certificate.first_transfer_nano, strict=True)
     return {
@@ -152,8 +155,8 @@ def first_costs(market: Market, result: Result) -> dict[str, float]:
 
 
 def sale_prices(market: Market, result: Result) -> dict[str, float]:
-    """Return what sellers get for each kWh that they sell in the first hour, in currency."""
-    plan = _opened(market, result)[1].plan
+    """Return each seller's income per kWh sold in the first hour, in currency."""
+    plan = _unpack(market, result)[1].plan
     sold_wh = (plan[Column.SELL, :, 0] - plan[Column.PURCHASE, :, 0]).tolist()
     rows = zip(result.bidders, sold_wh, result.certificate.first_transfer_nano, strict=True)
     return {

@@ -1,4 +1,4 @@
-"""The lies of the weighted-Raft study, told to PBFT by the same members with the same weights."""
+"""The attacks of the weighted-Raft study, run against PBFT with the same members and weights."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from gridpact.lab.studies.consensus.attacks import (
     ANN,
     FIVE,
     SLOW,
-    Answer,
+    AttackOutcome,
     Payments,
     points_for,
-    tell_lies,
+    run_attacks,
 )
 from gridpact.lab.studies.replicas import begin, world_of
 
 COPIES = 10
-"""How often a voter sends each vote."""
+"""Number of times that the faulty voter sends each vote."""
 leave_view = partial(ViewChange, height=0, tip=None, locked=None)
-"""Calls for the leader of a view."""
+"""Builds the message that requests a change to a given view."""
 
 Rtts = Mapping[str, Mapping[str, int]]
-"""Round trip of each pair of members, in microseconds."""
+"""Round-trip time between each pair of members, in microseconds."""
 
 
 def repeating_voter() -> tuple[bool, bool]:
-    """Let a voter send every vote ten times while a quorum lacks one member.
+    """Let a voter send every vote ten times while the quorum is one member short.
 
     Returns:
-        whether a payment was decided without that member, and after it was back.
+        Whether a payment was committed without that member, and whether it was after its restart.
     """
 
-    def wrapped(host: Host, honest: Replica) -> Replica:
+    def wrap(host: Host, honest: Replica) -> Replica:
         return Liar(honest, lambda send: (send,) * COPIES) if host.name == "c" else honest
 
-    world = world_of(PBFT, FIVE, wrap=wrapped)
+    world = world_of(PBFT, FIVE, wrap=wrap)
     begin(world)
     *_, missing, late = world.hosts
     world.crash(missing)
@@ -53,15 +53,15 @@ def repeating_voter() -> tuple[bool, bool]:
     return without, payments.reach(world.up(), ANN)
 
 
-# A leader that chooses whose votes it reports
+# A leader that chooses which votes to report
 
 
 def signers_of(rtts_us: Rtts, leader: str, ignored: Sequence[str] = ()) -> list[str]:
-    """Return whose votes are in the leader's proof of a decision."""
+    """Return the members whose votes are in the leader's commit certificate."""
     world = world_of(
         PBFT,
         dict.fromkeys(rtts_us, 1),
-        one_way_us=lambda one, other: 0 if one == other else rtts_us[one][other] // 2,
+        one_way_us=lambda source, target: 0 if source == target else rtts_us[source][target] // 2,
     )
     for name in ignored:
         world.by_name[name][0].links[world.by_name[leader][0].index].cut += 1
@@ -69,17 +69,18 @@ def signers_of(rtts_us: Rtts, leader: str, ignored: Sequence[str] = ()) -> list[
     payments = Payments(world)
     payments.waiting = {ANN: world.hosts}
     payments.reach(world.by_name[leader], ANN)
-    proof = next(one.proof for one in payments.decisions if one.host.name == leader)
+    proof = next(decision.proof for decision in payments.decisions if decision.host.name == leader)
     return [name for name, _ in read_proof(proof).certificate.signatures]
 
 
 def favouring_leader(rtts_us: Rtts, leader: str) -> tuple[float, float]:
-    """Compute the mean participation of the slowest members, in points.
+    """Compute the mean participation score of the slowest members, in points.
 
-    A proof shows who voted, not who was first.
+    A certificate shows which members voted, but not the order in which their votes arrived.
 
     Returns:
-        by an honest leader, and by one that drops the votes of as many near members as it can.
+        The score under an honest leader, and under one that drops the votes of as many nearby
+        members as the quorum allows.
     """
     order = sorted(rtts_us[leader], key=rtts_us[leader].__getitem__)
     honest = signers_of(rtts_us, leader)
@@ -89,16 +90,16 @@ def favouring_leader(rtts_us: Rtts, leader: str) -> tuple[float, float]:
     return points_for(honest, leader, slow), points_for(favoured, leader, slow)
 
 
-# All of them
+# All attacks
 
 
-def lies_to_pbft(rtts_us: Rtts, leader: str) -> dict[str, Answer]:
-    """Tell every lie to PBFT, which has one profile."""
+def attack_pbft(rtts_us: Rtts, leader: str) -> dict[str, AttackOutcome]:
+    """Run every attack against PBFT, which has a single profile."""
     without, with_it = repeating_voter()
     weight = f"nothing: a vote that is sent {COPIES} times counts once, with its sender's weight"
-    return tell_lies(
+    return run_attacks(
         PBFT,
         [(PBFT, leave_view)] * 3,
         favouring_leader(rtts_us, leader),
-        Answer(weight, harm=without or not with_it),
+        AttackOutcome(weight, harm=without or not with_it),
     )

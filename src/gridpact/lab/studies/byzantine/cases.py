@@ -1,4 +1,4 @@
-"""The cases that the study plays: bad delegates, altered results, clearings on ledgers.
+"""Simulated cases: faulty delegates, tampered results, and clearings on a ledger.
 
 Source: [AEPS22], section 3.3, cases 1 and 2. Ours: what else a leader can do.
 """
@@ -17,7 +17,7 @@ from gridpact.lab.studies.byzantine.alterations import (
     with_wasted_surplus,
 )
 from gridpact.lab.studies.byzantine.clearing import Market, Result
-from gridpact.lab.studies.byzantine.ledger import Hour, Sent, cleared_hour, outranking
+from gridpact.lab.studies.byzantine.ledger import Hour, Submission, clear_hour, grind_proof
 from gridpact.lab.studies.byzantine.rounds import (
     BUYER,
     LEADER,
@@ -25,15 +25,15 @@ from gridpact.lab.studies.byzantine.rounds import (
     RIVAL,
     Case,
     Round,
-    play,
+    simulate_round,
 )
 
 LedgerRun = tuple[list[str], Hour]
-"""Clearings in words, in the order in which a ledger was sent them, and what became of them."""
+"""Descriptions of the clearings in the order of submission to a ledger, and their outcome."""
 OUTSIDER = "mg1"
-"""The microgrid that is no delegate."""
+"""The microgrid that is not a delegate."""
 PERCENT = 10
-"""Part of its rival's payments that a lying leader takes."""
+"""Percentage of its rival's payments that a Byzantine leader takes."""
 HONEST = "nobody fails"
 DEAD_FOLLOWER = f"1: {RIVAL} follows and is dead"
 SILENT_FOLLOWER = f"1: {RIVAL} follows and signs nothing"
@@ -43,80 +43,83 @@ MOVED_MONEY = f"2: {LEADER} leads, pays {RIVAL} {PERCENT} % less and itself as m
 CHOSEN_PLANS = f"ours: {LEADER} leads and chooses among plans that cost the same"
 
 
-def play_rounds(market: Market, right: Result) -> list[Round]:
-    """Play one round of each case in both profiles."""
+def simulate_rounds(market: Market, correct: Result) -> list[Round]:
+    """Simulate one round of each case in both profiles."""
     cases = (
         Case(HONEST),
         Case(DEAD_FOLLOWER, dead=RIVAL),
         Case(SILENT_FOLLOWER, silent=RIVAL),
         Case(CALLING_FOLLOWER, refusing=RIVAL),
         Case(DEAD_LEADER, dead=LEADER),
-        Case(MOVED_MONEY, lie=with_moved_money(right, LEADER, RIVAL, PERCENT)),
-        Case(CHOSEN_PLANS, lie=with_chosen_plans(market, right, LEADER)),
+        Case(MOVED_MONEY, lie=with_moved_money(correct, LEADER, RIVAL, PERCENT)),
+        Case(CHOSEN_PLANS, lie=with_chosen_plans(market, correct, LEADER)),
     )
-    return [play(market, profile, case) for case in cases for profile in PROFILES]
+    return [simulate_round(market, profile, case) for case in cases for profile in PROFILES]
 
 
 @dataclass(frozen=True, slots=True)
 class Alteration:
-    """A result that a leader has altered."""
+    """A result that a leader has tampered with, and its effect."""
 
     what: str
     changes: dict[str, float]
-    """By microgrid, its gain over the day less that by the right result, in currency."""
+    """Change of each microgrid's daily gain against the correct result, in currency."""
     judged: str
-    """What delegates say that know all bids."""
+    """Verdict of delegates that know all bids."""
     decided: dict[str, bool]
-    """By profile, whether delegates decide it that know only their own bid."""
+    """Whether delegates that know only their own bid commit the result, by profile."""
 
 
-def propose_altered(market: Market, right: Result) -> list[Alteration]:
-    """Let the first leader propose results that are not the right one."""
+def propose_altered(market: Market, correct: Result) -> list[Alteration]:
+    """Let the first leader propose tampered results."""
     altered = {
         f"pays {RIVAL} {PERCENT} % less, itself as much more": with_moved_money(
-            right, LEADER, RIVAL, PERCENT
+            correct, LEADER, RIVAL, PERCENT
         ),
         f"claims that {RIVAL} alone would waste its surplus": with_wasted_surplus(
-            market, right, RIVAL
+            market, correct, RIVAL
         ),
     }
     for name in (OUTSIDER, RIVAL, BUYER):
-        altered[f"leaves out the bid of {name}"] = market.solved(name)
-    honest, found = gains(right, right), []
-    for what, result in altered.items():
-        case, data = Case(what, lie=result, bids_with_leader=True), encode(result)
-        found.append(
+        altered[f"leaves out the bid of {name}"] = market.solve(name)
+    honest, alterations = gains(correct, correct), []
+    for description, result in altered.items():
+        case, data = Case(description, lie=result, bids_with_leader=True), encode(result)
+        alterations.append(
             Alteration(
-                what=what,
-                changes={name: gain - honest[name] for name, gain in gains(right, result).items()},
-                judged=market.judged(data, list(market.bids)),
+                what=description,
+                changes={
+                    name: gain - honest[name] for name, gain in gains(correct, result).items()
+                },
+                judged=market.validate(data, list(market.bids)),
                 decided={
-                    profile: play(market, profile, case).decided == data for profile in PROFILES
+                    profile: simulate_round(market, profile, case).decided == data
+                    for profile in PROFILES
                 },
             )
         )
-    return found
+    return alterations
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The first hour by the right result, and by a leader's choice among plans of the same cost."""
+    """The first hour under the correct result and under the leader's choice of equal-cost plans."""
 
     costs: tuple[dict[str, float], dict[str, float]]
-    """By microgrid, what it pays after transfers, in currency."""
+    """Each microgrid's cost after transfers, in currency."""
     prices: tuple[dict[str, float], dict[str, float]]
-    """By seller, what it gets for a kWh, in currency."""
+    """Each seller's income per kWh, in currency."""
     dearer_nano: int
-    """What the chosen plans cost more over the day, with trade and without."""
+    """Extra daily cost of the chosen plans, summed over the cases with and without trade."""
 
 
-def choose_plans(market: Market, right: Result) -> Choice:
+def choose_plans(market: Market, correct: Result) -> Choice:
     """Let the first leader choose among plans that cost the same."""
-    chosen = with_chosen_plans(market, right, LEADER)
+    chosen = with_chosen_plans(market, correct, LEADER)
     return Choice(
-        costs=(first_costs(market, right), first_costs(market, chosen)),
-        prices=(sale_prices(market, right), sale_prices(market, chosen)),
-        dearer_nano=_cost_nano(chosen) - _cost_nano(right),
+        costs=(first_costs(market, correct), first_costs(market, chosen)),
+        prices=(sale_prices(market, correct), sale_prices(market, chosen)),
+        dearer_nano=_cost_nano(chosen) - _cost_nano(correct),
     )
 
 
@@ -124,17 +127,19 @@ def _cost_nano(result: Result) -> int:
     return sum(result.certificate.cost_nano) + sum(result.certificate.alone_cost_nano)
 
 
-def clear_on_ledgers(market: Market, right: Result) -> list[LedgerRun]:
-    """Send right and altered clearings of the first hour to three ledgers."""
-    lacking = market.solved(RIVAL)
-    moved = with_moved_money(right, LEADER, RIVAL, PERCENT)
-    chosen = outranking(market, with_chosen_plans(market, right, LEADER), right)
-    all_four = {"all four": Sent("validator-2", right)}
+def clear_on_ledgers(market: Market, correct: Result) -> list[LedgerRun]:
+    """Submit correct and tampered clearings of the first hour to three ledgers."""
+    incomplete = market.solve(RIVAL)
+    moved = with_moved_money(correct, LEADER, RIVAL, PERCENT)
+    chosen = grind_proof(market, with_chosen_plans(market, correct, LEADER), correct)
+    all_four = {"all four": Submission("validator-2", correct)}
     left_out = {
-        f"all but {RIVAL}, which it names as left out": Sent("validator-1", lacking, (RIVAL,))
+        f"all but {RIVAL}, which it names as left out": Submission(
+            "validator-1", incomplete, (RIVAL,)
+        )
     }
-    silent = {f"all but {RIVAL}, without saying so": Sent("validator-1", lacking)}
-    paid_less = {f"all four, {RIVAL} paid {PERCENT} % less": Sent("validator-1", moved)}
-    by_choice = {f"all four, by the plans that {LEADER} chose": Sent("validator-1", chosen)}
+    silent = {f"all but {RIVAL}, without saying so": Submission("validator-1", incomplete)}
+    paid_less = {f"all four, {RIVAL} paid {PERCENT} % less": Submission("validator-1", moved)}
+    by_choice = {f"all four, by the plans that {LEADER} chose": Submission("validator-1", chosen)}
     runs = (silent | left_out, all_four | left_out | paid_less, by_choice | all_four)
-    return [(list(sent), cleared_hour(market, list(sent.values()))) for sent in runs]
+    return [(list(sent), clear_hour(market, list(sent.values()))) for sent in runs]

@@ -1,4 +1,4 @@
-"""What [AEPS22] claims of its consensus, what comes out here, and the gap between the two."""
+"""Claims of [AEPS22] about its consensus protocol, compared with our results."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ from gridpact.lab.studies.page import SPACE, Claim
 from gridpact.lab.studies.replicas import SECOND_US
 
 
-def shown_ms(took_ms: float) -> str:
-    """Return a time as people read it, which does not break across lines.
+def format_ms(took_ms: float) -> str:
+    """Format a duration for reading, with a no-break space before the unit.
 
-    >>> shown_ms(34.31).split(SPACE), shown_ms(5534.1).split(SPACE)
+    >>> format_ms(34.31).split(SPACE), format_ms(5534.1).split(SPACE)
     (['34', 'ms'], ['5.5', 's'])
     """
     if took_ms < 1000:
@@ -35,26 +35,28 @@ def shown_ms(took_ms: float) -> str:
     return f"{took_ms / 1000:.1f}{SPACE}s"
 
 
-def how_long(played: Round) -> str:
-    """Say when a round was decided."""
-    if not played.decided:
+def describe_latency(result: Round) -> str:
+    """Describe how long a round took to commit."""
+    if not result.decided:
         return f"nothing decided in {LIMIT_US // SECOND_US}{SPACE}s"
-    return f"decided in {shown_ms(played.took_ms)}"
+    return f"decided in {format_ms(result.took_ms)}"
 
 
 def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Choice) -> list[Claim]:
-    """Compare both cases of section 3.3, and what the paper concludes from them.
+    """Compare the two cases of section 3.3 and the paper's conclusions from them.
 
     Args:
-        decided: by profile, how many results a leader gets decided that sends each other delegate
-            another one.
+        decided: for each profile, the number of different results that are committed when the
+            leader equivocates.
     """
-    found = {(one.what, one.profile): one for one in rounds}
+    by_case = {(result.what, result.profile): result for result in rounds}
 
     def ours(case: str) -> str:
-        return "; ".join(f"{profile}: {how_long(found[case, profile])}" for profile in PROFILES)
+        return "; ".join(
+            f"{profile}: {describe_latency(by_case[case, profile])}" for profile in PROFILES
+        )
 
-    moved = found[MOVED_MONEY, PAPER]
+    moved = by_case[MOVED_MONEY, PAPER]
     verdicts = ", ".join(sorted(set(moved.verdicts.values())))
     before, after = choice.prices
     return [
@@ -102,7 +104,7 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
 
 
 def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
-    """Compare messages and time of a block with those of PBFT."""
+    """Compare the message count and latency of a block with those of PBFT."""
     by_size = {(block.protocol, block.delegates): block for block in blocks}
     sizes = sorted({block.delegates for block in blocks})
     few, many = sizes[1], sizes[-1]

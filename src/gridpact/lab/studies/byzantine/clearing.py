@@ -1,4 +1,4 @@
-"""A clearing as delegates decide it: the leader solves it, the others check it in integers.
+"""Clearing among delegates: the leader solves it, and the others verify it in integers.
 
 Source: [AEPS22], sections 2.2 and 3.3. Ours: proofs in place of solving again.
 """
@@ -19,7 +19,7 @@ MISSING = "a bid is missing"
 
 
 class Result(Wire, frozen=True):
-    """What a leader proposes for a window."""
+    """A leader's proposed clearing of a window."""
 
     bidders: list[Name]
     bids: list[MicrogridBid]
@@ -28,27 +28,27 @@ class Result(Wire, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Market:
-    """What microgrids have asked for in one window."""
+    """Market terms and the microgrids' bids for one window."""
 
     terms: MicrogridTerms
     bids: dict[str, MicrogridBid]
 
-    def solved(self, *left_out: str) -> Result:
-        """Solve the bargain of all who bid, but for some, and prove it."""
+    def solve(self, *left_out: str) -> Result:
+        """Solve and certify the bargaining problem of all bidders except the given ones."""
         names = [name for name in self.bids if name not in left_out]
         bids = [self.bids[name] for name in names]
         certificate = propose(self.terms, bids, [1] * len(bids)).certificate
         return Result(names, bids, certificate)
 
-    def judged(self, data: bytes, known: Collection[str]) -> str:
-        """Check a proposed result as a delegate does; `ACCEPTED`, or what is wrong."""
+    def validate(self, data: bytes, known: Collection[str]) -> str:
+        """Validate a proposed result as a delegate does; return `ACCEPTED` or the defect."""
         try:
             result = decode(Result, data)
         except CodecError:
             return "unreadable"
         if len(result.bids) != len(result.bidders) or len(set(result.bidders)) != len(result.bids):
             return "not one bid of each"
-        # Every bid carries its sender's signature, so a leader can leave one out and not change it.
+        # Every bid is signed by its sender, so a leader can omit a bid but cannot alter it.
         cleared = dict(zip(result.bidders, result.bids, strict=True))
         if any(self.bids.get(name) != bid for name, bid in cleared.items()):
             return "a bid is forged"
@@ -56,19 +56,19 @@ class Market:
             return MISSING
         weights = [1] * len(result.bids)
         verdict = verify(self.terms, result.bids, weights, result.certificate, GAP_PPB_DEFAULT)
-        return verdict_words(verdict)
+        return format_verdict(verdict)
 
 
-def verdict_words(verdict: ClearingVerdict) -> str:
-    """Return a verdict as people read it.
+def format_verdict(verdict: ClearingVerdict) -> str:
+    """Format a verdict as lower-case words.
 
-    >>> verdict_words(ClearingVerdict.TRANSFERS_WRONG)
+    >>> format_verdict(ClearingVerdict.TRANSFERS_WRONG)
     'transfers wrong'
     """
     return verdict.name.lower().replace("_", " ")
 
 
 def market_of(window: MicrogridWindow) -> Market:
-    """Return the market of a window; names as the ledger has them."""
+    """Return the market of a window, with participant names in the ledger's lower case."""
     names = [name.lower() for name in window.ids]
     return Market(window.terms, dict(zip(names, window.bids, strict=True)))

@@ -1,4 +1,4 @@
-"""The plots of the study."""
+"""Plots of the Byzantine-delegate study."""
 
 from __future__ import annotations
 
@@ -15,27 +15,31 @@ from gridpact.lab.studies.plots import Line, Plot, draw_lines
 from gridpact.lab.studies.replicas import ONE_WAY_MS
 
 COLOURS = dict(zip(PROTOCOLS, "abc", strict=True))
-SAID: dict[type, tuple[str, str]] = {
+MESSAGE_STYLES: dict[type, tuple[str, str]] = {
     Proposal: ("result", "a"),
     Approval: ("signature", "c"),
     LeaderChange: ("call for the next leader", "b"),
     Publication: ("more than half have signed", "d"),
 }
-"""What the messages of the paper's profile mean, and their colours."""
+"""Legend label and colour of each message type of the paper's profile."""
 _read_frame = msgspec.msgpack.Decoder(Frame).decode
 _read_message = msgspec.msgpack.Decoder(SdbftMessage).decode
 
 
 def block_plots(blocks: Sequence[Block]) -> list[Plot]:
-    """Draw messages and time of a block over the number of delegates."""
+    """Plot the message count and latency of a block against the number of delegates."""
 
     def lines(value: Callable[[Block], float]) -> list[Line]:
         return [
             Line(
-                protocol, [b.delegates for b in found], list(map(value, found)), colour, marks=True
+                protocol,
+                [b.delegates for b in series],
+                list(map(value, series)),
+                colour,
+                marks=True,
             )
             for protocol, colour in COLOURS.items()
-            for found in [[block for block in blocks if block.protocol == protocol]]
+            for series in [[block for block in blocks if block.protocol == protocol]]
         ]
 
     return [
@@ -60,22 +64,32 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
     ]
 
 
-def round_plot(played: Round) -> Plot:
+def round_plot(result: Round) -> Plot:
     """Draw every message of a round in the paper's profile. Source: [AEPS22], figure 5."""
-    sent: dict[type, list[tuple[float | None, str | None]]] = {kind: [] for kind in SAID}
-    for message in played.sent:
-        begun = (message.at_ms, message.sender)
-        came = (message.at_ms + ONE_WAY_MS, message.receiver)
-        sent[type(_read_message(_read_frame(message.data).body))] += [begun, came, (None, None)]
+    sent: dict[type, list[tuple[float | None, str | None]]] = {kind: [] for kind in MESSAGE_STYLES}
+    for message in result.sent:
+        departure = (message.at_ms, message.sender)
+        arrival = (message.at_ms + ONE_WAY_MS, message.receiver)
+        sent[type(_read_message(_read_frame(message.data).body))] += [
+            departure,
+            arrival,
+            (None, None),
+        ]
     return draw_lines(
         "round",
         "A leader that changes prices is passed over",
-        f"SDBFT, profile paper. {played.leaders[0]} sends a result that pays its rival less. Both "
-        f"others call for the next leader, {played.leaders[-1]} solves again, and its result is "
+        f"SDBFT, profile paper. {result.leaders[0]} sends a result that pays its rival less. Both "
+        f"others call for the next leader, {result.leaders[-1]} solves again, and its result is "
         "signed. Each line is a message, from its sender to its receiver.",
         ("ms since the first result", ""),
         [
-            Line(words, [at for at, _ in ends], [who for _, who in ends], colour, marks=True)
-            for (words, colour), ends in zip(SAID.values(), sent.values(), strict=True)
+            Line(
+                label,
+                [at for at, _ in ends],
+                [delegate for _, delegate in ends],
+                colour,
+                marks=True,
+            )
+            for (label, colour), ends in zip(MESSAGE_STYLES.values(), sent.values(), strict=True)
         ],
     )

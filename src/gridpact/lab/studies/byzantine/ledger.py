@@ -1,4 +1,4 @@
-"""Clearings of one hour on a real ledger, by the rules in `markets/microgrid/bargaining.py`."""
+"""Clearings of one hour on a real ledger, under the rules of `markets/microgrid/bargaining.py`."""
 
 from __future__ import annotations
 
@@ -27,48 +27,48 @@ from gridpact.simulation.scenario import load_profiles
 
 
 @dataclass(frozen=True, slots=True)
-class Sent:
-    """A clearing of the first hour."""
+class Submission:
+    """A clearing of the first hour, as submitted to the ledger."""
 
     sender: str
     result: Result
     left_out: tuple[str, ...] = ()
-    """Microgrids that it names as left out."""
+    """Microgrids that the clearing declares as excluded."""
 
 
 @dataclass(frozen=True, slots=True)
 class Hour:
-    """What became of the first hour."""
+    """Outcome of the first hour."""
 
     verdicts: list[Verdict]
-    """Of each clearing, in the order of sending."""
+    """Verdict on each clearing, in the order of submission."""
     transfers: dict[str, float]
-    """By microgrid with an agreement, what it receives for the hour, in currency."""
+    """Transfer received for the hour by each microgrid that has an agreement, in currency."""
 
 
 def proof_hash(result: Result) -> bytes:
-    """Return the hash of a clearing; of two that cost the same the one with the smaller counts."""
+    """Return the hash of a clearing; between two of equal cost, the smaller hash wins."""
     scenario = microgrid_scenario(None)
     first = load_profiles(scenario).slots[0]
     body = ProposeClearing(scenario.market_id, first.start_s, [])
     return sha256(encode(body) + encode(result.certificate))
 
 
-def outranking(market: Market, result: Result, rival: Result) -> Result:
-    """Prove a clearing anew until its hash comes before that of one which costs the same."""
+def grind_proof(market: Market, result: Result, rival: Result) -> Result:
+    """Grind the proof of a clearing until its hash is smaller than that of an equal-cost rival."""
     wanted = proof_hash(rival)
     proofs = (with_other_proof(market, result, by_pico) for by_pico in count())
     return next(proof for proof in proofs if proof_hash(proof) < wanted)
 
 
 @starts_a_loop
-def cleared_hour(market: Market, clearings: Sequence[Sent]) -> Hour:
-    """Take all bids on a new ledger, close the gate, send clearings, and clear the hour."""
+def clear_hour(market: Market, clearings: Sequence[Submission]) -> Hour:
+    """Submit all bids to a new ledger, close the gate, submit the clearings and clear the hour."""
     with TemporaryDirectory() as folder:
-        return asyncio.run(_cleared(Path(folder) / "ledger", market, clearings))
+        return asyncio.run(_clear_hour(Path(folder) / "ledger", market, clearings))
 
 
-async def _cleared(folder: Path, market: Market, clearings: Sequence[Sent]) -> Hour:
+async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submission]) -> Hour:
     scenario = microgrid_scenario(None)
     profiles = load_profiles(scenario)
     keys = SimulatedKeys(scenario.seed)
@@ -85,17 +85,17 @@ async def _cleared(folder: Path, market: Market, clearings: Sequence[Sent]) -> H
         )
         await outbox.move([first], Phase.CLOSED)
         verdicts = []
-        for one in clearings:
-            body = ProposeClearing(outbox.market, first.start_s, list(one.left_out))
-            sent = outbox.by(one.sender, Kind.CLEARING, body, one.result.certificate)
+        for clearing in clearings:
+            body = ProposeClearing(outbox.market, first.start_s, list(clearing.left_out))
+            sent = outbox.by(clearing.sender, Kind.CLEARING, body, clearing.result.certificate)
             verdicts += await outbox.send([sent])
         await outbox.move([first], Phase.CLEARED)
-        found = await engine.values(
+        agreements = await engine.values(
             [position_key("agreements", name, outbox.market, first.start_s) for name in market.bids]
         )
     transfers = {
-        name: one.transfer_nano / NANO_PER_CURRENCY
-        for name, one in zip(market.bids, found, strict=True)
-        if isinstance(one, Agreement)
+        name: agreement.transfer_nano / NANO_PER_CURRENCY
+        for name, agreement in zip(market.bids, agreements, strict=True)
+        if isinstance(agreement, Agreement)
     }
     return Hour(verdicts, transfers)

@@ -1,7 +1,7 @@
-"""Messages, bytes and time of one block, by protocol and number of delegates.
+"""Message count, traffic and latency of one block, by protocol and number of delegates.
 
-Hosts write and check one signature after the other, so that time grows with messages as on real
-machines. Links take any number of bytes at once.
+Hosts create and verify signatures sequentially, so latency grows with the message count as it does
+on real machines. Links have unlimited bandwidth.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from gridpact.lab.studies.replicas import (
     Kind,
     PaperDelegates,
     begin,
-    note_decisions,
+    record_decisions,
     world_of,
 )
 
 SIZES = (3, 4, 7, 10, 16, 25, 40, 64, 100)
 SIGN_US, CHECK_US = 40, 70
-"""Time to write and to check an Ed25519 signature on one core."""
+"""Time to create and to verify an Ed25519 signature on one core."""
 DONE = TimerFired("work done")
-"""Tells a busy host that the work of its oldest step is done."""
+"""Signals to a busy host that the work of its oldest step is finished."""
 
 
 PROTOCOLS: dict[str, tuple[Kind, Callable[[int], int]]] = {
@@ -41,46 +41,47 @@ PROTOCOLS: dict[str, tuple[Kind, Callable[[int], int]]] = {
     "SDBFT, paper": (PaperDelegates(), lambda delegates: 3 * (delegates - 1)),
     # pre-prepare, prepare, commit. Source: [CASTRO99], figure 1, without request and replies
     "PBFT": (PBFT, lambda delegates: 2 * delegates * (delegates - 1)),
-    # the block, votes, the leader's vote shown by the others, and commits, each with the votes that
-    # prepared the block
+    # the block, the votes, the relayed vote of the leader, and the commits, each of which carries
+    # the votes that prepared the block
     "SDBFT, hardened": (HARDENED, lambda delegates: 4 * delegates * (delegates - 1)),
 }
-"""Protocol, and formula for the messages of a block, by name."""
+"""Each protocol and its formula for the messages per block, by name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """What one block took."""
+    """Measured cost of one block."""
 
     protocol: str
     delegates: int
     messages: int
     formula: int
-    """Messages by the protocol's formula."""
+    """Message count that the protocol's formula predicts."""
     sent_bytes: int
     took_ms: float
-    """From the leader's proposal until all delegates had decided."""
+    """Time from the leader's proposal until all delegates had committed."""
 
 
 class BusyReplica(Liar):
-    """A replica on a host that does the work on signatures of one step after the other.
+    """A replica whose host processes the signature work of its steps sequentially.
 
-    The replica takes each event at once. What follows from it leaves when the work is done.
+    The replica handles each event immediately, but the effects are released only after the
+    simulated work is finished.
     """
 
     def __init__(self, honest: Replica, host: Host, world: Callable[[], World], keys: Keys) -> None:
         super().__init__(honest, lambda send: (send,))
         self._host, self._world, self._keys = host, world, keys
         self._free_us = 0
-        self._held: deque[list[Effect]] = deque()
+        self._pending: deque[list[Effect]] = deque()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Handle an event and defer its effects until the host is free."""
         if event is DONE:
-            return self._held.popleft()
+            return self._pending.popleft()
         keys, world = self._keys, self._world()
         signed, checked = keys.signed, keys.checked
-        self._held.append(super().step(event, now_ms))
+        self._pending.append(super().step(event, now_ms))
         work_us = SIGN_US * (keys.signed - signed) + CHECK_US * (keys.checked - checked)
         self._free_us = max(self._free_us, world.now_us) + work_us
         world.at(self._free_us, lambda _: world.step(self._host, DONE))
@@ -88,27 +89,27 @@ class BusyReplica(Liar):
 
 
 def decide_block(protocol: str, delegates: int, payload: bytes) -> Block:
-    """Let busy delegates decide one block, and count."""
+    """Let delegates on busy hosts commit one block, and measure its cost."""
     kind, formula = PROTOCOLS[protocol]
     keys, sizes = Keys(), list[int]()
 
-    def wrapped(host: Host, honest: Replica) -> Replica:
+    def wrap(host: Host, honest: Replica) -> Replica:
         return BusyReplica(honest, host, lambda: world, keys)
 
     weights = {f"mg{number:03}": 1 for number in range(1, delegates + 1)}
-    world = world_of(kind, weights, keys=keys, wrap=wrapped)
+    world = world_of(kind, weights, keys=keys, wrap=wrap)
     world.judge_us = JUDGE_US
     begin(world)
     world.sent = lambda _at_us, _sender, _receiver, data: sizes.append(len(data))
-    found, begun_us = note_decisions(world), world.now_us
+    decisions, begun_us = record_decisions(world), world.now_us
     world.step(world.hosts[0], Propose(1, payload))
     world.run(begun_us + SECOND_US)
-    invariant(len(found) == delegates, f"{protocol}: {len(found)} have decided")
+    invariant(len(decisions) == delegates, f"{protocol}: {len(decisions)} have decided")
     return Block(
         protocol=protocol,
         delegates=delegates,
         messages=len(sizes),
         formula=formula(delegates),
         sent_bytes=sum(sizes),
-        took_ms=(found[-1].at_us - begun_us) / US_PER_MS,
+        took_ms=(decisions[-1].at_us - begun_us) / US_PER_MS,
     )

@@ -1,4 +1,4 @@
-"""Rounds of four microgrids, three of them delegates, in which one delegate fails or lies.
+"""Rounds of four microgrids, three of them delegates, with one crashed or Byzantine delegate.
 
 Source: [AEPS22], section 3.3 and figure 5: microgrids 2 to 4 are delegates, microgrid 1 is not.
 """
@@ -28,7 +28,7 @@ from gridpact.lab.studies.replicas import (
 
 DELEGATES = ("mg2", "mg3", "mg4")
 LEADER, RIVAL, BUYER = DELEGATES
-"""The first leader and its rival sell, the third delegate buys."""
+"""The first leader and its rival are sellers; the third delegate is a buyer."""
 PAPER, HARDENED = "paper", "hardened"
 PROFILES: dict[str, Kind] = {PAPER: PaperDelegates(), HARDENED: HARDENED_SDBFT}
 LIMIT_US = 60 * SECOND_US
@@ -38,7 +38,7 @@ REFUSED = "refused"
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """What goes wrong in a round; nothing when only `what` is given."""
+    """The fault injected into a round; a case with only a description has none."""
 
     what: str
     dead: str = ""
@@ -46,12 +46,13 @@ class Case:
     silent: str = ""
     """Delegate that receives messages and sends none."""
     refusing: str = ""
-    """Delegate that refuses every result of others, and proposes none."""
+    """Delegate that rejects every result from the others and proposes none itself."""
     lie: Result | None = None
-    """What `LEADER` proposes in place of the right result."""
+    """Tampered result that `LEADER` proposes instead of the correct one."""
     bids_with_leader: bool = False
-    """Whether bids go to the leader alone, as in the paper. Else every delegate knows all bids, as
-    on a ledger."""
+    """Whether bids go only to the leader, as in the paper. Otherwise every delegate knows all
+    bids, as on a ledger.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,51 +60,51 @@ class Message:
     """One message between delegates."""
 
     at_ms: float
-    """When it was sent, since the first leader had a result."""
+    """Send time, counted from the first leader's result."""
     sender: str
     receiver: str
     data: bytes
-    """Its frame."""
+    """The encoded frame."""
 
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """How a round went."""
+    """Outcome of a round."""
 
     what: str
     profile: str
     leaders: tuple[str, ...]
-    """Who proposed a result, in order."""
+    """Delegates that proposed a result, in order."""
     verdicts: dict[str, str]
-    """What each other delegate said of the first result."""
+    """Verdict of each other delegate on the first result."""
     decided: bytes
-    """The result that all decided; empty when there is none."""
+    """The result that all delegates committed; empty if there is none."""
     took_ms: float
-    """From the first leader's result until all delegates that are up had decided."""
+    """Time from the first leader's result until all live delegates had committed."""
     sent: Sequence[Message]
-    """All messages of that time."""
+    """All messages sent during that time."""
 
 
-def play(market: Market, profile: str, case: Case) -> Round:
-    """Play one round: leaders solve, the others check, until every delegate has decided.
+def simulate_round(market: Market, profile: str, case: Case) -> Round:
+    """Simulate one round, in which leaders solve and the others verify until all have committed.
 
     Raises:
-        Violation: two delegates decided differently, or a decision has no proof.
+        Violation: two delegates committed different results, or a commit has no proof.
     """
-    return _Player(market, profile, case).played()
+    return _RoundSimulation(market, profile, case).run()
 
 
-class _Player:
-    """Plays one round."""
+class _RoundSimulation:
+    """Simulation of one round."""
 
     def __init__(self, market: Market, profile: str, case: Case) -> None:
         self._market, self._profile, self._case = market, profile, case
         self._lie = b"" if case.lie is None else encode(case.lie)
         self._proposed: dict[str, bytes] = {}
-        """Result of each leader."""
+        """The result that each leader proposed."""
         self._verdicts: dict[str, str] = {}
         self._sent: list[Message] = []
-        world = world_of(PROFILES[profile], dict.fromkeys(DELEGATES, 1), wrap=self._wrapped)
+        world = world_of(PROFILES[profile], dict.fromkeys(DELEGATES, 1), wrap=self._wrap)
         world.judge, world.judge_us = self._judge, JUDGE_US
         begin(world)
         if case.dead:
@@ -112,7 +113,7 @@ class _Player:
         world.sent = self._record
         self._clients = Clients(world, self._offer, self._waiting_at)
 
-    def _wrapped(self, host: Host, honest: Replica) -> Replica:
+    def _wrap(self, host: Host, honest: Replica) -> Replica:
         return Liar(honest, only_to(())) if host.name == self._case.silent else honest
 
     def _record(self, at_us: int, sender: str, receiver: str, data: bytes) -> None:
@@ -120,31 +121,31 @@ class _Player:
         self._sent.append(Message(at_ms, sender, receiver, data))
 
     def _offer(self, host: Host) -> bytes:
-        """Let a leader solve the bargain once, or take its lie."""
+        """Return the leader's proposal: its tampered result, or the bargain, solved only once."""
         if self._clients.decisions or host.name == self._case.refusing:
             return b""
         if host.name not in self._proposed:
             lie = self._lie if host.name == LEADER else b""
-            self._proposed[host.name] = lie or encode(self._market.solved())
+            self._proposed[host.name] = lie or encode(self._market.solve())
         return self._proposed[host.name]
 
     def _waiting_at(self) -> Sequence[Host]:
         return () if self._clients.decisions else list(self._world.up())
 
     def _judge(self, host: Host, data: bytes) -> bytes:
-        """Answer for a delegate's application; see `World.judge`."""
+        """Validate a proposal for a delegate's application; see `World.judge`."""
         if data == self._proposed.get(host.name):
-            return sha256(data)  # also a liar votes for its own result
-        said = REFUSED
+            return sha256(data)  # a Byzantine leader votes for its own result too
+        verdict = REFUSED
         if host.name != self._case.refusing:
             known = [host.name] if self._case.bids_with_leader else list(self._market.bids)
-            said = self._market.judged(data, known)
+            verdict = self._market.validate(data, known)
         if len(self._proposed) == 1:
-            self._verdicts.setdefault(host.name, said)
-        return sha256(data) if said == ACCEPTED else b""
+            self._verdicts.setdefault(host.name, verdict)
+        return sha256(data) if verdict == ACCEPTED else b""
 
-    def played(self) -> Round:
-        """Run the world until all have decided."""
+    def run(self) -> Round:
+        """Run until all live delegates have committed or the time limit is reached."""
         world, decisions = self._world, self._clients.decisions
         up = len(list(world.up()))
         while len(decisions) < up and world.now_us < self._begun_us + LIMIT_US:
@@ -161,15 +162,15 @@ class _Player:
         )
 
 
-def results_decided(profile: str, one: Result, other: Result) -> int:
-    """Count the results that honest delegates decide when a leader sends each another one.
+def count_committed_results(profile: str, for_rival: Result, for_buyer: Result) -> int:
+    """Count the different results that honest delegates commit when the leader equivocates.
 
-    The leader runs twice with one key. Each of the two has a link to one honest delegate only, and
-    the honest ones hear each other all the time.
+    The leader runs as two twins with the same key. Each twin is connected to only one honest
+    delegate, and the honest delegates stay connected to each other.
 
     Args:
-        one: a right result, for `RIVAL`.
-        other: another right result, for `BUYER`.
+        for_rival: a correct result, sent to `RIVAL`.
+        for_buyer: a different correct result, sent to `BUYER`.
     """
     world = world_of(PROFILES[profile], dict.fromkeys(DELEGATES, 1), twins=[LEADER])
     begin(world)
@@ -178,11 +179,11 @@ def results_decided(profile: str, one: Result, other: Result) -> int:
         here.links[there.index].cut += 1
         there.links[here.index].cut += 1
     honest = (rival, buyer)
-    world.step(first, Propose(1, encode(one)))
-    world.step(twin, Propose(1, encode(other)))
+    world.step(first, Propose(1, encode(for_rival)))
+    world.step(twin, Propose(1, encode(for_buyer)))
     clients = Clients(
         world,
-        lambda host: encode(one) if host in honest and not clients.decisions else b"",
+        lambda host: encode(for_rival) if host in honest and not clients.decisions else b"",
         lambda: () if clients.decisions else honest,
     )
     try:

@@ -1,4 +1,4 @@
-"""The study of delegates that lie or fail: [AEPS22] 3.3, messages of a block, lies told to PBFT.
+"""Study of faulty delegates: [AEPS22] 3.3, the cost of a block, and attacks on PBFT.
 
 All seeds are fixed, so every run gives the same numbers.
 """
@@ -7,35 +7,35 @@ from __future__ import annotations
 
 from gridpact.core.codec import encode
 from gridpact.lab.studies.byzantine.alterations import with_chosen_plans
-from gridpact.lab.studies.byzantine.attacks import lies_to_pbft
+from gridpact.lab.studies.byzantine.attacks import attack_pbft
 from gridpact.lab.studies.byzantine.cases import (
     MOVED_MONEY,
     choose_plans,
     clear_on_ledgers,
-    play_rounds,
     propose_altered,
+    simulate_rounds,
 )
 from gridpact.lab.studies.byzantine.claims import case_claims, cost_claims
 from gridpact.lab.studies.byzantine.clearing import market_of
 from gridpact.lab.studies.byzantine.figures import block_plots, round_plot
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS, SIZES, decide_block
-from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, results_decided
+from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, count_committed_results
 from gridpact.lab.studies.byzantine.tables import (
     alteration_table,
+    attack_table,
     block_table,
     choice_table,
     ledger_table,
-    lie_table,
     round_table,
 )
-from gridpact.lab.studies.consensus.attacks import lies_to_raft
+from gridpact.lab.studies.consensus.attacks import attack_raft
 from gridpact.lab.studies.consensus.rounds import NEAR_US, draw_rtts_us
 from gridpact.lab.studies.consensus.savings import LEADER as RAFT_LEADER
 from gridpact.lab.studies.page import Progress, Study
 from gridpact.markets.microgrid.io.days import standin_window
 
 SEED = 0
-"""Of the links between participants of the weighted-Raft study."""
+"""Seed of the link delays between the participants of the weighted-Raft study."""
 
 
 LEAD = (
@@ -48,7 +48,7 @@ LEAD = (
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Play all parts and compare them with the paper."""
+    """Run all parts of the study and compare them with the paper."""
     steps = len(SIZES) + 4
     done = iter(range(1, steps + 1))
 
@@ -56,48 +56,48 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
         progress(next(done), steps)
 
     market = market_of(standin_window())
-    right = market.solved()
+    correct = market.solve()
     step()
-    rounds, altered = play_rounds(market, right), propose_altered(market, right)
+    rounds, altered = simulate_rounds(market, correct), propose_altered(market, correct)
     step()
-    chosen = with_chosen_plans(market, right, LEADER)
-    decided = {profile: results_decided(profile, right, chosen) for profile in PROFILES}
-    choice, ledgers = choose_plans(market, right), clear_on_ledgers(market, right)
+    chosen = with_chosen_plans(market, correct, LEADER)
+    decided = {profile: count_committed_results(profile, correct, chosen) for profile in PROFILES}
+    choice, ledgers = choose_plans(market, correct), clear_on_ledgers(market, correct)
     step()
     blocks = []
     for size in SIZES:
-        blocks += [decide_block(protocol, size, encode(right)) for protocol in PROTOCOLS]
+        blocks += [decide_block(protocol, size, encode(correct)) for protocol in PROTOCOLS]
         step()
     rtts_us = draw_rtts_us(SEED, NEAR_US)
-    raft, pbft = lies_to_raft(rtts_us[RAFT_LEADER], RAFT_LEADER), lies_to_pbft(rtts_us, RAFT_LEADER)
+    raft, pbft = attack_raft(rtts_us[RAFT_LEADER], RAFT_LEADER), attack_pbft(rtts_us, RAFT_LEADER)
     step()
-    moved = next(one for one in rounds if one.what == MOVED_MONEY)
+    moved = next(result for result in rounds if result.what == MOVED_MONEY)
     return Study(
         "byzantine",
         "When a delegate lies or fails",
         LEAD,
         [
-            round_table(rounds, encode(right)),
+            round_table(rounds, encode(correct)),
             round_plot(moved),
             alteration_table(altered),
             choice_table(choice),
             ledger_table(ledgers),
-            block_table(blocks, len(encode(right))),
+            block_table(blocks, len(encode(correct))),
             *block_plots(blocks),
-            lie_table(raft, pbft),
+            attack_table(raft, pbft),
         ],
         {
             "rounds": [
                 {
-                    "what": one.what,
-                    "profile": one.profile,
-                    "leaders": one.leaders,
-                    "verdicts": one.verdicts,
-                    "right": one.decided == encode(right),
-                    "took_ms": one.took_ms,
-                    "messages": len(one.sent),
+                    "what": result.what,
+                    "profile": result.profile,
+                    "leaders": result.leaders,
+                    "verdicts": result.verdicts,
+                    "right": result.decided == encode(correct),
+                    "took_ms": result.took_ms,
+                    "messages": len(result.sent),
                 }
-                for one in rounds
+                for result in rounds
             ],
             "results_decided": decided,
             "altered": altered,

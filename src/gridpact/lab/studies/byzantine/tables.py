@@ -1,53 +1,60 @@
-"""The tables of the study."""
+"""Tables of the Byzantine-delegate study."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
 from gridpact.lab.studies.byzantine.cases import Alteration, Choice, LedgerRun
-from gridpact.lab.studies.byzantine.claims import how_long
+from gridpact.lab.studies.byzantine.claims import describe_latency
 from gridpact.lab.studies.byzantine.messages import CHECK_US, PROTOCOLS, SIGN_US, Block
 from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, Round
-from gridpact.lab.studies.consensus.attacks import Answer
+from gridpact.lab.studies.consensus.attacks import AttackOutcome
 from gridpact.lab.studies.page import MINUS, SPACE, Table
 from gridpact.lab.studies.replicas import ONE_WAY_MS
 
 
-def signed(amount: float, digits: int = 0) -> str:
-    """Return an amount with its sign.
+def format_signed(amount: float, digits: int = 0) -> str:
+    """Format an amount with its sign.
 
-    >>> signed(-13.67), signed(692.7), signed(0.0)
+    >>> format_signed(-13.67), format_signed(692.7), format_signed(0.0)
     ('\N{MINUS SIGN}14', '+693', '0')
     """
-    words = f"{amount:+,.{digits}f}"
-    return words[1:] if float(words.replace(",", "")) == 0 else words.replace("-", MINUS)
+    text = f"{amount:+,.{digits}f}"
+    return text[1:] if float(text.replace(",", "")) == 0 else text.replace("-", MINUS)
 
 
-def round_table(rounds: Sequence[Round], right: bytes) -> Table:
-    """Return what came of each case, by profile; `right` is the result of honest leaders."""
+def round_table(rounds: Sequence[Round], correct: bytes) -> Table:
+    """Tabulate the outcome of each case by profile; `correct` is the result of honest leaders."""
     rows: dict[str, list[str]] = {}
-    for one in rounds:
-        words = how_long(one)
-        if one.decided:
-            result = "right result" if one.decided == right else "the leader's choice"
-            words = f"{result} of {one.leaders[-1]}, {words}, {len(one.sent)} messages"
-        rows.setdefault(one.what, []).append(words)
+    for outcome in rounds:
+        text = describe_latency(outcome)
+        if outcome.decided:
+            result = "right result" if outcome.decided == correct else "the leader's choice"
+            text = f"{result} of {outcome.leaders[-1]}, {text}, {len(outcome.sent)} messages"
+        rows.setdefault(outcome.what, []).append(text)
     return Table(
         "One bad delegate of three",
         ("what happens", *(f"profile {name}" for name in PROFILES)),
-        [(what, *cells) for what, cells in rows.items()],
+        [(case, *cells) for case, cells in rows.items()],
         "Cases 1 and 2 are the paper's. Times count from the first leader's result until every "
         "delegate that is up has decided.",
     )
 
 
 def alteration_table(altered: Sequence[Alteration]) -> Table:
-    """Return what each gains or loses by what a leader does, and what the others say."""
+    """Tabulate each microgrid's gain from each manipulation, and the other delegates' verdicts."""
     rows = []
-    for one in altered:
-        fooled = [profile for profile, decided in one.decided.items() if decided]
+    for alteration in altered:
+        fooled = [profile for profile, decided in alteration.decided.items() if decided]
         alone = f"decided ({', '.join(fooled)})" if fooled else "refused"
-        rows.append((one.what, *map(signed, one.changes.values()), one.judged, alone))
+        rows.append(
+            (
+                alteration.what,
+                *map(format_signed, alteration.changes.values()),
+                alteration.judged,
+                alone,
+            )
+        )
     return Table(
         "What a leader could gain",
         (
@@ -65,7 +72,7 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
 
 
 def choice_table(choice: Choice) -> Table:
-    """Return what each pays for the first hour by the right result and by the leader's choice."""
+    """Tabulate the first-hour costs under the correct result and under the leader's choice."""
     before, after = choice.costs
     return Table(
         "A choice that nobody refuses",
@@ -75,7 +82,7 @@ def choice_table(choice: Choice) -> Table:
                 name,
                 f"{before[name]:,.1f}".replace("-", MINUS),
                 f"{after[name]:,.1f}".replace("-", MINUS),
-                signed(after[name] - before[name], 1),
+                format_signed(after[name] - before[name], 1),
             )
             for name in before
         ],
@@ -88,13 +95,17 @@ def choice_table(choice: Choice) -> Table:
 
 
 def ledger_table(ledgers: Sequence[LedgerRun]) -> Table:
-    """Return what a ledger says of clearings, and what the hour then pays."""
+    """Tabulate the ledger's verdicts on the clearings and the resulting transfers."""
     rows: list[tuple[str, ...]] = []
     for number, (sent, hour) in enumerate(ledgers, start=1):
-        paid = ", ".join(f"{name}{SPACE}{signed(usd)}" for name, usd in hour.transfers.items())
-        for place, (words, verdict) in enumerate(zip(sent, hour.verdicts, strict=True), 1):
-            said = verdict.name.lower().replace("_", " ")
-            rows.append((str(number), words, said, paid if place == len(sent) else ""))
+        paid = ", ".join(
+            f"{name}{SPACE}{format_signed(usd)}" for name, usd in hour.transfers.items()
+        )
+        for position, (description, verdict) in enumerate(zip(sent, hour.verdicts, strict=True), 1):
+            verdict_text = verdict.name.lower().replace("_", " ")
+            rows.append(
+                (str(number), description, verdict_text, paid if position == len(sent) else "")
+            )
     return Table(
         "The same on a ledger",
         ("ledger", "clearing, in the order of sending", "answer", "who receives what, USD"),
@@ -107,7 +118,7 @@ def ledger_table(ledgers: Sequence[LedgerRun]) -> Table:
 
 
 def block_table(blocks: Sequence[Block], size: int) -> Table:
-    """Return what a block of so many bytes takes, by protocol and number of delegates."""
+    """Tabulate the cost of a block of `size` bytes, by protocol and number of delegates."""
     return Table(
         "What a block costs",
         ("protocol", "delegates", "messages", "kB", "ms"),
@@ -129,7 +140,7 @@ def block_table(blocks: Sequence[Block], size: int) -> Table:
 
 
 def _hardened_cost(blocks: Sequence[Block]) -> str:
-    """Say what the hardened profile costs, beside PBFT and the paper's profile."""
+    """Describe the cost of the hardened profile relative to PBFT and the paper's profile."""
     by_size = {(block.protocol, block.delegates): block for block in blocks}
     few, some, *_, many = sorted({block.delegates for block in blocks})
     paper, pbft, hardened = (by_size[protocol, many] for protocol in PROTOCOLS)
@@ -146,9 +157,9 @@ def _hardened_cost(blocks: Sequence[Block]) -> str:
     )
 
 
-def lie_table(raft: Mapping[str, Answer], pbft: Mapping[str, Answer]) -> Table:
-    """Return what came of each lie, by protocol."""
-    harm = [sum(answer.harm for answer in found.values()) for found in (raft, pbft)]
+def attack_table(raft: Mapping[str, AttackOutcome], pbft: Mapping[str, AttackOutcome]) -> Table:
+    """Tabulate the outcome of each attack by protocol."""
+    harm = [sum(answer.harm for answer in outcomes.values()) for outcomes in (raft, pbft)]
     return Table(
         "The lies of the weighted-Raft study, told to PBFT",
         ("lie", "weighted Raft", "PBFT"),

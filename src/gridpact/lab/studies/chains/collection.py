@@ -1,8 +1,8 @@
-"""Parameters of a grid collected by UDP and by TLS over TCP, through sockets of this machine.
+"""Collection of grid parameters over UDP and over TLS on TCP, through loopback sockets.
 
-The study loses packets by chance from a seed. What they take on a line, and what senders wait, is
-added up instead of slept, so that a busy machine changes no result. A lost packet of TCP is played
-as a late one, since the kernel would repeat it.
+Packet loss is drawn from a seeded generator. Link delays and retransmission timeouts are added to a
+simulated clock instead of being slept, so machine load does not affect the results. A lost TCP
+packet is modelled as a delayed one, because the kernel would retransmit it.
 
 Source: [SUN23], 3.1, which prefers UDP because it sets up no connection and has short headers.
 """
@@ -33,73 +33,73 @@ from gridpact.node.p2p.identity import (
 )
 
 SEED = 25
-"""With this one as many single datagrams are lost as on average."""
+"""This seed loses exactly the expected number of unacknowledged datagrams."""
 HOST = "127.0.0.1"
 READINGS = 100
-"""Sent one after the other, each by a functional node of its own."""
+"""Number of readings. They are sent sequentially, each by a different functional node."""
 READING_BYTES = 300
 LOSSES = (0.0, 0.05)
 UDP_HEADER_BYTES, TCP_HEADER_BYTES = 28, 40
-"""Of a packet, with the 20 bytes of IPv4."""
+"""Header size of a packet, including the 20 bytes of IPv4."""
 PACKET_BYTES_MAX = 1500
 SETUP_WAITS = 5
-"""TCP repeats the first packets of a connection after a second: five times the usual wait."""
+"""TCP retransmits handshake packets after one second, which is five times the usual timeout."""
 CLOSING_PACKETS = 3
 ANSWER = b"ok"
 SOCKET_S = 10
-"""No packet takes as long between two sockets of one machine."""
+"""Socket timeout, far longer than any packet takes on the loopback interface."""
 UDP, ANSWERED, TLS = "UDP, once", "UDP, until answered", "TLS over TCP"
 
 
 @dataclass(frozen=True, slots=True)
 class Network:
-    """How packets travel."""
+    """Loss and delay parameters of the network."""
 
     loss: float
-    """Part of them that is lost."""
+    """Fraction of packets that are lost."""
     one_way_s: float = 0.01
     repeat_s: float = 0.2
-    """Until a packet is repeated, twice as long each time; TCP on Linux waits no less."""
+    """Retransmission timeout, doubled at each retry. This is the minimum of TCP on Linux."""
 
 
 @dataclass(frozen=True, slots=True)
-class Collected:
-    """All readings, collected in one way."""
+class CollectionResult:
+    """Measurements of collecting all readings over one transport."""
 
     way: str
     loss: float
-    """Part of the packets that was lost."""
+    """Fraction of packets that were lost."""
     median_ms: float
-    """Until a reading was there, of those that arrived."""
+    """Median latency of the readings that arrived."""
     longest_ms: float
     packets: float
-    """Per reading, in both directions, without TCP's bare acknowledgements."""
+    """Packets per reading in both directions, excluding TCP's bare acknowledgements."""
     sent_bytes: float
-    """Per reading, with headers."""
+    """Bytes per reading, including headers."""
     missing: int
     """Readings that never arrived."""
 
 
 class Line:
-    """The packets between senders and the collector."""
+    """Simulated lossy link between the senders and the collector."""
 
     def __init__(self, network: Network, header_bytes: int) -> None:
         self.network = network
         self.packets = self.sent_bytes = 0
         self.waited_s = 0.0
-        self._header_bytes, self._chance = header_bytes, Random(SEED)
+        self._header_bytes, self._rng = header_bytes, Random(SEED)
 
     def carry(self, size: int) -> bool:
         """Count a packet, and return whether it arrives."""
         self.packets += 1
         self.sent_bytes += size + self._header_bytes
-        if self._chance.random() < self.network.loss:
+        if self._rng.random() < self.network.loss:
             return False
         self.waited_s += self.network.one_way_s
         return True
 
     def repeat(self, size: int, waits: int = 1) -> None:
-        """Carry a packet of TCP until it arrives."""
+        """Retransmit a TCP packet until it arrives."""
         wait_s = waits * self.network.repeat_s
         while not self.carry(size):
             self.waited_s += wait_s
@@ -107,21 +107,23 @@ class Line:
 
     @property
     def now_s(self) -> float:
-        """Time on the line and of the processor since any moment."""
+        """Simulated link time plus CPU time, from an arbitrary origin."""
         return self.waited_s + thread_time()
 
 
-def collect_all() -> list[Collected]:
-    """Collect in each way, with and without losses.
+def collect_all() -> list[CollectionResult]:
+    """Collect readings over each transport, with and without packet loss.
 
     Raises:
         InputError: the package `cryptography`, which TLS needs, is not installed.
     """
-    return [collect(way, Network(loss)) for loss in LOSSES for way in (UDP, ANSWERED, TLS)]
+    return [
+        collect(transport, Network(loss)) for loss in LOSSES for transport in (UDP, ANSWERED, TLS)
+    ]
 
 
-def collect(way: str, network: Network, readings: int = READINGS) -> Collected:
-    """Collect readings by `UDP`, `ANSWERED` or `TLS`."""
+def collect(way: str, network: Network, readings: int = READINGS) -> CollectionResult:
+    """Collect readings over the transport `UDP`, `ANSWERED` or `TLS`."""
     line = Line(network, TCP_HEADER_BYTES if way == TLS else UDP_HEADER_BYTES)
     send: Callable[[bytes], float | None] = (
         partial(_send_by_tls, line, *_contexts())
@@ -134,7 +136,7 @@ def collect(way: str, network: Network, readings: int = READINGS) -> Collected:
         arrived_s = send(Random(number).randbytes(READING_BYTES))
         if arrived_s is not None:
             times_ms.append(1000 * (arrived_s - began_s))
-    return Collected(
+    return CollectionResult(
         way,
         network.loss,
         median_ms=median(times_ms),
@@ -148,7 +150,7 @@ def collect(way: str, network: Network, readings: int = READINGS) -> Collected:
 def _send_by_udp(
     line: Line, keys: tuple[bytes, bytes], is_answered: bool, reading: bytes
 ) -> float | None:
-    """Send a signed datagram, and return when it arrived."""
+    """Send a signed datagram and return its arrival time, or None if it was lost."""
     public_key, key = keys
     data, arrived_s, wait_s = crypto_sign(reading, key), None, line.network.repeat_s
     with (
@@ -157,8 +159,8 @@ def _send_by_udp(
     ):
         collector.bind((HOST, 0))
         sender.connect(collector.getsockname())
-        for each in (collector, sender):
-            each.settimeout(SOCKET_S)
+        for endpoint in (collector, sender):
+            endpoint.settimeout(SOCKET_S)
         while True:
             if line.carry(len(data)):
                 sender.send(data)
@@ -176,7 +178,7 @@ def _send_by_udp(
 
 
 class _End:
-    """One end of a TLS connection, whose packets the study passes on."""
+    """One end of a TLS connection whose packets are relayed through the simulated link."""
 
     def __init__(
         self, context: ssl.SSLContext, connection: socket.socket, *, listens: bool
@@ -187,12 +189,12 @@ class _End:
         connection.settimeout(SOCKET_S)
 
     def shake_hands(self) -> None:
-        """Go on with the handshake as far as what has arrived allows."""
+        """Advance the handshake as far as the received data allows."""
         with suppress(ssl.SSLWantReadError):
             self.tls.do_handshake()
 
     def send(self, line: Line, other: _End) -> None:
-        """Send all that was written; each step of a handshake fits one packet."""
+        """Send all buffered data; each handshake step fits in one packet."""
         data = self._written.read()
         line.repeat(len(data))
         self._connection.sendall(data)
@@ -205,7 +207,7 @@ class _End:
 def _send_by_tls(
     line: Line, collecting: ssl.SSLContext, sending: ssl.SSLContext, reading: bytes
 ) -> float:
-    """Set up a connection, send a reading, and return when it arrived."""
+    """Open a connection, send a reading and return its arrival time."""
     with (
         socket.create_server((HOST, 0)) as listener,
         socket.create_connection(listener.getsockname(), SOCKET_S) as connection,
@@ -231,7 +233,7 @@ def _send_by_tls(
 
 
 def _contexts() -> tuple[ssl.SSLContext, ssl.SSLContext]:
-    """Return how the collector listens and how senders connect, with pinned certificates."""
+    """Return the TLS contexts of the collector and the senders, with pinned certificates."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "key.pem"
         key, certificate = make_identity("node")

@@ -1,8 +1,9 @@
-"""The study of master and slave chains: what each community costs as communities grow.
+"""Study of master and slave chains: the cost per community as the number of communities grows.
 
-Each community sends the orders of one slot. On one chain its validator decides and executes those
-of all; on chains of their own four validators do it for one community, and the master chain takes
-an anchor of each. Messages and time to decide are simulated, execution is measured.
+Each community submits the orders of one slot. On a single shared chain, each community's validator
+commits and executes the orders of all communities. With separate chains, four validators do so for
+one community, and the master chain records one anchor per community. Messages and commit latency
+are simulated; execution time is measured.
 
 Source: [SUN23], 3.1 and 3.2, which gives no numbers.
 """
@@ -20,7 +21,12 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import Role, Verdict
 from gridpact.lab.studies.byzantine.messages import CHECK_US, decide_block
-from gridpact.lab.studies.chains.collection import READING_BYTES, READINGS, Collected, collect_all
+from gridpact.lab.studies.chains.collection import (
+    READING_BYTES,
+    READINGS,
+    CollectionResult,
+    collect_all,
+)
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, short
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 from gridpact.lab.studies.protocols.steady_state import Cost, measure
@@ -35,34 +41,35 @@ from gridpact.simulation.runner.outbox import NEVER_S
 
 COMMUNITIES = (1, 2, 4, 8, 16, 32, 64)
 ORDERS = 100
-"""Of one community in a slot."""
+"""Orders per community and slot."""
 MEMBERS = 50
 OWN_VALIDATORS = 4
-"""Of each slave chain and of the master chain; the fewest of which one may lie."""
+"""Validators per slave or master chain: the minimum that tolerates one Byzantine fault."""
 QUORUM = 3
 OWN_RUNS = 3
-"""Of one community's slot; the one that other programs disturbed least counts."""
+"""Repetitions of one community's slot. The fastest counts, as other programs disturbed it least."""
 BLOCK_BYTES = 200_000
-"""Of envelopes and payloads in one block of validators."""
+"""Size limit of the envelopes and payloads in one consensus block."""
 SEED = 1
 GROUP = 6
-"""Validators of a chain whose protocols are compared; with this many the improved PBFT has some in
-reserve."""
+"""Validators per chain in the protocol comparison. At this size the improved PBFT has reserve
+nodes.
+"""
 PROTOCOLS = ("pbft", "improved-pbft", "dpos", "ea-dpos")
 
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """What a chain does in a slot."""
+    """Work that a chain performs in one slot."""
 
     messages: int
-    """Between its validators."""
+    """Messages between the chain's validators."""
     sent_kb: float
-    """Between its validators."""
+    """Traffic between the chain's validators."""
     work_ms: float
-    """Processor time of each validator: signatures, execution, storing."""
+    """CPU time per validator for signatures, execution and storage."""
     decided_ms: float
-    """Simulated time in which its blocks are decided."""
+    """Simulated time to commit the slot's blocks."""
 
     @property
     def took_ms(self) -> float:
@@ -72,29 +79,29 @@ class Work:
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """One slot of all communities, on one chain and on chains of their own."""
+    """One slot of all communities, on a shared chain and on separate chains."""
 
     communities: int
     one: Work
-    """Of the chain that all share."""
+    """Work of the shared chain."""
     own: Work
-    """Of the chain of one community."""
+    """Work of one community's own chain."""
     master: Work
-    """Of the master chain, for the anchors of all."""
+    """Work of the master chain for the anchors of all communities."""
 
     @property
     def one_per_s(self) -> float:
-        """Orders of all communities per second on one chain."""
+        """Total throughput of the shared chain, in orders per second."""
         return 1000 * self.communities * ORDERS / self.one.took_ms
 
     @property
     def own_per_s(self) -> float:
-        """The same on chains of their own, which go on while the master chain takes anchors."""
+        """Total throughput of separate chains, which run in parallel with the master chain."""
         return 1000 * self.communities * ORDERS / max(self.own.took_ms, self.master.took_ms)
 
 
 def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
-    """Hold the reasons for the protocols of both levels against what they do."""
+    """Compare the paper's reasons for the protocols of both levels with the measurements."""
     pbft, improved, dpos, agents = costs
     return [
         Claim(
@@ -114,8 +121,8 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
     ]
 
 
-def _claims(rounds: Sequence[Round], collected: Sequence[Collected]) -> list[Claim]:
-    """Hold the paper's reasons for several chains, and for UDP, against what was measured."""
+def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> list[Claim]:
+    """Compare the paper's reasons for separate chains and for UDP with the measurements."""
     first, last = rounds[0], rounds[-1]
     udp, _, tls, lossy, answered, lossy_tls = collected
     return [
@@ -155,27 +162,27 @@ def _claims(rounds: Sequence[Round], collected: Sequence[Collected]) -> list[Cla
 
 
 def _work_table(rounds: Sequence[Round]) -> Table:
-    """Return a column for each number of communities, so that a flat line reads as one."""
+    """Tabulate the work with one column per number of communities, so constant costs stand out."""
     parts: dict[str, Callable[[Round], tuple[Work, int]]] = {
-        "own chain": lambda each: (each.own, 1),
-        "share of master": lambda each: (each.master, each.communities),
-        "one chain": lambda each: (each.one, 1),
+        "own chain": lambda slot: (slot.own, 1),
+        "share of master": lambda slot: (slot.master, slot.communities),
+        "one chain": lambda slot: (slot.one, 1),
     }
     rows = []
     for name, part in parts.items():
-        works = [part(each) for each in rounds]
+        works = [part(slot) for slot in rounds]
         rows += [
-            (f"{name}: messages", *(short(work.messages / by) for work, by in works)),
-            (f"{name}: kB", *(short(work.sent_kb / by) for work, by in works)),
-            (f"{name}: CPU ms", *(short(work.work_ms / by) for work, by in works)),
+            (f"{name}: messages", *(short(work.messages / divisor) for work, divisor in works)),
+            (f"{name}: kB", *(short(work.sent_kb / divisor) for work, divisor in works)),
+            (f"{name}: CPU ms", *(short(work.work_ms / divisor) for work, divisor in works)),
         ]
     return Table(
         "Work in a slot",
-        ("communities", *(str(each.communities) for each in rounds)),
+        ("communities", *(str(slot.communities) for slot in rounds)),
         [
             *rows,
-            ("own chains: orders/s", *(short(each.own_per_s) for each in rounds)),
-            ("one chain: orders/s", *(short(each.one_per_s) for each in rounds)),
+            ("own chains: orders/s", *(short(slot.own_per_s) for slot in rounds)),
+            ("one chain: orders/s", *(short(slot.one_per_s) for slot in rounds)),
         ],
         f"Each community sends {ORDERS} orders. Messages and kB are between all validators of "
         "a chain, CPU time is that of each. A community's own chain and the master chain "
@@ -183,21 +190,21 @@ def _work_table(rounds: Sequence[Round]) -> Table:
     )
 
 
-def _collecting_table(collected: Sequence[Collected]) -> Table:
+def _collecting_table(collected: Sequence[CollectionResult]) -> Table:
     return Table(
         "Collecting parameters",
         ("a reading by", "lost", "median ms", "longest", "packets", "bytes", "missing"),
         [
             (
-                each.way,
-                percent(each.loss),
-                short(each.median_ms),
-                short(each.longest_ms),
-                short(each.packets),
-                short(each.sent_bytes),
-                str(each.missing),
+                result.way,
+                percent(result.loss),
+                short(result.median_ms),
+                short(result.longest_ms),
+                short(result.packets),
+                short(result.sent_bytes),
+                str(result.missing),
             )
-            for each in collected
+            for result in collected
         ],
         f"{READINGS} readings of {READING_BYTES} bytes, 10 ms one way. Lost: of all packets. "
         "Missing: readings that never arrive.",
@@ -205,34 +212,34 @@ def _collecting_table(collected: Sequence[Collected]) -> Table:
 
 
 def _orders_plot(rounds: Sequence[Round]) -> Plot:
-    counts = [each.communities for each in rounds]
+    counts = [slot.communities for slot in rounds]
     return draw_lines(
         "orders",
         "Orders per second of all communities",
         "Each chain on machines of its own; the master chain is far from being full.",
         ("communities", "orders per second"),
         [
-            Line("chains of their own", counts, [each.own_per_s for each in rounds], "a"),
-            Line("one chain", counts, [each.one_per_s for each in rounds], "b"),
+            Line("chains of their own", counts, [slot.own_per_s for slot in rounds], "a"),
+            Line("one chain", counts, [slot.one_per_s for slot in rounds], "b"),
         ],
         log_y=True,
     )
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Collect parameters, and play a slot with each number of communities."""
+    """Collect parameters, and simulate a slot for each number of communities."""
     collected, rounds = collect_all(), list[Round]()
     costs = [measure(protocol, GROUP, SEED) for protocol in PROTOCOLS]
     for number, count in enumerate(COMMUNITIES, 1):
-        rounds.append(play(count))
+        rounds.append(simulate_slot(count))
         progress(number, len(COMMUNITIES))
     return study_of(rounds, collected, costs)
 
 
 def study_of(
-    rounds: Sequence[Round], collected: Sequence[Collected], costs: Sequence[Cost]
+    rounds: Sequence[Round], collected: Sequence[CollectionResult], costs: Sequence[Cost]
 ) -> Study:
-    """Put results together; `costs` are in the order of `PROTOCOLS`."""
+    """Build the report; `costs` are in the order of `PROTOCOLS`."""
     return Study(
         "chains",
         "One chain, or one for each community",
@@ -241,8 +248,8 @@ def study_of(
         [_work_table(rounds), _orders_plot(rounds), _collecting_table(collected)],
         {
             "rounds": [
-                asdict(each) | {"one_per_s": each.one_per_s, "own_per_s": each.own_per_s}
-                for each in rounds
+                asdict(slot) | {"one_per_s": slot.one_per_s, "own_per_s": slot.own_per_s}
+                for slot in rounds
             ],
             "collected": collected,
             "protocols": costs,
@@ -251,8 +258,8 @@ def study_of(
     )
 
 
-def play(communities: int) -> Round:
-    """Decide and execute the orders of one slot, once for all communities and once for one."""
+def simulate_slot(communities: int) -> Round:
+    """Commit and execute one slot's orders, once for all communities and once for a single one."""
     return Round(
         communities,
         one=_work(max(OWN_VALIDATORS, communities), lambda at: _orders(at, communities * ORDERS)),
@@ -264,25 +271,27 @@ def play(communities: int) -> Round:
     )
 
 
-Prepared = tuple[EmbeddedEngine, list[Signed]]
-"""A ledger, and transactions that it takes."""
+PreparedLedger = tuple[EmbeddedEngine, list[Signed]]
+"""A ledger and transactions that it will accept."""
 
 
 def _work(
-    validators: int, prepare: Callable[[Path], Coroutine[None, None, Prepared]], proofs: int = 0
+    validators: int,
+    prepare: Callable[[Path], Coroutine[None, None, PreparedLedger]],
+    proofs: int = 0,
 ) -> Work:
-    """Measure transactions on one validator, and let all decide on as many bytes.
+    """Measure execution on one validator, and simulate consensus on the same number of bytes.
 
     Args:
-        proofs: signatures that each transaction carries besides its sender's.
+        proofs: number of signatures that each transaction carries besides its sender's.
     """
 
     async def execute(folder: Path) -> tuple[float, list[Signed]]:
         engine, signed = await prepare(folder)
         try:
             before_s = process_time()
-            told = set(await send(engine, signed))
-            invariant(told == {Verdict.ACCEPTED}, f"a slot was told {told}")
+            verdicts = set(await send(engine, signed))
+            invariant(verdicts == {Verdict.ACCEPTED}, f"a slot was told {verdicts}")
             return 1000 * (process_time() - before_s), signed
         finally:
             await engine.close()
@@ -293,7 +302,7 @@ def _work(
     size += len(signed) * proofs * SIGNATURE_BYTES
     blocks = -(-size // BLOCK_BYTES)
     block = decide_block("PBFT", validators, bytes(min(size, BLOCK_BYTES)))
-    # Other processes check signatures, so that the processor time above is without them.
+    # Signatures are verified in other processes, so the CPU time above excludes them.
     checks = len(signed) * (1 + proofs) + blocks * block.messages // validators
     return Work(
         blocks * block.messages,
@@ -303,15 +312,15 @@ def _work(
     )
 
 
-async def _orders(folder: Path, count: int) -> Prepared:
+async def _orders(folder: Path, count: int) -> PreparedLedger:
     workload = Workload(SEED, MEMBERS, orders_per_slot=ORDERS)
     engine = await EmbeddedEngine.create(folder, workload.genesis)
     await workload.open_market(engine)
     return engine, workload.orders(count)
 
 
-async def _anchors(folder: Path, communities: int) -> Prepared:
-    """Prepare a master chain, and a block of each community for it."""
+async def _anchors(folder: Path, communities: int) -> PreparedLedger:
+    """Prepare a master chain and one anchor transaction per community."""
     keys = SimulatedKeys(SEED)
     engine = await EmbeddedEngine.create(folder, genesis_of_trace(keys))
     driver = ChainDriver.on(engine, keys)

@@ -1,4 +1,4 @@
-"""Days of a neighbourhood, traded and settled by the rules of a ledger, and what they cost whom."""
+"""Days of a neighbourhood, traded and settled under the ledger's rules, with costs by group."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ CONSUMERS, GENERATORS, ALL = "consumers", "generators", "all homes"
 
 @dataclass(frozen=True, slots=True)
 class Day:
-    """One day of some homes."""
+    """Results of one day for a set of households."""
 
     homes: int
     generators: int
     cost: dict[str, float]
-    """What each group pays less what it gets, in dollars."""
+    """Net cost of each group, in dollars."""
     load_cost: dict[str, float]
-    """What its loads would cost from the grid alone: the 100 % of the paper."""
+    """Cost of each group's loads if supplied by the grid alone: the paper's 100 % baseline."""
     need_wh: tuple[int, ...]
-    """By hour, what homes took from others and from the grid."""
+    """Hourly energy that the households imported from neighbours and from the grid."""
     grid_wh: tuple[int, ...]
-    """The part of it that came from the grid."""
+    """The part of `need_wh` that came from the grid."""
 
 
-def play_day(scenario: Scenario) -> Day:
-    """Trade the one day of a scenario of this study."""
+def simulate_day(scenario: Scenario) -> Day:
+    """Simulate the single day of a scenario of this study."""
     result = run_scenario(scenario, Path(), engine=MEMORY)  # writes nothing there
     generators = sum(bool(member.pv_column) for member in scenario.members)
-    paid = np.array([-one.total_nano / NANO_PER_CURRENCY for one in accounts_of(result)])
+    paid = np.array([-account.total_nano / NANO_PER_CURRENCY for account in accounts_of(result)])
     loads = load_profiles(scenario).load_wh[:, HOURS:] @ np.array(RETAIL) / NANO_PER_CURRENCY
     groups = {
         CONSUMERS: slice(generators, None),
@@ -57,13 +57,13 @@ def play_day(scenario: Scenario) -> Day:
 
 
 def cost_share(days: Iterable[Day], group: str) -> float:
-    """Return what a group pays of what its loads cost from the grid alone, over several days."""
-    found = list(days)
-    return sum(day.cost[group] for day in found) / sum(day.load_cost[group] for day in found)
+    """Return a group's net cost as a fraction of its grid-only cost, over several days."""
+    all_days = list(days)
+    return sum(day.cost[group] for day in all_days) / sum(day.load_cost[group] for day in all_days)
 
 
 def per_home_kwh(days: Sequence[Day], energies: str) -> list[float]:
-    """Return the mean of a home by hour: `energies` is `need_wh` or `grid_wh`."""
+    """Return the hourly mean per household of the field `energies`: `need_wh` or `grid_wh`."""
     homes = sum(day.homes for day in days)
     summed = np.sum([getattr(day, energies) for day in days], axis=0)
     return [float(wh) / homes / 1000 for wh in summed]

@@ -1,4 +1,4 @@
-"""Plots of the community study, each with what to see in it."""
+"""Plots of the community study, with their captions."""
 
 from __future__ import annotations
 
@@ -17,24 +17,27 @@ from gridpact.lab.studies.community.price import GATES, SUPPLY_WH, price_path, r
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 
 PAPER_CONSUMERS = {30: 0.683, 50: 0.602, 70: 0.447}
-"""Part of their costs that consumers still pay, by percent of homes that generate. Source: 4.2."""
+"""Fraction of their cost that consumers still pay, by percentage of generating households.
+
+Source: section 4.2.
+"""
 PAPER_GENERATORS, PAPER_ALL = 0.196, 0.431
-"""The same of generators and of all homes where half generate."""
+"""Cost fractions of generators and of all households when half of them generate."""
 SHOWN = (10, 30, 50, 70, 90)
-"""Percent of homes that generate, in plots by hour."""
+"""Percentages of generating households that the hourly plots show."""
 HALF = 50
 AXES = ("hour of the day", "kWh in an hour")
 MINUTES_SHOWN = 180
 
 ByShare = Mapping[int, Sequence[Day]]
-"""Days by percent of homes that generate."""
+"""Simulated days by percentage of generating households."""
 
 
 def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
-    """Draw the paper's figure 10, consumers and generators apart."""
+    """Draw the paper's figure 10, separately for consumers and generators."""
 
     def line(name: str, days: ByShare, group: str, colour: str, *, dashed: bool = False) -> Line:
-        ours = [100 * cost_share(each, group) for each in days.values()]
+        ours = [100 * cost_share(sample, group) for sample in days.values()]
         return Line(name, list(days), ours, colour, dashed=dashed, marks=not dashed)
 
     paper = [100 * share for share in PAPER_CONSUMERS.values()]
@@ -67,7 +70,7 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
 
 
 def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
-    """Draw the paper's figures 5 to 9; `sizes` are days by number of homes."""
+    """Draw the paper's figures 5 to 9; `sizes` holds the days by number of households."""
     shares = {f"{share} % generate": trading[share] for share in SHOWN if share in trading}
     counts = {f"{homes} homes": days for homes, days in sizes.items()}
     half = trading[HALF]
@@ -117,16 +120,16 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
 def _by_hour(
     name: str, title: str, caption: str, energies: str, days: Mapping[str, Sequence[Day]]
 ) -> Plot:
-    """Draw a curve for each group of days; `energies` as of `per_home_kwh`."""
+    """Draw one curve per group of days; `energies` names a field, as in `per_home_kwh`."""
     lines = [
-        Line(what, range(HOURS), per_home_kwh(each, energies), colour)
-        for (what, each), colour in zip(days.items(), "abcde", strict=False)
+        Line(label, range(HOURS), per_home_kwh(group, energies), colour)
+        for (label, group), colour in zip(days.items(), "abcde", strict=False)
     ]
     return draw_lines(name, title, caption, AXES, lines)
 
 
 def minute_plot(homes: int) -> Plot:
-    """Draw what random settlement intervals do to the number of requests."""
+    """Plot the effect of random settlement intervals on the requests per minute."""
     minutes = range(MINUTES_SHOWN)
     hourly = [homes if minute % 60 == 0 else 0 for minute in minutes]
     return draw_lines(
@@ -143,7 +146,7 @@ def minute_plot(homes: int) -> Plot:
 
 
 def price_plot() -> Plot:
-    """Draw how the suggested price forgets what energy is worth."""
+    """Plot how the suggested price drifts away from the value of the energy."""
     return draw_lines(
         "price",
         "Mean price where the same is requested at each gate",
@@ -153,13 +156,13 @@ def price_plot() -> Plot:
         ("gate", "price per kWh, between 0.08 and 0.27"),
         [
             Line(
-                f"{what}, {'with scarcity' if percent else 'the paper'}",
+                f"{label}, {'with scarcity' if percent else 'the paper'}",
                 range(1, GATES + 1),
                 [price / MICRO_PER_CURRENCY for price in price_path(percent, requested_wh)],
                 colour,
                 dashed=bool(percent),
             )
-            for requested_wh, what, colour in (
+            for requested_wh, label, colour in (
                 (SUPPLY_WH // 2, "half the supply", "a"),
                 (2 * SUPPLY_WH, "twice the supply", "b"),
             )
@@ -168,15 +171,15 @@ def price_plot() -> Plot:
     )
 
 
-def served(days: Sequence[Day]) -> float:
-    """Return the part of what homes need that comes from neighbours."""
+def local_supply_share(days: Sequence[Day]) -> float:
+    """Return the fraction of the households' demand that neighbours supply."""
     need_wh = sum(sum(day.need_wh) for day in days)
     return 1 - sum(sum(day.grid_wh) for day in days) / need_wh
 
 
 def size_plot(sizes: ByShare) -> Plot:
-    """Draw what the paper's figures 6 and 7 are about; days are by number of homes."""
-    shares = [100 * served(days) for days in sizes.values()]
+    """Plot the local supply share against the number of households (the paper's figures 6, 7)."""
+    shares = [100 * local_supply_share(days) for days in sizes.values()]
     return draw_lines(
         "sizes",
         "What neighbours serve of the need, by number of homes",

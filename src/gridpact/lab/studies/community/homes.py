@@ -1,4 +1,4 @@
-"""Neighbourhoods of the study, as scenarios: homes drawn from a few measured ones."""
+"""Scenarios of the study: neighbourhoods whose households are sampled from measured profiles."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ HOUR_S = 3600
 FIRST_DAY = date(2012, 11, 15)
 """A Thursday: the tariff has its peak on working days."""
 START_S = 1_352_898_000
-"""Its midnight in Sydney."""
+"""Midnight of `FIRST_DAY` in Sydney, in Unix seconds."""
 PEAK_HOURS = range(14, 20)
 PLANT_W = 5_000
 FEED_IN = 100_000
@@ -47,8 +47,11 @@ RETAIL = [
     PEAK if hour in PEAK_HOURS else SHOULDER if hour in range(7, 22) else OFF_PEAK
     for hour in range(HOURS)
 ]
-"""By hour, in micro-dollars per kWh. Ours: the paper's table 2 is not in its text. The hours are
-those of Ausgrid's time-of-use tariff on working days, the prices are made up in its range."""
+"""Hourly retail price, in micro-dollars per kWh.
+
+Ours: the paper's table 2 is not in its text. The hours are those of Ausgrid's time-of-use tariff on
+working days; the prices are invented within its range.
+"""
 BATTERY = Battery(
     capacity_wh=5_000,
     charge_w=5_000,
@@ -64,8 +67,8 @@ AGENT = AgentPolicy(season_days=1, quoting=Quoting.TRUTHFUL, shade_max_percent=0
 
 
 @dataclass(frozen=True, slots=True)
-class Types:
-    """Days that homes are drawn from, in Wh by hour."""
+class ProfileSet:
+    """Daily profiles from which households are sampled, in Wh per hour."""
 
     name: str
     load_wh: IntArray
@@ -73,8 +76,8 @@ class Types:
     pv_wh: IntArray
     """Shape (plants, 24), each of `PLANT_W`."""
 
-    def balanced(self) -> Types:
-        """Scale the loads so that plants on half of the homes generate what all homes use.
+    def scale_loads(self) -> ProfileSet:
+        """Scale the loads so that PV plants on half of the households cover the total consumption.
 
         Source: [CESDT23], 4.2: above 50 % generation exceeds consumption. Ours: it prints no sums.
         """
@@ -82,16 +85,16 @@ class Types:
         return replace(self, load_wh=np.rint(self.load_wh * factor).astype(np.int64))
 
 
-def sydney() -> Types:
-    """Read the homes in New South Wales and the plants in Sydney that ship with the package."""
+def sydney() -> ProfileSet:
+    """Read the bundled profiles of households in New South Wales and PV plants in Sydney."""
     file = resources.files("gridpact").joinpath("data", "nsw_november", "homes.csv")
     days = pl.read_csv(file.read_bytes())
     loads, plants = (days.select(f"^{kind}.*$").to_numpy().T for kind in ("load", "pv"))
-    return Types("New South Wales", loads, plants).balanced()
+    return ProfileSet("New South Wales", loads, plants).scale_loads()
 
 
-def simbench() -> Types:
-    """Take the 99 customers and 8 plants of the built-in village on its sunny day."""
+def simbench() -> ProfileSet:
+    """Return the profiles of the built-in village's 99 customers and 8 plants on its sunny day."""
     village = builtin_scenario()
     profiles = load_profiles(village)
     traded = slice(profiles.history, None)
@@ -104,27 +107,27 @@ def simbench() -> Types:
     owners = [row for row, member in enumerate(village.members) if member.pv_column]
     nominal_w = [village.members[row].pv_nominal_w for row in owners]
     plants = hourly(profiles.pv_wh)[owners] * PLANT_W // np.array(nominal_w)[:, np.newaxis]
-    return Types("SimBench", hourly(profiles.load_wh), plants).balanced()
+    return ProfileSet("SimBench", hourly(profiles.load_wh), plants).scale_loads()
 
 
 def neighbourhood(
-    types: Types, homes: int, generators: int, seed: int, *, trading: bool = True
+    types: ProfileSet, homes: int, generators: int, seed: int, *, trading: bool = True
 ) -> Scenario:
-    """Draw homes, the first of which have a plant and a battery.
+    """Sample households, of which the first `generators` have a PV plant and a battery.
 
-    A home draws the same load and roof for a seed, whoever else is there.
+    For a given seed, a household gets the same load and PV profile whatever the size of the
+    neighbourhood.
 
     Args:
-        trading: without it the network fee leaves no room for a price, so all energy is with the
-            grid.
+        trading: if false, the network fee is so high that no trade is possible, and all energy is
+            exchanged with the grid.
     """
-    chance = Random(seed)
-    drawn = [
-        (chance.randrange(len(types.load_wh)), chance.randrange(len(types.pv_wh)))
-        for _ in range(homes)
+    rng = Random(seed)
+    samples = [
+        (rng.randrange(len(types.load_wh)), rng.randrange(len(types.pv_wh))) for _ in range(homes)
     ]
-    load_wh = np.array([types.load_wh[load] for load, _ in drawn])
-    pv_wh = np.array([types.pv_wh[roof] for _, roof in drawn])
+    load_wh = np.array([types.load_wh[load] for load, _ in samples])
+    pv_wh = np.array([types.pv_wh[roof] for _, roof in samples])
     pv_wh[generators:] = 0
     fee = 0 if trading else PEAK
     profiles = Profiles(

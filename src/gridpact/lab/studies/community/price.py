@@ -1,4 +1,4 @@
-"""What the suggested price does over many gates, and how random intervals spread requests."""
+"""Drift of the suggested price over many gates, and spreading of requests by random intervals."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ def price_path(scarcity_percent: int, requested_wh: int, seed: int = 1) -> list[
     The same suppliers offer around the suggested price at each gate, and the same energy is
     requested, so nothing else moves the price.
     """
-    chance = Random(seed)
+    rng = Random(seed)
     rules = msgspec.structs.replace(DEFAULT_RULES, scarcity_percent=scarcity_percent)
     recent, means = NOTHING_RECENT, []
     requests = Orders.of(price_micro_per_kwh=[BAND[-1]], energy_wh=[requested_wh])
     for _ in range(GATES):
         suggested = suggested_price(rules, recent, BAND)
-        drawn = [round(suggested * (1 + chance.gauss(0, SPREAD))) for _ in range(SUPPLIERS)]
-        prices = [min(max(price, BAND[0]), BAND[-1]) for price in drawn]
+        samples = [round(suggested * (1 + rng.gauss(0, SPREAD))) for _ in range(SUPPLIERS)]
+        prices = [min(max(price, BAND[0]), BAND[-1]) for price in samples]
         offers = Orders.of(price_micro_per_kwh=prices, energy_wh=[OFFER_WH] * SUPPLIERS)
         trades = accept_offers(requests, offers, rules.tie).trades
         means.append(int(trades.payment_nano.sum()) // int(trades.energy_wh.sum()))
@@ -43,7 +43,7 @@ def price_path(scarcity_percent: int, requested_wh: int, seed: int = 1) -> list[
 
 
 def requests_by_minute(homes: int, seed: int = 1) -> list[int]:
-    """Count requests in each minute of a day in which every home always needs energy."""
+    """Count the requests in each minute of a day on which every household always needs energy."""
     counts = [0] * (MINUTES * HOURS_COUNTED)
     for home in range(homes):
         turns = Turns(seed, f"home-{home}", MINUTES)

@@ -12,7 +12,7 @@ from gridpact.lab.studies.community.days import (
     Day,
     cost_share,
     per_home_kwh,
-    play_day,
+    simulate_day,
 )
 from gridpact.lab.studies.community.figures import (
     HALF,
@@ -22,14 +22,14 @@ from gridpact.lab.studies.community.figures import (
     ByShare,
     cost_plots,
     hour_plots,
+    local_supply_share,
     minute_plot,
     price_plot,
-    served,
     size_plot,
 )
 from gridpact.lab.studies.community.homes import (
     PEAK_HOURS,
-    Types,
+    ProfileSet,
     neighbourhood,
     simbench,
     sydney,
@@ -41,12 +41,12 @@ from gridpact.markets.requests.settings import Requesting
 
 HOMES = 30
 GATES = 12
-"""In an hour, so that settlement intervals are of 5 to 60 minutes. Source: 4.1, (14)."""
+"""Gates per hour, which gives settlement intervals of 5 to 60 minutes. Source: 4.1, (14)."""
 SHARES = range(10, 100, 10)
-"""Percent of the homes that generate."""
+"""Percentages of households that generate."""
 SIZES = (15, 30, 60, 120, 300)
-DRAWN = 120
-"""Homes that the mean of a size is over, at least: else few homes would differ by their draw."""
+SAMPLE_HOMES_MIN = 120
+"""Minimum number of households averaged per size, so sampling noise does not dominate."""
 SIZES_SHARE = 30
 SEEDS = 2
 MINUTE_HOMES = 60
@@ -62,22 +62,22 @@ LEAD = (
 
 
 @dataclass(frozen=True, slots=True)
-class Played:
-    """All days."""
+class CommunityResults:
+    """All simulated days of the study."""
 
     trading: ByShare
     alone: ByShare
-    """The same homes without a market."""
+    """Days of the same households without a market."""
     spilling: Sequence[Day]
-    """Half of them generate, and what nobody buys of their sun is wasted."""
+    """Days on which half of the households generate and unsold PV energy is curtailed."""
     simbench: ByShare
-    """Other homes, with the market."""
+    """Days of the SimBench households, with the market."""
     sizes: Mapping[int, Sequence[Day]]
-    """By number of homes."""
+    """Days by number of households."""
 
     @property
     def claims(self) -> list[Claim]:
-        """Compare what the paper says of its figures."""
+        """Comparison of the paper's statements about its figures with the results."""
         return [*self._costs(), *self._energies()]
 
     def _costs(self) -> list[Claim]:
@@ -89,11 +89,11 @@ class Played:
             ("generators pay where half do", PAPER_GENERATORS, HALF, GENERATORS),
             ("all homes pay where half generate", PAPER_ALL, HALF, ALL),
         ]
-        found = [(name, theirs, self.trading[share], group) for name, theirs, share, group in rows]
+        cases = [(name, theirs, self.trading[share], group) for name, theirs, share, group in rows]
         name = "generators pay where half do and what nobody buys is wasted"
-        found.append((name, PAPER_GENERATORS, self.spilling, GENERATORS))
+        cases.append((name, PAPER_GENERATORS, self.spilling, GENERATORS))
         claims = []
-        for name, theirs, days, group in found:
+        for name, theirs, days, group in cases:
             ours = cost_share(days, group)
             claims.append(Claim(name, percent(theirs), percent(ours), points(ours - theirs)))
         return claims
@@ -104,7 +104,7 @@ class Played:
             sum(per_home_kwh(days[HALF], "grid_wh")[hour] for hour in PEAK_HOURS)
             for days in (self.alone, self.trading)
         ]
-        few, *_, many = map(served, self.sizes.values())
+        few, *_, many = map(local_supply_share, self.sizes.values())
         busiest = max(requests_by_minute(MINUTE_HOMES))
         return [
             Claim(
@@ -149,7 +149,7 @@ class Played:
 
     @property
     def elsewhere(self) -> Table:
-        """What homes of a German village pay."""
+        """Table of the costs of the households of a German village."""
         rows = [
             (
                 f"{share} %",
@@ -170,31 +170,33 @@ class Played:
 
 
 def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
-    """Play all days with so many draws of homes, and compare them with the paper."""
+    """Simulate all days with `seeds` samples of households, and compare them with the paper."""
     here, elsewhere = sydney(), simbench()
-    draws = {size: max(1, DRAWN // size) for size in SIZES}
+    draws = {size: max(1, SAMPLE_HOMES_MIN // size) for size in SIZES}
     total = seeds * (2 * len(SHARES) + 1 + len(PAPER_CONSUMERS)) + sum(draws.values())
     done = iter(range(1, total + 1))
 
     def days(
-        types: Types,
+        types: ProfileSet,
         number: int,
         share: int,
-        drawn: int = seeds,
+        sample_count: int = seeds,
         *,
         gates: int = GATES,
         trading: bool = True,
         spill: bool = False,
     ) -> list[Day]:
-        found = []
-        for seed in range(1, drawn + 1):
+        sample = []
+        for seed in range(1, sample_count + 1):
             generators = round(number * share / 100)
             homes = neighbourhood(types, number, generators, seed, trading=trading)
-            found.append(play_day(replace(homes, gates=gates, settings=Requesting(spill=spill))))
+            sample.append(
+                simulate_day(replace(homes, gates=gates, settings=Requesting(spill=spill)))
+            )
             progress(next(done), total)
-        return found
+        return sample
 
-    played = Played(
+    results = CommunityResults(
         trading={share: days(here, HOMES, share) for share in SHARES},
         alone={share: days(here, HOMES, share, gates=1, trading=False) for share in SHARES},
         spilling=days(here, HOMES, HALF, spill=True),
@@ -202,18 +204,18 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         sizes={size: days(here, size, SIZES_SHARE, draws[size], gates=1) for size in SIZES},
     )
     numbers = {
-        "with_market": played.trading,
-        "without_market": played.alone,
-        "spilling": played.spilling,
-        "simbench": played.simbench,
-        "sizes": played.sizes,
+        "with_market": results.trading,
+        "without_market": results.alone,
+        "spilling": results.spilling,
+        "simbench": results.simbench,
+        "sizes": results.sizes,
         "busiest_minute": max(requests_by_minute(MINUTE_HOMES)),
     }
     return Study(
         "community",
         "A community that trades by requests",
         LEAD,
-        [played.elsewhere, *played.plots],
+        [results.elsewhere, *results.plots],
         numbers,
-        played.claims,
+        results.claims,
     )

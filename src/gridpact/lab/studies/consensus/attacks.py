@@ -1,8 +1,8 @@
-"""What one lying replica can do: the same lies for every protocol, played with real replicas.
+"""Attacks by one Byzantine replica, run against each protocol with real replicas.
 
-Raft trusts its members; [XIONG23], section 6, leaves malicious ones to later work. A liar that
-tells two sides different things runs as two replicas with one key. The simulator raises `Violation`
-when two payloads are decided at one height.
+Raft trusts its members; [XIONG23], section 6, leaves malicious ones to later work. An equivocating
+member runs as two twins with the same key. The simulator raises `Violation` when two payloads are
+committed at the same height.
 """
 
 from __future__ import annotations
@@ -46,30 +46,30 @@ TWO_SIDES = {
     "voter votes twice, 4 equal members": (FOUR, "d", "a"),
     "the same with twice the weight of others": (FOUR | {"d": 40}, "d", "a"),
 }
-"""By lie: weights of the members, the liar, and the honest members on its first side."""
-PARTED_US = 10 * SECOND_US
-"""How long two sides do not hear each other."""
+"""Equivocation attacks: the weights, the attacker, and the honest members on its first side."""
+PARTITION_US = 10 * SECOND_US
+"""Duration of the network partition."""
 LIMIT_US = 120 * SECOND_US
-"""A payment that is not decided after this time counts as stopped."""
+"""A payment that is not committed within this time counts as a loss of liveness."""
 REQUESTS = 100
-"""Of the clients, one every 100 ms."""
+"""Number of client requests, sent at intervals of 100 ms."""
 REQUEST_US = SECOND_US // 10
 CALL_US = 20 * US_PER_MS
-"""Time between two calls for another leader."""
+"""Interval between two requests for a leader change."""
 SLOW = 15
-"""So many of the slowest followers are a leader's friends."""
+"""Number of slowest followers that a colluding leader favours."""
 FORKED = "two payloads decided at one height"
 
 Call = Callable[[int], object]
-"""Returns the message by which a member asks for another leader, in this term."""
+"""Builds the message with which a member requests a leader change in a given term."""
 vote_request = partial(VoteRequest, last_index=0, last_term=0, trial=False, asked_to=False)
-vote_request_as_told = partial(vote_request, asked_to=True)
-"""Claims that the leader wants it."""
+transfer_vote_request = partial(vote_request, asked_to=True)
+"""Vote request that falsely claims a leadership transfer by the current leader."""
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
-    """What came of a lie."""
+class AttackOutcome:
+    """Outcome of an attack."""
 
     outcome: str
     harm: bool
@@ -77,11 +77,11 @@ class Answer:
 
 
 class Payments(Clients):
-    """Payments that wait at some hosts until a leader among these has them decided."""
+    """Clients whose payments are pending at some hosts until a leader among these commits them."""
 
     def __init__(self, world: World) -> None:
         self.waiting: dict[bytes, Sequence[Host]] = {}
-        """Hosts that know a payment, until it is decided."""
+        """Hosts that know each pending payment."""
         super().__init__(world, self._next, self._hosts)
 
     def _next(self, host: Host) -> bytes:
@@ -91,23 +91,23 @@ class Payments(Clients):
         return [host for hosts in self.waiting.values() for host in hosts]
 
     def on_decide(self, host: Host, effect: Decide) -> None:
-        """See `Clients.on_decide`."""
+        """Remove a committed payment from the pending ones."""
         self.waiting.pop(effect.payload, None)
         super().on_decide(host, effect)
 
     def reach(self, hosts: Iterable[Host], *payments: bytes) -> bool:
-        """Run until all these hosts have decided these payments; False when they do not."""
+        """Run until all these hosts have committed these payments; return False on timeout."""
         missing = {(host, payment) for host in hosts for payment in payments}
         limit_us = self._world.now_us + LIMIT_US
         while self._world.now_us < limit_us:
-            missing -= {(one.host, one.payload) for one in self.decisions}
+            missing -= {(decision.host, decision.payload) for decision in self.decisions}
             if not missing:
                 return True
             self._world.run(self._world.now_us + US_PER_MS)
         return False
 
     def decide_without(self, payment: bytes, away: Sequence[Host]) -> None:
-        """Crash hosts, and start them again one by one until the others decide a payment."""
+        """Crash hosts, then restart them one at a time until the live hosts commit a payment."""
         for host in away:
             self._world.crash(host)
         self.waiting = {payment: self._world.hosts}
@@ -116,33 +116,35 @@ class Payments(Clients):
             self._world.start(next(returning))
 
 
-# One liar, two sides
+# Equivocation across a partition
 
 
 def two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> tuple[int, float]:
-    """Let a liar take part on two sides, each with a payment of its own, and then once with all.
+    """Let an attacker join both sides of a partition, each with its own payment, then heal it.
 
     Args:
-        weights: of members with names of one letter.
+        weights: voting weight of each member; names are single letters.
         left: honest members on the first side; all others are on the second.
+
     Returns:
-        how many payments were decided while the sides did not hear each other, and seconds from
-        then on until every host had decided both, in one order.
+        The number of payments committed during the partition, and the seconds from its end until
+        every host had committed both payments in the same order.
+
     Raises:
-        Violation: two payments were decided at one height.
+        Violation: two payments were committed at the same height.
     """
     world = world_of(kind, weights, twins=[liar])
     begin(world)
     twin = world.hosts[-1]
     first = [host for host in world.hosts if host.name in (*left, liar) and host is not twin]
     second = [host for host in world.hosts if host not in first]
-    joined_us = world.now_us + PARTED_US
+    joined_us = world.now_us + PARTITION_US
     mask = sum(1 << host.index for host in first)
     arrange(world, [Action(world.now_us, joined_us, "partition", (mask,))])
     payments = Payments(world)
     payments.waiting = {ANN: first, BOB: second}
     world.run(joined_us)
-    decided = len({one.payload for one in payments.decisions})
+    decided = len({decision.payload for decision in payments.decisions})
     world.crash(twin)
     payments.waiting = dict.fromkeys(payments.waiting, world.hosts)
     payments.reach(world.up(), ANN, BOB)
@@ -150,7 +152,7 @@ def two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> t
 
 
 def decides_without(kind: Kind, weights: Mapping[str, int], missing: str) -> bool:
-    """Return whether the others still decide when one member is silent."""
+    """Return whether the others still commit while one member is silent."""
     world = world_of(kind, weights)
     begin(world)
     world.crash(world.by_name[missing][0])
@@ -159,31 +161,32 @@ def decides_without(kind: Kind, weights: Mapping[str, int], missing: str) -> boo
     return payments.reach(world.up(), ANN)
 
 
-def _two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> Answer:
+def _two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> AttackOutcome:
     try:
         _, after_s = two_sides(kind, weights, liar, left)
     except Violation:
-        return Answer(FORKED, harm=True)
-    words = f"no fork; both payments are decided {after_s:.1f} s after the sides meet"
+        return AttackOutcome(FORKED, harm=True)
+    text = f"no fork; both payments are decided {after_s:.1f} s after the sides meet"
     if decides_without(kind, weights, liar):
-        return Answer(words, harm=False)
+        return AttackOutcome(text, harm=False)
     share = round(100 * weights[liar] / sum(weights.values()))
-    words += f". By silence this liar stops all decisions, with {share} % of the weight"
-    return Answer(words, harm=True)
+    text += f". By silence this liar stops all decisions, with {share} % of the weight"
+    return AttackOutcome(text, harm=True)
 
 
 # Voters and leaders
 
 
 def forgetful_voter(kind: Kind) -> list[bytes]:
-    """Let a voter lose a decision that needed its vote, and decide again with those who lack it.
+    """Let a voter lose a commit that needed its vote, then form a quorum with members that lack it.
 
-    Both times as few members are up as can decide.
+    Both commits happen with the smallest possible number of live members.
 
     Returns:
-        what a member has decided that was away the first time.
+        The payloads committed by a member that was down during the first commit.
+
     Raises:
-        Violation: the second payment took the place of the first.
+        Violation: the second payment overwrote the first.
     """
     world = world_of(kind, FIVE | {"a": 30})
     begin(world)
@@ -195,31 +198,31 @@ def forgetful_voter(kind: Kind) -> list[bytes]:
     for host in (liar, d, e):
         world.start(host)
     payments.decide_without(BOB, (b, a))
-    return [one.payload for one in payments.decisions if one.host is e]
+    return [decision.payload for decision in payments.decisions if decision.host is e]
 
 
-def _forgetful_voter(kind: Kind) -> Answer:
+def _forgetful_voter(kind: Kind) -> AttackOutcome:
     try:
         decided = forgetful_voter(kind)
     except Violation:
-        return Answer(FORKED, harm=True)
-    return Answer(
+        return AttackOutcome(FORKED, harm=True)
+    return AttackOutcome(
         "nothing is lost: every later quorum has an honest member with the proof of the decision",
         harm=decided != [ANN, BOB],
     )
 
 
-def serve_requests(world: World, takers: Sequence[Host]) -> tuple[int, int]:
-    """Let clients ask some hosts for `REQUESTS` decisions, one every 100 ms.
+def serve_requests(world: World, hosts: Sequence[Host]) -> tuple[int, int]:
+    """Submit `REQUESTS` requests to the given hosts, one every 100 ms.
 
     Returns:
-        how many were decided by then, and how often the leader changed.
+        The number of requests committed by then, and the number of leader changes.
     """
-    payments, term = Payments(world), takers[0].replica.term
+    payments, term = Payments(world), hosts[0].replica.term
     for number in range(REQUESTS):
-        payments.waiting[b"request %d" % number] = takers
+        payments.waiting[b"request %d" % number] = hosts
         world.run(world.now_us + REQUEST_US)
-    return len({one.payload for one in payments.decisions}), takers[0].replica.term - term
+    return len({decision.payload for decision in payments.decisions}), hosts[0].replica.term - term
 
 
 def silent_leader(kind: Kind) -> tuple[int, int]:
@@ -231,12 +234,10 @@ def silent_leader(kind: Kind) -> tuple[int, int]:
 
 
 def restless_voter(kind: Kind, call: Call) -> tuple[int, int, int]:
-    """Let a voter call for another leader every 20 ms; see `serve_requests`.
-
-    It begins when somebody has led for a second.
+    """Let a voter request a leader change every 20 ms, starting one second after an election.
 
     Returns:
-        also how many calls the others received.
+        The results of `serve_requests`, and the number of requests that the others received.
     """
     keys, calls = Keys(), count()
     world = world_of(kind, FIVE, keys=keys)
@@ -247,20 +248,20 @@ def restless_voter(kind: Kind, call: Call) -> tuple[int, int, int]:
     others, signer = list(world.up()), keys.signer(voter.name)
     framing = Framing[Any](CHAIN, voter.name, kind.promises.grammar, signer, keys)
 
-    def ask(_: object) -> None:
+    def request_change(_: object) -> None:
         term = max(host.replica.term for host in others) + 1
         for host in others:
             world.step(host, Received(voter.name, framing.seal(call(term), host.name)))
             next(calls)
-        world.at(world.now_us + CALL_US, ask)
+        world.at(world.now_us + CALL_US, request_change)
 
-    ask(None)
+    request_change(None)
     return *serve_requests(world, others), next(calls)
 
 
-def _restless_voter(kind: Kind, call: Call) -> Answer:
+def _restless_voter(kind: Kind, call: Call) -> AttackOutcome:
     decided, changes, calls = restless_voter(kind, call)
-    return Answer(
+    return AttackOutcome(
         f"{decided} of {REQUESTS} requests decided, {calls:,} calls for another leader, "
         f"{changes} changes of leader",
         harm=decided < REQUESTS,
@@ -268,13 +269,14 @@ def _restless_voter(kind: Kind, call: Call) -> Answer:
 
 
 def favouring_leader(rtts_us: Mapping[str, int], leader: str) -> tuple[float, float]:
-    """Compute what the slowest quorum gains by 200 rounds, honest and preferred by the leader.
+    """Compute the score of the slowest quorum after 200 rounds, with and without favouritism.
 
-    The leader of a Raft waits for whom it likes and reports their acknowledgements as the first:
-    they are signed and real, only their order is not.
+    A Raft leader can wait for any followers it likes and report their acknowledgements as the
+    first. The acknowledgements are signed and real; only their order is false.
 
     Returns:
-        mean participation of the 15 slowest followers, in points: honest, favoured.
+        The mean participation of the 15 slowest followers, in points, under an honest leader and
+        under one that favours them.
     """
     order = sorted(rtts_us, key=rtts_us.__getitem__)
     slow = order[-SLOW:]
@@ -292,50 +294,53 @@ def points_for(credited: Sequence[str], leader: str, members: Sequence[str]) -> 
     return micro / len(members) / POINT_MICRO
 
 
-# All of them
+# All attacks
 
 
-def tell_lies(
-    kind: Kind, calls: Sequence[tuple[Kind, Call]], favouring: tuple[float, float], weight: Answer
-) -> dict[str, Answer]:
-    """Tell every lie to a protocol.
+def run_attacks(
+    kind: Kind,
+    calls: Sequence[tuple[Kind, Call]],
+    favouring: tuple[float, float],
+    weight: AttackOutcome,
+) -> dict[str, AttackOutcome]:
+    """Run every attack against a protocol.
 
     Args:
-        calls: profiles to call for another leader in, and how: paper, hardened, and hardened with
-            the claim to be asked to.
-        favouring: see `favouring_leader`.
-        weight: what comes of a voter that states a larger weight.
+        calls: the profile and message for each disruptive-voter attack: paper, hardened, and
+            hardened with a false claim of a leadership transfer.
+        favouring: the result of `favouring_leader`.
+        weight: outcome of the attack in which a voter overstates its weight.
     """
-    found = {lie: _two_sides(kind, *group) for lie, group in TWO_SIDES.items()}
-    found["voter acknowledges what it does not keep"] = _forgetful_voter(kind)
+    outcomes = {lie: _two_sides(kind, *group) for lie, group in TWO_SIDES.items()}
+    outcomes["voter acknowledges what it does not keep"] = _forgetful_voter(kind)
     decided, changes = silent_leader(kind)
-    found["leader sends heartbeats and ignores clients"] = Answer(
+    outcomes["leader sends heartbeats and ignores clients"] = AttackOutcome(
         f"{decided} of {REQUESTS} requests decided in 10 s; replacements of the leader: {changes}",
         harm=decided == 0,
     )
     profiles = ("paper", "hardened", "hardened, claiming to be asked to")
     for profile, (called, call) in zip(profiles, calls, strict=True):
         lie = f"voter asks for votes all the time ({profile})"
-        found[lie] = _restless_voter(called, call)
+        outcomes[lie] = _restless_voter(called, call)
     honest, favoured = favouring
-    found["leader reports its friends' acknowledgements as the first"] = Answer(
+    outcomes["leader reports its friends' acknowledgements as the first"] = AttackOutcome(
         f"participation of the {SLOW} slowest after {ROUNDS} rounds: {favoured:.1f} points instead "
         f"of {honest:.1f}",
         harm=favoured > honest,
     )
-    return found | {"voter states a larger weight than it has": weight}
+    return outcomes | {"voter states a larger weight than it has": weight}
 
 
-def lies_to_raft(rtts_us: Mapping[str, int], leader: str) -> dict[str, Answer]:
-    """Tell every lie to weighted Raft."""
+def attack_raft(rtts_us: Mapping[str, int], leader: str) -> dict[str, AttackOutcome]:
+    """Run every attack against weighted Raft."""
     weight = "nothing: a reply carries no weight, it is read from the configuration"
-    return tell_lies(
+    return run_attacks(
         WEIGHTED_RAFT,
         [
             (PAPER, vote_request),
             (WEIGHTED_RAFT, vote_request),
-            (WEIGHTED_RAFT, vote_request_as_told),
+            (WEIGHTED_RAFT, transfer_vote_request),
         ],
         favouring_leader(rtts_us, leader),
-        Answer(weight, harm=False),
+        AttackOutcome(weight, harm=False),
     )

@@ -1,4 +1,4 @@
-"""What [XIONG23] claims, what comes out here, and the gap between the two."""
+"""Claims of [XIONG23], compared with our results."""
 
 from __future__ import annotations
 
@@ -23,13 +23,14 @@ from gridpact.ledger.settlement.scores import Delivery, after_round, after_trade
 
 PAIRS = 15
 PAPER_WON = {"p01": 146, "p02": 24, "p05": 30}
-"""Of 200 weighted elections; nobody else wins. Source: [XIONG23], section 5.2.1."""
+"""Wins in 200 weighted elections; no other participant wins. Source: [XIONG23], section 5.2.1."""
 
 
 def credit_curves(rounds: int, shortfall_permille: int = 300) -> tuple[list[float], list[float]]:
-    """Return credit after each round, in points: from 0 always complying, from 100 defaulting.
+    """Return the credit after each round, in points, of a complying and a defaulting participant.
 
-    Fifteen pairs trade equal volumes, so each share is 1/15.
+    The first starts at 0 and the second at 100. Fifteen pairs trade equal volumes, so each share is
+    1/15.
 
     Source: [XIONG23], section 5.3.1, figure 8.
     """
@@ -89,7 +90,7 @@ def score_claims() -> list[Claim]:
 
 
 def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
-    """Compare who wins 200 elections."""
+    """Compare the winners of 200 elections."""
     others = sum(won.values()) - sum(won[name] for name in PAPER_WON)
     counts = sorted(plain.values())
     return [
@@ -108,54 +109,54 @@ def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
     ]
 
 
-def gap_to(theirs: float, found: Mean) -> str:
-    """Say how far a mean lies from a stated share, in points and in standard errors.
+def gap_to(theirs: float, estimate: Mean) -> str:
+    """Describe the distance of a mean from a published share, in points and standard errors.
 
     >>> gap_to(0.136, Mean(0.138, 0.013))
     '+0.2 points, 0.2 standard errors'
     """
-    apart = found.mean - theirs
-    errors = f", {abs(apart) / found.error:.1f} standard errors" if found.error else ""
-    return f"{100 * apart:+.1f} points{errors}"
+    difference = estimate.mean - theirs
+    errors = f", {abs(difference) / estimate.error:.1f} standard errors" if estimate.error else ""
+    return f"{100 * difference:+.1f} points{errors}"
 
 
 def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
     """Compare the time saved over 200 rounds, by range of round trips."""
 
-    def shown(bounds: str, kind: str) -> str:
-        found = savings[bounds][kind]
-        return f"{percent(found.mean)} \u00b1 {100 * found.error:.1f}"
+    def format_saving(bounds: str, kind: str) -> str:
+        estimate = savings[bounds][kind]
+        return f"{percent(estimate.mean)} \u00b1 {100 * estimate.error:.1f}"
 
     near, wide, equal = "U(16.5, 43.5) ms", "U(10, 50) ms", "equal 30 ms"
     claims = [
         Claim(
             "saved when all delays are equal (N)",
             "0 %",
-            shown(equal, PAPER),
+            format_saving(equal, PAPER),
             gap_to(0, savings[equal][PAPER]),
         ),
         Claim(
             "total time saved after 200 rounds",
             "about 9 %",
-            f"{shown(near, PAPER)} on {near}",
+            f"{format_saving(near, PAPER)} on {near}",
             f"{gap_to(0.09, savings[near][PAPER])}; the paper gives no delays",
         ),
         Claim(
             f"the same on {wide} (N)",
             "13.6 %",
-            shown(wide, PAPER),
+            format_saving(wide, PAPER),
             gap_to(0.136, savings[wide][PAPER]),
         ),
         Claim(
             "13 replies of 30, no weights (N)",
             "10.9 %",
-            f"{shown(near, FLEXIBLE)} near, {shown(wide, FLEXIBLE)} wide",
+            f"{format_saving(near, FLEXIBLE)} near, {format_saving(wide, FLEXIBLE)} wide",
             "its delays are not given; drawn evenly, 3 places of 30 are 9.0 % and 13.3 %",
         ),
         Claim(
             "without the part for taking part",
             "not given",
-            f"{shown(near, NO_PART)} near, {shown(wide, NO_PART)} wide",
+            f"{format_saving(near, NO_PART)} near, {format_saving(wide, NO_PART)} wide",
             "most of the saving is that part",
         ),
     ]
@@ -163,7 +164,8 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
         Claim(
             f"ours: weights {epoch_kind(faulty)}",
             "not given",
-            f"{shown(near, epoch_kind(faulty))} near, {shown(wide, epoch_kind(faulty))} wide",
+            f"{format_saving(near, epoch_kind(faulty))} near, "
+            f"{format_saving(wide, epoch_kind(faulty))} wide",
             "what bounded weights leave of it",
         )
         for faulty in EPOCH_FAULTS
@@ -172,8 +174,8 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
 
 
 def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]:
-    """Compare where weights cost time."""
-    spans = [f"{percent(found.mean)} in the {span}" for span, found in crash.items()]
+    """Compare the cases in which weights increase latency."""
+    spans = [f"{percent(estimate.mean)} in the {span}" for span, estimate in crash.items()]
     return [
         Claim(
             "heavy members far away, without taking part (N)",
@@ -191,9 +193,9 @@ def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]
 
 
 def timeout_claims(lan: SweepPoint, wan: SweepPoint) -> list[Claim]:
-    """Compare the rank timeout near and far."""
+    """Compare the rank-based election timeout on a LAN and on a WAN."""
 
-    def elected(kind: str) -> str:
+    def format_elected(kind: str) -> str:
         return f"{wan.elected[kind]} of {wan.seeds}"
 
     return [
@@ -206,13 +208,13 @@ def timeout_claims(lan: SweepPoint, wan: SweepPoint) -> list[Claim]:
         Claim(
             "40 to 100 ms one way: the paper's rank timeout elects (N)",
             "never",
-            f"{elected(PAPER_RANK)} within 10 s",
+            f"{format_elected(PAPER_RANK)} within 10 s",
             f"{wan.members} members; with 5 to 9 some draws have fast links and elect",
         ),
         Claim(
             "the same, hardened (N)",
             "elects",
-            f"{elected(HARDENED_RANK)}, median {wan.median_ms[HARDENED_RANK] / 1000:.1f} s",
+            f"{format_elected(HARDENED_RANK)}, median {wan.median_ms[HARDENED_RANK] / 1000:.1f} s",
             "none"
             if wan.elected[HARDENED_RANK] == wan.seeds
             else "some elections without a leader",

@@ -1,7 +1,7 @@
-"""Who is elected, and how fast: real replicas, plain and weighted, on networks near and far.
+"""Election winners and latency of real Raft replicas, plain and weighted, on LANs and WANs.
 
-Each election begins when a leader has just died: every other replica has heard from it last, and
-nobody has stood yet.
+Each election starts just after the leader has crashed: all other replicas have just heard from it,
+and none has become a candidate yet.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from gridpact.lab.studies.replicas import US_PER_MS, world_of
 
 ELECTIONS = 200
 LAN_US = (200, 1_000)
-"""One way in a local network."""
+"""Bounds of the one-way delay in a local network."""
 LAN = Timing(one_way_ms=1)
 PATIENCE_MS = 10_000
-"""An election without a leader after this long has none: about a hundred timeouts."""
+"""An election without a leader after this time, about a hundred timeouts, counts as failed."""
 SWEEP_MS = (1, 2, 5, 10, 15, 20, 30, 40, 60, 80, 100)
 """One-way delays that the sweep goes through."""
 SWEEP_SEEDS = 10
@@ -37,7 +37,7 @@ HARDENED_RANK = "rank, fitted to the delay (hardened)"
 
 @dataclass(frozen=True, slots=True)
 class Election:
-    """How one ended."""
+    """Outcome of an election."""
 
     winner: str
     """Empty when nobody was elected in time."""
@@ -47,10 +47,10 @@ class Election:
 def elect(
     weights: Mapping[str, int], rules: Rules, seed: int, delay_us: tuple[int, int]
 ) -> Election:
-    """Hold one election among fresh replicas, timed in whole milliseconds.
+    """Run one election among fresh replicas, timed in whole milliseconds.
 
     Args:
-        delay_us: bounds of the even draw for each link; its messages then all take as long.
+        delay_us: bounds of the uniform distribution from which each link's fixed delay is drawn.
     """
     links = _links(weights, seed, delay_us)
     world = world_of(
@@ -71,11 +71,11 @@ def _links(
     names: Iterable[str], seed: int, delay_us: tuple[int, int]
 ) -> dict[tuple[str, str], int]:
     """Draw the one-way delay of each link, the same in both directions."""
-    chance = Random(f"{seed}/links")
-    found = {}
-    for one, other in combinations(names, 2):
-        found[one, other] = found[other, one] = chance.randint(*delay_us)
-    return found
+    rng = Random(f"{seed}/links")
+    delays = {}
+    for source, target in combinations(names, 2):
+        delays[source, target] = delays[target, source] = rng.randint(*delay_us)
+    return delays
 
 
 def plain_elections(seed: int, elections: int = ELECTIONS) -> list[Election]:
@@ -99,49 +99,49 @@ def weighted_elections(season: Season, elections: int = ELECTIONS) -> list[Elect
 
 def winners(elections: list[Election]) -> dict[str, int]:
     """Count how often each participant won."""
-    counts = Counter(each.winner for each in elections)
+    counts = Counter(election.winner for election in elections)
     return {name: counts[name] for name in NAMES}
 
 
 def median_ms(elections: list[Election]) -> float:
-    """Return the median time to a leader; infinite when most elections had none."""
-    return median(each.after_ms if each.winner else float("inf") for each in elections)
+    """Return the median time to elect a leader; it is infinite if most elections failed."""
+    return median(election.after_ms if election.winner else float("inf") for election in elections)
 
 
 @dataclass(frozen=True, slots=True)
 class SweepPoint:
-    """What came of the elections with one range of delays, by kind of timeout."""
+    """Election results for one range of delays, by type of timeout."""
 
     one_way_ms: tuple[float, float]
-    """Bounds of the even draw for each link."""
+    """Bounds of the uniform distribution of link delays."""
     members: int
     seeds: int
     elected: dict[str, int]
-    """Of `seeds`."""
+    """Number of the `seeds` elections that produced a leader."""
     median_ms: dict[str, float]
-    """Infinite when most elected nobody."""
+    """Median time to elect a leader; infinite if most elections failed."""
 
 
 def sweep_point(
     one_way_ms: tuple[float, float], members: int = SWEEP_MEMBERS, seeds: int = SWEEP_SEEDS
 ) -> SweepPoint:
-    """Hold elections with one range of delays: the paper's rank timeout, random ones, hardened.
+    """Run elections for one range of delays with rank-based, random and hardened timeouts.
 
     Args:
-        one_way_ms: bounds of the even draw for each link.
-        members: how many stand, each with a weight of its own.
+        one_way_ms: bounds of the uniform distribution of link delays.
+        members: number of replicas, each with a different weight.
 
-    Source: [XIONG23], eq. (7). The random timeout is 150 to 300 ms, as often used.
+    Source: [XIONG23], eq. (7). The random timeout is the customary 150 to 300 ms.
     """
     low_us, high_us = (round(bound * US_PER_MS) for bound in one_way_ms)
     timing = Timing(one_way_ms=-(-high_us // US_PER_MS))
-    weights = {name: 100 - place for place, name in enumerate(NAMES[:members])}
+    weights = {name: 100 - rank for rank, name in enumerate(NAMES[:members])}
     kinds = {
         PAPER_RANK: weighted_raft(Profile.PAPER, timing),
         PAPER_RANDOM: raft(Profile.PAPER, timing),
         HARDENED_RANK: weighted_raft(Profile.HARDENED, timing),
     }
-    held = {
+    by_kind = {
         kind: [elect(weights, rules, seed, (low_us, high_us)) for seed in range(seeds)]
         for kind, rules in kinds.items()
     }
@@ -149,6 +149,9 @@ def sweep_point(
         one_way_ms,
         members,
         seeds,
-        {kind: sum(bool(each.winner) for each in found) for kind, found in held.items()},
-        {kind: median_ms(found) for kind, found in held.items()},
+        {
+            kind: sum(bool(election.winner) for election in elections)
+            for kind, elections in by_kind.items()
+        },
+        {kind: median_ms(elections) for kind, elections in by_kind.items()},
     )

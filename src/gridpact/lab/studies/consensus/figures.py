@@ -1,4 +1,4 @@
-"""The figures of the consensus study, each with a title and what to see in it."""
+"""Plots of the consensus study, with their titles and captions."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ from gridpact.ledger.settlement.score_parts import POINT_MICRO
 SHOWN = (("p01", "a"), ("p11", "b"), ("p17", "c"), ("p27", "d"))
 """Participants of the paper's figures 7 and 10."""
 TRADED = (("p01", "a"), ("p03", "b"), ("p16", "c"), ("p25", "d"))
-"""Participants of its figure 9."""
+"""Participants of the paper's figure 9."""
 COLOURS = "abc"
 ROUND = "settlement round"
 
 
 def certificate_parts(season: Season) -> dict[str, list[float]]:
-    """Return the part for green certificates after each round, in points."""
+    """Return the green-certificate component of the score after each round, in points."""
     return {
         name: [board[name].certificates_micro / POINT_MICRO for board in season.boards]
         for name, _ in TRADED
@@ -44,10 +44,12 @@ def certificate_parts(season: Season) -> dict[str, list[float]]:
 
 
 def total_scores(season: Season) -> dict[str, list[float]]:
-    """Return scores after each round, in points, before what taking part in consensus adds."""
+    """Return the scores after each round, in points, excluding consensus participation."""
     factors = {name: factors_of(name) for name in NAMES}
     scores = [scores_of(board, {}, factors) for board in season.boards]
-    return {name: [each[name] / POINT_MICRO for each in scores] for name, _ in SHOWN}
+    return {
+        name: [round_scores[name] / POINT_MICRO for round_scores in scores] for name, _ in SHOWN
+    }
 
 
 def credit_plots(
@@ -116,19 +118,19 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
     )
 
 
-def scenario_plots(found: Sequence[Scenario]) -> list[Plot]:
+def scenario_plots(scenarios: Sequence[Scenario]) -> list[Plot]:
     """Draw the paper's figures 1 to 6 for its three leaders."""
     times, replies, saved = [], [], []
-    for scenario, colour in zip(found, COLOURS, strict=True):
+    for scenario, colour in zip(scenarios, COLOURS, strict=True):
         rounds = range(1, len(scenario.weighted) + 1)
         leader = f"leader {int(scenario.leader[1:])}"
-        weighted_ms = [each.time_us / 1000 for each in scenario.weighted]
-        plain_ms = [each.time_us / 1000 for each in scenario.plain]
+        weighted_ms = [entry.time_us / 1000 for entry in scenario.weighted]
+        plain_ms = [entry.time_us / 1000 for entry in scenario.plain]
         times.append(Line(f"{leader}, weighted", rounds, weighted_ms, colour, steps=True))
         times.append(Line(f"{leader}, plain", rounds, plain_ms, colour, dashed=True))
         replies.append(Line(leader, rounds, scenario.replies, colour, steps=True))
         saved.append(Line(leader, rounds, [100 * s for s in scenario.saved_until()], colour))
-    replies.append(Line("plain", [1, len(found[0].plain)], [15, 15], "grid", dashed=True))
+    replies.append(Line("plain", [1, len(scenarios[0].plain)], [15, 15], "grid", dashed=True))
     return [
         draw_lines(
             "round-time",
@@ -159,9 +161,9 @@ def scenario_plots(found: Sequence[Scenario]) -> list[Plot]:
 
 
 def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:
-    """Draw kinds of weights and the counted quorum beside each other."""
+    """Plot the time saved by each weighting scheme and by the counted quorum."""
     kinds = [PAPER, FLEXIBLE, *(epoch_kind(faulty) for faulty in EPOCH_FAULTS), NO_PART]
-    shown = [(bounds, found) for bounds, found in savings.items() if bounds.startswith("U")]
+    series = [(bounds, by_kind) for bounds, by_kind in savings.items() if bounds.startswith("U")]
     return draw_bars(
         "savings",
         "Time saved over 200 rounds, by what is counted",
@@ -173,17 +175,17 @@ def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:
         [
             Bars(
                 f"round trips {bounds}",
-                [100 * found[kind].mean for kind in kinds],
+                [100 * by_kind[kind].mean for kind in kinds],
                 colour,
-                [100 * found[kind].error for kind in kinds],
+                [100 * by_kind[kind].error for kind in kinds],
             )
-            for (bounds, found), colour in zip(shown, COLOURS, strict=False)
+            for (bounds, by_kind), colour in zip(series, COLOURS, strict=False)
         ],
     )
 
 
 def correlation_plot(points: Sequence[CorrelationPoint]) -> Plot:
-    """Draw savings over how far away heavy members are."""
+    """Plot the time saved against the correlation of weight and delay."""
     xs = [point.correlation for point in points]
     with_part = [100 * point.with_part.mean for point in points]
     without = [100 * point.without_part.mean for point in points]
@@ -201,9 +203,9 @@ def correlation_plot(points: Sequence[CorrelationPoint]) -> Plot:
     )
 
 
-def crash_plot(one: Crash) -> Plot:
+def crash_plot(result: Crash) -> Plot:
     """Draw round times around the crash."""
-    rounds = range(1, len(one.plain_us) + 1)
+    rounds = range(1, len(result.plain_us) + 1)
     return draw_lines(
         "crash",
         f"The 8 heaviest followers crash in round {CRASH_ROUND}",
@@ -213,16 +215,16 @@ def crash_plot(one: Crash) -> Plot:
         [
             Line(name, rounds, [us / 1000 for us in times_us], colour, dashed, steps=True)
             for name, times_us, colour, dashed in (
-                ("weighted", one.weighted_us, "a", False),
-                ("plain", one.plain_us, "grid", False),
-                ("13 replies", one.flexible_us, "b", True),
+                ("weighted", result.weighted_us, "a", False),
+                ("plain", result.plain_us, "grid", False),
+                ("13 replies", result.flexible_us, "b", True),
             )
         ],
     )
 
 
 def timeout_plot(points: Sequence[SweepPoint]) -> Plot:
-    """Draw the median time to a leader over the delay."""
+    """Plot the median time to elect a leader against the link delay."""
     xs = [(point.one_way_ms[0] + point.one_way_ms[1]) / 2 for point in points]
     kinds = ((PAPER_RANK, "b"), (PAPER_RANDOM, "grid"), (HARDENED_RANK, "a"))
     failed = [x for x, point in zip(xs, points, strict=True) if not point.elected[PAPER_RANK]]

@@ -1,8 +1,8 @@
-"""How long a round takes when replies are weighed: the event model of [XIONG23], section 5.2.
+"""Commit latency with weighted votes: the event model of [XIONG23], section 5.2.
 
-A round trip per link stays as drawn. The leader's entry is decided when the replies that are in
-weigh enough; the last of them comes from the "intermediate node" of the paper. Times are whole
-microseconds, so that a run is the same everywhere.
+Each link has a fixed round-trip time. The leader's entry commits once the received replies carry
+enough weight; the last of them comes from the paper's "intermediate node". Times are integer
+microseconds, so results are identical on every platform.
 """
 
 from __future__ import annotations
@@ -20,39 +20,39 @@ from gridpact.ledger.settlement.scores import after_round
 
 ROUNDS = 200
 EPOCH_ROUNDS = 30
-"""Settlement rounds in an epoch: as long as between two decays."""
+"""Settlement rounds per epoch, equal to the interval between two score decays."""
 NEAR_US = (16_500, 43_500)
 WIDE_US = (10_000, 50_000)
-"""Round trips are drawn evenly between two bounds; both have a mean of 30 ms."""
+"""Bounds of the uniform distributions of round-trip times; both have a mean of 30 ms."""
 FLEXIBLE_ACKNOWLEDGEMENTS = 13
-"""Of 30, the leader's included; elections then need 18."""
+"""Commit quorum among 30 members, including the leader; the election quorum is then 18."""
 EQUAL = dict.fromkeys(NAMES, 1)
 
 Weigh = Callable[[Mapping[str, ScoreParts], dict[str, int], int], dict[str, int]]
-"""(board, participation, round) -> weights that count in this round."""
+"""Maps (board, participation, round number) to the voting weights of that round."""
 
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """One decided entry."""
+    """One committed entry."""
 
     time_us: int
     slowest: str
-    """Whose acknowledgement completed the quorum: the paper's intermediate node."""
+    """The member whose acknowledgement completed the quorum: the paper's intermediate node."""
     credited: tuple[str, ...]
-    """All whose acknowledgements the decision waited for, the slowest last."""
+    """Members whose acknowledgements the commit waited for, in order of arrival."""
 
 
 def draw_rtts_us(seed: int, bounds_us: tuple[int, int]) -> dict[str, dict[str, int]]:
-    """Draw a round trip for each pair, the same in both directions; both bounds are included."""
-    chance = np.random.default_rng([seed, 2])
-    found: dict[str, dict[str, int]] = {name: {} for name in NAMES}
-    for place, one in enumerate(NAMES):
-        for other in NAMES[place + 1 :]:
-            found[one][other] = found[other][one] = int(
-                chance.integers(bounds_us[0], bounds_us[1] + 1)
+    """Draw a symmetric round-trip time for each pair of members; both bounds are inclusive."""
+    rng = np.random.default_rng([seed, 2])
+    rtts_us: dict[str, dict[str, int]] = {name: {} for name in NAMES}
+    for index, source in enumerate(NAMES):
+        for target in NAMES[index + 1 :]:
+            rtts_us[source][target] = rtts_us[target][source] = int(
+                rng.integers(bounds_us[0], bounds_us[1] + 1)
             )
-    return found
+    return rtts_us
 
 
 def decide_round(
@@ -62,10 +62,10 @@ def decide_round(
     rule: QuorumRule,
     down: frozenset[str] = frozenset(),
 ) -> Round | None:
-    """Count acknowledgements in the order in which they arrive; None when too few are up.
+    """Count acknowledgements in order of arrival; return None if no quorum is live.
 
     Args:
-        weights: of all members, also of those that are down.
+        weights: voting weights of all members, including those that are down.
 
     Source: [XIONG23], section 4.1.1, consensus, step 3, and section 5.2.2.
     """
@@ -79,39 +79,40 @@ def decide_round(
     return None
 
 
-def by_score(board: Mapping[str, ScoreParts], taken: dict[str, int], k: int) -> dict[str, int]:
-    """Return the paper's weights: scores as they are in this round, at least 1."""
+def by_score(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
+    """Return the paper's weights: the current scores, with a minimum of 1."""
     factors = {name: factors_of(name) for name in board}
-    return {name: max(1, score) for name, score in scores_of(dict(board), taken, factors).items()}
+    return {name: max(1, score) for name, score in scores_of(dict(board), earned, factors).items()}
 
 
-def by_endowment(board: Mapping[str, ScoreParts], taken: dict[str, int], k: int) -> dict[str, int]:
-    """Return scores without the part for taking part in consensus (gamma = 0)."""
+def by_endowment(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
+    """Return the scores without the consensus-participation component (gamma = 0)."""
     return by_score(board, {}, k)
 
 
 def epoch_weights(
-    held: Mapping[str, int], scores_micro: Mapping[str, int], faulty: int, faults: Faults
+    current: Mapping[str, int], scores_micro: Mapping[str, int], faulty: int, faults: Faults
 ) -> dict[str, int]:
     """Compute the voting weights of the next epoch.
 
     Args:
-        held: weights of the epoch that ends; they stay when the new ones would not tolerate
-            `faulty` failures.
-        scores_micro: by member, in millionths of a point, once the epoch's last trades are metered.
+        current: weights of the ending epoch. They remain in force if the new weights would not
+            tolerate `faulty` failures.
+        scores_micro: each member's score in millionths of a point, after the epoch's last trades
+            are metered.
 
     >>> epoch_weights({"a": 1, "b": 1, "c": 1}, {"a": 90_000_000, "b": 0, "c": 0}, 1, Faults.CRASH)
     {'a': 37, 'b': 20, 'c': 20}
 
-    Source: [XIONG23], section 4.1.1. Ours: weights are bounded, change between epochs only and
-    count once a configuration with them is decided.
+    Source: [XIONG23], section 4.1.1. Ours: weights are bounded, change only between epochs, and
+    take effect once a configuration that contains them is committed.
     """
     proposed = voting_weights(scores_micro, score_unit=POINT_MICRO, faulty=faulty, faults=faults)
-    return next_weights(held, proposed, faulty, faults)
+    return next_weights(current, proposed, faulty, faults)
 
 
 class ByEpoch:
-    """Ours: voting weights that change at the end of an epoch only, for so many crashes.
+    """Ours: voting weights that change only between epochs and tolerate `faulty` crashes.
 
     Scores are read when the last trades of the epoch are metered.
     """
@@ -121,15 +122,15 @@ class ByEpoch:
         self._next = dict(EQUAL)
 
     def __call__(
-        self, board: Mapping[str, ScoreParts], taken: dict[str, int], k: int
+        self, board: Mapping[str, ScoreParts], earned: dict[str, int], k: int
     ) -> dict[str, int]:
-        """See `Weigh`."""
-        held = self._next
+        """Return the weights of round `k`, and update them at the end of an epoch."""
+        current = self._next
         if k % EPOCH_ROUNDS == 0:
             factors = {name: factors_of(name) for name in board}
-            scores = scores_of(dict(board), taken, factors)
-            self._next = epoch_weights(held, scores, self._faulty, Faults.CRASH)
-        return held
+            scores = scores_of(dict(board), earned, factors)
+            self._next = epoch_weights(current, scores, self._faulty, Faults.CRASH)
+        return current
 
 
 def weighted_rounds(
@@ -139,16 +140,16 @@ def weighted_rounds(
     weigh: Weigh,
     down_from: tuple[int, int] = (0, 0),
 ) -> list[Round]:
-    """Play a season under weights that its scores and its acknowledgements move.
+    """Simulate a season in which scores and acknowledgements determine the weights.
 
-    From round `down_from[0]` on so many of the heaviest followers are down.
+    From round `down_from[0]` on, the `down_from[1]` heaviest followers are down.
     """
     seats = {name: ScoreParts(0, 0, 0, 0, 0, 0, 0) for name in NAMES}
     rounds = []
     down: frozenset[str] = frozenset()
     for k, board in enumerate(season.boards, start=1):
-        taken = {name: parts.participation_micro for name, parts in seats.items()}
-        weights = weigh(board, taken, k)
+        earned = {name: parts.participation_micro for name, parts in seats.items()}
+        weights = weigh(board, earned, k)
         if k == down_from[0]:
             down = heaviest(weights, leader, down_from[1])
         decided = decide_round(rtts_us, weights, leader, WeightMajority(), down)
@@ -179,9 +180,9 @@ def plain_rounds(
 
 def total_us(rounds: Sequence[Round]) -> int:
     """Add up the time of all rounds."""
-    return sum(each.time_us for each in rounds)
+    return sum(entry.time_us for entry in rounds)
 
 
-def saved(weighted: Sequence[Round], plain: Sequence[Round]) -> float:
-    """Return the share of the plain time that is saved; negative when weights cost time."""
+def time_saved(weighted: Sequence[Round], plain: Sequence[Round]) -> float:
+    """Return the fraction of plain Raft's time that is saved; negative if weights are slower."""
     return 1 - total_us(weighted) / total_us(plain)

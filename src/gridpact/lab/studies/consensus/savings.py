@@ -1,6 +1,6 @@
-"""What weights save, when they do not, and what saves as much without them.
+"""Latency saved by weighted votes, cases without a saving, and an unweighted alternative.
 
-Every comparison has the same leader, the same links and the same number of rounds on both sides.
+Both sides of every comparison have the same leader, links and number of rounds.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from statistics import fmean, stdev
 import numpy as np
 
 from gridpact.consensus.quorum import CountedQuorum, WeightMajority
-from gridpact.lab.studies.consensus.market import NAMES, Season, play_season
+from gridpact.lab.studies.consensus.market import NAMES, Season, simulate_season
 from gridpact.lab.studies.consensus.rounds import (
     FLEXIBLE_ACKNOWLEDGEMENTS,
     NEAR_US,
@@ -28,7 +28,7 @@ from gridpact.lab.studies.consensus.rounds import (
     draw_rtts_us,
     heaviest,
     plain_rounds,
-    saved,
+    time_saved,
     total_us,
     weighted_rounds,
 )
@@ -57,19 +57,19 @@ PAPER, NO_PART, FLEXIBLE = (
 
 
 def epoch_kind(faulty: int) -> str:
-    """Name the bounded weights for so many crashes."""
+    """Return the label of the bounded weights that tolerate `faulty` crashes."""
     return f"by epoch, {faulty} may crash"
 
 
 @cache
 def season_of(seed: int) -> Season:
-    """Play the market of a seed, once."""
-    return play_season(seed, ROUNDS)
+    """Simulate the market for a seed; the result is cached."""
+    return simulate_season(seed, ROUNDS)
 
 
 @dataclass(frozen=True, slots=True)
 class Mean:
-    """Over seeds."""
+    """A mean over seeds."""
 
     mean: float
     error: float
@@ -83,25 +83,25 @@ def mean_of(values: Sequence[float]) -> Mean:
 
 
 def savings(bounds_us: tuple[int, int], seeds: int = SEEDS) -> dict[str, Mean]:
-    """Compute the share of plain Raft's time that each kind of weights saves over 200 rounds.
+    """Compute the fraction of plain Raft's time that each weighting saves over 200 rounds.
 
-    Each seed draws its own links, with round trips between the bounds, and its own market.
+    Each seed has its own market and its own links, with round-trip times between the bounds.
     """
     kinds: dict[str, Callable[[], Weigh]] = {
         PAPER: lambda: by_score,
         NO_PART: lambda: by_endowment,
         **{epoch_kind(faulty): partial(ByEpoch, faulty) for faulty in EPOCH_FAULTS},
     }
-    found: dict[str, list[float]] = {kind: [] for kind in (*kinds, FLEXIBLE)}
+    samples: dict[str, list[float]] = {kind: [] for kind in (*kinds, FLEXIBLE)}
     for seed in range(seeds):
         rtts_us = draw_rtts_us(seed, bounds_us)[LEADER]
         plain = plain_rounds(rtts_us, LEADER, ROUNDS)
         for kind, weigh in kinds.items():
             rounds = weighted_rounds(season_of(seed), rtts_us, LEADER, weigh())
-            found[kind].append(saved(rounds, plain))
+            samples[kind].append(time_saved(rounds, plain))
         counted = plain_rounds(rtts_us, LEADER, ROUNDS, CountedQuorum(FLEXIBLE_ACKNOWLEDGEMENTS))
-        found[FLEXIBLE].append(saved(counted, plain))
-    return {kind: mean_of(values) for kind, values in found.items()}
+        samples[FLEXIBLE].append(time_saved(counted, plain))
+    return {kind: mean_of(values) for kind, values in samples.items()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,12 +112,12 @@ class Scenario:
     weighted: list[Round]
     plain: list[Round]
     replies: list[int]
-    """How many replies each weighted decision waited for; plain ones wait for 15."""
+    """Number of replies that each weighted commit waited for; plain commits wait for 15."""
 
     def saved_until(self) -> list[float]:
         """Return the share of the plain time saved so far, by round."""
-        ours = accumulate(each.time_us for each in self.weighted)
-        theirs = accumulate(each.time_us for each in self.plain)
+        ours = accumulate(entry.time_us for entry in self.weighted)
+        theirs = accumulate(entry.time_us for entry in self.plain)
         return [1 - mine / other for mine, other in zip(ours, theirs, strict=True)]
 
     def table(self) -> list[tuple[int, float, float, float]]:
@@ -131,23 +131,23 @@ class Scenario:
 
 
 def scenarios(seed: int, bounds_us: tuple[int, int] = WIDE_US) -> list[Scenario]:
-    """Play the paper's three, on one draw of links."""
+    """Simulate the paper's three scenarios on one sample of link delays."""
     rtts_us = draw_rtts_us(seed, bounds_us)
-    found = []
+    results = []
     for leader in SCENARIOS:
         rounds = weighted_rounds(season_of(seed), rtts_us[leader], leader, by_score)
         plain = plain_rounds(rtts_us[leader], leader, ROUNDS)
-        found.append(Scenario(leader, rounds, plain, [len(each.credited) for each in rounds]))
-    return found
+        results.append(Scenario(leader, rounds, plain, [len(entry.credited) for entry in rounds]))
+    return results
 
 
 @dataclass(frozen=True, slots=True)
 class CorrelationPoint:
-    """Savings when weight and delay go together as much as this."""
+    """Savings at one level of correlation between weight and delay."""
 
     wanted: float
     correlation: float
-    """Spearman's, of endowment score and round trip; +1: the heaviest are farthest."""
+    """Spearman correlation of endowment score and round-trip time; +1 if heaviest is farthest."""
     with_part: Mean
     without_part: Mean
 
@@ -158,29 +158,33 @@ def correlation_point(
     bounds_us: tuple[int, int] = WIDE_US,
     leader: str = LEADER,
 ) -> CorrelationPoint:
-    """Compute savings when who is heavy is near (-1), anywhere (0), or far (+1).
+    """Compute the savings when heavy members are near (-1), anywhere (0) or far away (+1).
 
     Args:
-        wanted: how strongly the links' order follows the scores' order, -1..1.
-        leader: of all rounds; its own weight counts at once.
+        wanted: how strongly the order of link delays follows the order of scores, from -1 to 1.
+        leader: leader of all rounds; its own weight counts immediately.
     """
     correlations, with_part, without_part = [], [], []
     for seed in range(seeds):
         season = season_of(seed)
         followers = [name for name in NAMES if name != leader]
         scores = [by_endowment(board, {}, 1) for board in season.boards]
-        mean_scores = np.array([fmean(each[name] for each in scores) for name in followers])
-        chance = np.random.default_rng([seed, 3])
-        place = _ranks(mean_scores) / len(followers) - 0.5
-        noise = chance.uniform(-0.5, 0.5, len(followers))
-        order = np.argsort(wanted * place + (1 - abs(wanted)) * noise, kind="stable")
+        mean_scores = np.array(
+            [fmean(round_scores[name] for round_scores in scores) for name in followers]
+        )
+        rng = np.random.default_rng([seed, 3])
+        score_rank = _ranks(mean_scores) / len(followers) - 0.5
+        noise = rng.uniform(-0.5, 0.5, len(followers))
+        order = np.argsort(wanted * score_rank + (1 - abs(wanted)) * noise, kind="stable")
         delays = sorted(draw_rtts_us(seed, bounds_us)[leader].values())
-        rtts_us = {followers[who]: delays[rank] for rank, who in enumerate(order)}
-        far = _ranks(np.array([rtts_us[name] for name in followers]))
-        correlations.append(float(np.corrcoef(_ranks(mean_scores), far)[0, 1]))
+        rtts_us = {followers[follower]: delays[rank] for rank, follower in enumerate(order)}
+        delay_ranks = _ranks(np.array([rtts_us[name] for name in followers]))
+        correlations.append(float(np.corrcoef(_ranks(mean_scores), delay_ranks)[0, 1]))
         plain = plain_rounds(rtts_us, leader, ROUNDS)
-        with_part.append(saved(weighted_rounds(season, rtts_us, leader, by_score), plain))
-        without_part.append(saved(weighted_rounds(season, rtts_us, leader, by_endowment), plain))
+        with_part.append(time_saved(weighted_rounds(season, rtts_us, leader, by_score), plain))
+        without_part.append(
+            time_saved(weighted_rounds(season, rtts_us, leader, by_endowment), plain)
+        )
     return CorrelationPoint(wanted, fmean(correlations), mean_of(with_part), mean_of(without_part))
 
 
@@ -198,37 +202,39 @@ class Crash:
 
 
 def crash(seed: int, bounds_us: tuple[int, int] = WIDE_US) -> Crash:
-    """Return round times before and after; the same followers crash for everybody."""
+    """Return the round times before and after the same followers crash under each rule."""
     season = season_of(seed)
     rtts_us = draw_rtts_us(seed, bounds_us)[LEADER]
     at_crash: dict[str, int] = {}
 
-    def weigh(board: Mapping[str, ScoreParts], taken: dict[str, int], k: int) -> dict[str, int]:
-        weights = by_score(board, taken, k)
+    def weigh(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
+        weights = by_score(board, earned, k)
         if k == CRASH_ROUND:
             at_crash.update(weights)
         return weights
 
     weighted = weighted_rounds(season, rtts_us, LEADER, weigh, (CRASH_ROUND, CRASHED))
     down = heaviest(at_crash, LEADER, CRASHED)
-    times = [[each.time_us for each in weighted]]
+    times = [[entry.time_us for entry in weighted]]
     for rule in (WeightMajority(), CountedQuorum(FLEXIBLE_ACKNOWLEDGEMENTS)):
         before = plain_rounds(rtts_us, LEADER, CRASH_ROUND - 1, rule)
         after = plain_rounds(rtts_us, LEADER, ROUNDS - CRASH_ROUND + 1, rule, down)
-        times.append([each.time_us for each in (*before, *after)])
+        times.append([entry.time_us for entry in (*before, *after)])
     return Crash(*times)
 
 
 def crash_savings(seeds: int = SEEDS) -> dict[str, Mean]:
-    """Compute what weights save of plain time before the crash, right after it, and later."""
+    """Compute the time that weights save before the crash, just after it, and later."""
     spans = {
         "100 rounds before": (CRASH_ROUND - 101, CRASH_ROUND - 1),
         "10 rounds after": (CRASH_ROUND - 1, CRASH_ROUND + 9),
         "100 rounds after": (CRASH_ROUND - 1, ROUNDS),
     }
-    found: dict[str, list[float]] = {span: [] for span in spans}
+    samples: dict[str, list[float]] = {span: [] for span in spans}
     for seed in range(seeds):
-        one = crash(seed)
+        result = crash(seed)
         for span, (first, last) in spans.items():
-            found[span].append(1 - sum(one.weighted_us[first:last]) / sum(one.plain_us[first:last]))
-    return {span: mean_of(values) for span, values in found.items()}
+            samples[span].append(
+                1 - sum(result.weighted_us[first:last]) / sum(result.plain_us[first:last])
+            )
+    return {span: mean_of(values) for span, values in samples.items()}

@@ -1,4 +1,4 @@
-"""The study of weighted Raft: claims of [XIONG23], theirs, ours, the gap; then what breaks.
+"""Study of weighted Raft: the claims of [XIONG23] against our results, and its failure modes.
 
 One seeded run gives a page, its plots and the numbers behind them.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 
-from gridpact.lab.studies.consensus.attacks import Answer, lies_to_raft
+from gridpact.lab.studies.consensus.attacks import AttackOutcome, attack_raft
 from gridpact.lab.studies.consensus.claims import (
     credit_curves,
     election_claims,
@@ -54,7 +54,7 @@ from gridpact.lab.studies.page import Progress, Study, Table, percent
 
 WANTED = (-1.0, -0.75, -0.5, -0.25, 0.0, 0.25, 0.5, 0.75, 1.0)
 SEED = 0
-"""Of what is shown for one draw only."""
+"""Seed of the results that are shown for a single sample."""
 
 
 LEAD = (
@@ -66,7 +66,7 @@ LEAD = (
 
 
 def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
-    """Play everything and compare it with the paper."""
+    """Run all simulations and compare them with the paper."""
     steps = len(BOUNDS_US) + len(WANTED) + len(SWEEP_MS) + 3
     done = iter(range(1, steps + 1))
     saved = {}
@@ -91,13 +91,13 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     three, one_crash = scenarios(SEED), crash(SEED)
     claims = score_claims() + election_claims(won, plain) + saving_claims(saved)
     claims += failure_claims(points[-1], crashed) + timeout_claims(sweep[0], wan[-1])
-    lies = lies_to_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
+    lies = attack_raft(draw_rtts_us(SEED, NEAR_US)[LEADER], LEADER)
     progress(next(done), steps)
     numbers: dict[str, object] = {
         "seeds": seeds,
         "winners_weighted": won,
         "winners_plain": plain,
-        "scenarios": {each.leader: each.table() for each in three},
+        "scenarios": {scenario.leader: scenario.table() for scenario in three},
         "savings": saved,
         "correlation": points,
         "crash": crashed,
@@ -119,7 +119,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
             crash_plot(one_crash),
             timeout_plot(sweep),
             *credit_plots(complying, defaulting, season_of(SEED)),
-            _lie_table(lies),
+            _attack_table(lies),
         ],
         {
             "lies": [{"lie": lie} | asdict(answer) for lie, answer in lies.items()],
@@ -129,29 +129,29 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     )
 
 
-def _time_table(scenarios_played: Sequence[Scenario]) -> Table:
+def _time_table(results: Sequence[Scenario]) -> Table:
     """Return the paper's tables 5 to 7."""
     return Table(
         "Total time, three leaders, one draw of links U(10, 50) ms",
         ("leader", "rounds", "plain", "weighted", "saved"),
         [
             (
-                str(int(each.leader[1:])),
+                str(int(scenario.leader[1:])),
                 str(rounds),
                 f"{plain_s:.2f} s",
                 f"{ours_s:.2f} s",
-                percent(cut),
+                percent(saving),
             )
-            for each in scenarios_played
-            for rounds, plain_s, ours_s, cut in each.table()
+            for scenario in results
+            for rounds, plain_s, ours_s, saving in scenario.table()
         ],
     )
 
 
-def _lie_table(lies: Mapping[str, Answer]) -> Table:
+def _attack_table(lies: Mapping[str, AttackOutcome]) -> Table:
     return Table(
         "One liar",
         ("lie", "what came of it", "harm"),
-        [(lie, found.outcome, "yes" if found.harm else "no") for lie, found in lies.items()],
+        [(lie, result.outcome, "yes" if result.harm else "no") for lie, result in lies.items()],
         "Raft trusts its members. What one of them can do when it lies, played with real replicas:",
     )

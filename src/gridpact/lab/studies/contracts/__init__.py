@@ -1,1 +1,1 @@
-"""Contracts between two members: the simulation of [XIONG23], section 5.1, and who can cheat."""
+"""Bilateral contracts: the simulation of [XIONG23], section 5.1, and incentives to cheat."""

@@ -1,4 +1,4 @@
-"""What cheating brings under the paper's rules and under ours."""
+"""Payoffs of cheating under the paper's rules and under ours."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.core.model import LineKind
 from gridpact.core.units import NANO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.lab.studies.consensus.market import NAMES as TRADERS
 from gridpact.lab.studies.consensus.market import factors_of
-from gridpact.lab.studies.contracts.season import TARIFF, Change, agree, play_season
+from gridpact.lab.studies.contracts.season import TARIFF, Change, agree, simulate_season
 from gridpact.ledger.rules.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.ledger.settlement.score_parts import (
@@ -25,13 +25,13 @@ from gridpact.markets.bilateral.io.settlement import Round, Settled
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
 
 CAPPED_KWH = 500
-"""What a pair may count for: participants of the study trade about as much in a day."""
+"""Cap on the scored daily volume of a pair; it is about a participant's usual daily volume."""
 CAPPED_RULES = msgspec.structs.replace(DEFAULT_RULES, scored_pair_wh=CAPPED_KWH * WH_PER_KWH)
 OUR_RULES = msgspec.structs.replace(DEFAULT_RULES, scored_pair_wh=QUANTITY_MAX)
 ENERGY_WH = 10 * WH_PER_KWH
 PRICE = 550_000
 SPLIT = "p05"
-"""One of those with most volume."""
+"""The member that trades under several identities; it has one of the largest volumes."""
 NAMES = 3
 WASHED_KWH = 10_000
 WASHERS = ("wash-a", "wash-b")
@@ -39,102 +39,106 @@ WASHERS = ("wash-a", "wash-b")
 
 @dataclass(frozen=True, slots=True)
 class Cheat:
-    """One way to cheat, with what it brings or costs."""
+    """A cheating strategy and its payoff or cost under each set of rules."""
 
     what: str
     unit: str
     paper: float
     """Under the paper's rules."""
     ours: float
-    """Under ours, where pairs count for all that they trade."""
+    """Under our rules, with a pair's whole volume counting towards its score."""
     capped: float
-    """Under ours, where they count for `CAPPED_KWH` a day."""
+    """Under our rules, with a pair's scored volume capped at `CAPPED_KWH` a day."""
 
 
 def cheats() -> list[Cheat]:
-    """Play all of them."""
+    """Simulate every cheating strategy."""
     rules = (PAPER_RULES, OUR_RULES, CAPPED_RULES)
-    washed = [_washed(each) for each in rules]
-    honest = [play_season(each).settled for each in rules]
+    washed = [_simulate_wash_trading(variant) for variant in rules]
+    honest = [simulate_season(variant).settled for variant in rules]
     return [
         Cheat(
             "two sign 10 kWh and neither keeps it, without credit: together they pay",
             "yuan",
-            *(joint_default(each, 0) for each in rules),
+            *(joint_default(variant, 0) for variant in rules),
         ),
         Cheat(
             "the same with 50 points of credit each",
             "yuan",
-            *(joint_default(each, 50) for each in rules),
+            *(joint_default(variant, 50) for variant in rules),
         ),
         Cheat(
             f"a member trades under {NAMES} names for 200 days: more of others' fines",
             "yuan",
-            *(_shares(each, _split) - _shares(each) for each in rules),
+            *(_shares(variant, _split) - _shares(variant) for variant in rules),
         ),
         Cheat(
             f"a member sells itself {WASHED_KWH:,} kWh a day for 200 days: others' fines",
             "yuan",
-            *(_sum(each, LineKind.FINE_SHARE) for each in washed),
+            *(_sum(variant, LineKind.FINE_SHARE) for variant in washed),
         ),
         Cheat(
             "the network fees that it pays for that",
             "yuan",
-            *(-_sum(each, LineKind.NETWORK_FEE) for each in washed),
+            *(-_sum(variant, LineKind.NETWORK_FEE) for variant in washed),
         ),
-        Cheat("its score then", "points", *(mean_score(each, WASHERS) for each in washed)),
-        Cheat("the mean score of all others", "points", *(mean_score(each) for each in washed)),
-        Cheat("the same when nobody cheats", "points", *(mean_score(each) for each in honest)),
+        Cheat("its score then", "points", *(mean_score(variant, WASHERS) for variant in washed)),
+        Cheat(
+            "the mean score of all others", "points", *(mean_score(variant) for variant in washed)
+        ),
+        Cheat(
+            "the same when nobody cheats", "points", *(mean_score(variant) for variant in honest)
+        ),
     ]
 
 
 def joint_default(rules: BilateralRules, credit: int) -> float:
-    """Return what two pay together, in yuan, who sign a contract and do nothing."""
+    """Return the joint cost, in yuan, of two members that sign a contract and both default."""
     parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=credit * POINT_MICRO)
-    found = Settled(scores={"a": parts, "b": parts})
-    day = Round(found, TARIFF, rules)
+    settled = Settled(scores={"a": parts, "b": parts})
+    day = Round(settled, TARIFF, rules)
     day.slot(0, [agree("a", "b", ENERGY_WH, PRICE)], {"a": Registers(0, 0), "b": Registers(0, 0)})
     day.end(1)
-    return abs(sum(found.sum_nano(name) for name in "ab")) / NANO_PER_CURRENCY
+    return abs(sum(settled.sum_nano(name) for name in "ab")) / NANO_PER_CURRENCY
 
 
 def _shares(rules: BilateralRules, change: Change = lambda agreed: agreed) -> float:
-    """Return what the member gets of others' fines, under all of its names."""
-    lines = play_season(rules, change).settled
+    """Return the member's share of the others' fines, summed over all its identities."""
+    lines = simulate_season(rules, change).settled
     names = [name for name in lines.lines if name.startswith(SPLIT)]
     return sum(lines.sum_nano(name, LineKind.FINE_SHARE) for name in names) / NANO_PER_CURRENCY
 
 
 def _split(agreed: list[FileContract]) -> list[FileContract]:
-    """Divide what the member sells among its names."""
-    found = []
-    for each in agreed:
-        if each.seller != SPLIT:
-            found.append(each)
+    """Split the member's sales among its identities (a Sybil attack)."""
+    contracts = []
+    for contract in agreed:
+        if contract.seller != SPLIT:
+            contracts.append(contract)
             continue
-        part_wh = each.energy_wh // NAMES
-        parts_wh = [each.energy_wh - (NAMES - 1) * part_wh, *[part_wh] * (NAMES - 1)]
-        found += [
-            replace(each, seller=f"{SPLIT}-{number}", energy_wh=wh)
+        part_wh = contract.energy_wh // NAMES
+        parts_wh = [contract.energy_wh - (NAMES - 1) * part_wh, *[part_wh] * (NAMES - 1)]
+        contracts += [
+            replace(contract, seller=f"{SPLIT}-{number}", energy_wh=wh)
             for number, wh in enumerate(parts_wh)
             if wh
         ]
-    return found
+    return contracts
 
 
-def _washed(rules: BilateralRules) -> Settled:
-    """Play the season with one more member, who trades with itself."""
+def _simulate_wash_trading(rules: BilateralRules) -> Settled:
+    """Simulate the season with an additional member that wash-trades with itself."""
     more = agree(*WASHERS, WASHED_KWH * WH_PER_KWH, PRICE)
-    return play_season(rules, lambda agreed: [*agreed, more]).settled
+    return simulate_season(rules, lambda agreed: [*agreed, more]).settled
 
 
 def _sum(settled: Settled, kind: LineKind) -> float:
-    """Return what the member that trades with itself gets, in yuan."""
+    """Return the wash trader's total of one kind of bill line, in yuan."""
     return sum(settled.sum_nano(name, kind) for name in WASHERS) / NANO_PER_CURRENCY
 
 
 def mean_score(settled: Settled, names: Sequence[str] = TRADERS) -> float:
-    """Return a mean over participants, in points."""
+    """Return the mean score of the given participants, in points."""
     factors = {WASHERS[0]: GENERATOR_FACTORS, WASHERS[1]: CONSUMER_FACTORS}
     total = sum(
         score_micro(settled.scores[name], factors.get(name) or factors_of(name)) for name in names

@@ -1,4 +1,4 @@
-"""Two hundred days of contracts between 30 participants, settled as a ledger settles them."""
+"""Two hundred days of contracts between 30 participants, settled under the ledger's rules."""
 
 from __future__ import annotations
 
@@ -29,32 +29,32 @@ DEFAULT_EVERY = 2
 TARIFF = SlotTariff(750_000, 400_000, 40_000, "study", "")
 """Source: [XIONG23], section 5.1, yuan/kWh: B 0.75, S 0.40, G 0.04."""
 PRICES = (450_000, 660_000)
-"""Of contracts, drawn for each; the paper prints none."""
+"""Bounds of the random contract prices; the paper prints none."""
 
 
 Change = Callable[[list[FileContract]], list[FileContract]]
-"""Another way to trade the same day."""
+"""Transforms a day's contracts, to model a cheating strategy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Season:
-    """All days."""
+    """Results of all days."""
 
     settled: Settled
     credit: list[dict[str, float]]
-    """After each day, in points."""
+    """Each participant's credit after each day, in points."""
     last_day: dict[str, list[BillLine]]
     """Lines of the last day, by participant."""
     agreed: list[FileContract]
-    """Of the last day."""
+    """Contracts of the last day."""
 
 
-def play_season(
+def simulate_season(
     rules: BilateralRules, change: Change = lambda agreed: agreed, rounds: int = ROUNDS
 ) -> Season:
-    """Trade day after day; on every second one 17 and 29 take 70 % of what they bought."""
-    chance = np.random.default_rng([0, 51])
-    means = mean_volumes_kwh(chance)
+    """Simulate daily trading; every second day, 17 and 29 consume only 70 % of their purchases."""
+    rng = np.random.default_rng([0, 51])
+    means = mean_volumes_kwh(rng)
     settled = Settled()
     credit: list[dict[str, float]] = []
     before: dict[str, int] = {}
@@ -62,16 +62,16 @@ def play_season(
     for number in range(1, rounds + 1):
         agreed = change(
             [
-                agree(deal.seller, deal.buyer, deal.contracted_wh, int(chance.integers(*PRICES)))
-                for deal in deals_of_day(chance, means)
+                agree(deal.seller, deal.buyer, deal.contracted_wh, int(rng.integers(*PRICES)))
+                for deal in deals_of_day(rng, means)
             ]
         )
-        for each in agreed:
-            for name in (each.seller, each.buyer):
+        for contract in agreed:
+            for name in (contract.seller, contract.buyer):
                 settled.scores.setdefault(name, NEW_MEMBER)
         before = {name: len(lines) for name, lines in settled.lines.items()}
         day = Round(settled, TARIFF, rules)
-        day.slot(number * DAY_S, agreed, _metered(agreed, number))
+        day.slot(number * DAY_S, agreed, _read_meters(agreed, number))
         day.end(number)
         credit.append(
             {name: parts.credit_micro / POINT_MICRO for name, parts in settled.scores.items()}
@@ -81,17 +81,17 @@ def play_season(
 
 
 def agree(seller: str, buyer: str, energy_wh: int, price_micro_per_kwh: int) -> FileContract:
-    """Return a contract for any day, from no file."""
+    """Return a contract without a date or a source file."""
     return FileContract("", "", 0, seller, buyer, energy_wh, price_micro_per_kwh, 0)
 
 
-def _metered(agreed: Sequence[FileContract], number: int) -> dict[str, Registers]:
-    """Return what each participant's meters see."""
+def _read_meters(agreed: Sequence[FileContract], number: int) -> dict[str, Registers]:
+    """Return each participant's meter registers for a day."""
     sold_wh: dict[str, int] = defaultdict(int)
     bought_wh: dict[str, int] = defaultdict(int)
-    for each in agreed:
-        sold_wh[each.seller] += each.energy_wh
-        bought_wh[each.buyer] += each.energy_wh
+    for contract in agreed:
+        sold_wh[contract.seller] += contract.energy_wh
+        bought_wh[contract.buyer] += contract.energy_wh
     for name in DEFAULTERS if number % DEFAULT_EVERY == 0 else ():
         bought_wh[name] = bought_wh[name] * DEFAULT_PERMILLE // 1000
     return {name: Registers(sold_wh[name], bought_wh[name]) for name in {*sold_wh, *bought_wh}}

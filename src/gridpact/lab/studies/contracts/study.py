@@ -1,4 +1,4 @@
-"""The study of contracts between two members: claims of [XIONG23], 5.1 and 5.3.1."""
+"""Study of bilateral contracts: claims of [XIONG23], 5.1 and 5.3.1."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KW
 from gridpact.lab.studies.consensus.claims import score_claims
 from gridpact.lab.studies.consensus.market import CONSUMERS, DEFAULTERS, GENERATORS
 from gridpact.lab.studies.contracts.incentives import CAPPED_KWH, OUR_RULES, cheats
-from gridpact.lab.studies.contracts.season import ROUNDS, TARIFF, Season, play_season
+from gridpact.lab.studies.contracts.season import ROUNDS, TARIFF, Season, simulate_season
 from gridpact.lab.studies.page import Claim, Progress, Study, Table
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 from gridpact.markets.bilateral.rules import PAPER_RULES
@@ -30,10 +30,10 @@ LEAD = (
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Play the season by both sets of rules, and all ways to cheat."""
-    season = play_season(OUR_RULES)
+    """Simulate the season under both sets of rules, and every cheating strategy."""
+    season = simulate_season(OUR_RULES)
     progress(1, 3)
-    literal = play_season(PAPER_RULES)
+    literal = simulate_season(PAPER_RULES)
     progress(2, 3)
     cheated = cheats()
     progress(3, 3)
@@ -42,12 +42,12 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     rules = ("cheating", "the paper's rules", "ours", f"ours, {CAPPED_KWH} kWh a pair count")
     rows = [
         (
-            f"{each.what}, {each.unit}",
-            f"{each.paper:,.2f}",
-            f"{each.ours:,.2f}",
-            f"{each.capped:,.2f}",
+            f"{cheat.what}, {cheat.unit}",
+            f"{cheat.paper:,.2f}",
+            f"{cheat.ours:,.2f}",
+            f"{cheat.capped:,.2f}",
         )
-        for each in cheated
+        for cheat in cheated
     ]
     return Study(
         "contracts",
@@ -71,7 +71,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def _claims(season: Season, literal: Season) -> list[Claim]:
-    """Compare what section 5.1 says in words."""
+    """Compare the qualitative statements of section 5.1."""
     payers = [
         name
         for name in (*GENERATORS, *CONSUMERS)
@@ -81,7 +81,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
         )
     ]
     paid, got = _prices(season)
-    fines = [_sum(one, LineKind.FINE) for one in (literal, season)]
+    fines = [_sum(variant, LineKind.FINE) for variant in (literal, season)]
     last = season.credit[-1]
     return [
         Claim(
@@ -130,18 +130,18 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
 
 
 def _prices(season: Season) -> tuple[float, float]:
-    """Return the most that a buyer pays with the network fee, and the least that a seller gets."""
-    agreed = [each.price_micro_per_kwh for each in season.agreed]
+    """Return the highest buyer price, including the network fee, and the lowest seller price."""
+    agreed = [contract.price_micro_per_kwh for contract in season.agreed]
     paid = max(agreed) + TARIFF.network_fee_micro_per_kwh
     return paid / MICRO_PER_CURRENCY, min(agreed) / MICRO_PER_CURRENCY
 
 
 def _missing(season: Season) -> float:
-    """Return the most that a seller misses on the last day although its buyer pays damages."""
+    """Return the last day's largest income shortfall of a defaulter's seller, after damages."""
     agreed_nano: Counter[str] = Counter()
-    for each in season.agreed:
-        agreed_nano[each.seller] += each.price_micro_per_kwh * each.energy_wh
-    victims = {each.seller for each in season.agreed if each.buyer in DEFAULTERS}
+    for contract in season.agreed:
+        agreed_nano[contract.seller] += contract.price_micro_per_kwh * contract.energy_wh
+    victims = {contract.seller for contract in season.agreed if contract.buyer in DEFAULTERS}
     got_nano = {
         name: sum(line.amount_nano for line in season.last_day[name] if line.kind in _INCOME)
         for name in victims
@@ -155,23 +155,23 @@ def _sum(season: Season, kind: LineKind) -> float:
 
 
 def _in_order(season: Season) -> bool:
-    """Whether on the last day nobody got more of the fines than who has more credit.
+    """Return whether the last day's shares of the fines are ordered by credit.
 
-    A side of a contract that was not kept gets damages and no share of its fine.
+    The counterparty of a broken contract receives damages instead of a share of its fine.
     """
-    victims = {each.seller for each in season.agreed if each.buyer in DEFAULTERS}
-    keepers = {name for name in season.last_day if name not in (*victims, *DEFAULTERS)}
-    by_credit = sorted(keepers, key=lambda name: season.credit[-1][name])
+    victims = {contract.seller for contract in season.agreed if contract.buyer in DEFAULTERS}
+    compliant = {name for name in season.last_day if name not in (*victims, *DEFAULTERS)}
+    by_credit = sorted(compliant, key=lambda name: season.credit[-1][name])
     shares = [
-        sum(one.amount_nano for one in season.last_day[name] if one.kind == LineKind.FINE_SHARE)
+        sum(line.amount_nano for line in season.last_day[name] if line.kind == LineKind.FINE_SHARE)
         for name in by_credit
     ]
-    # Single nano go to the largest remainders.
+    # Largest-remainder rounding can shift each fine's shares by one nano.
     return all(less <= more + len(DEFAULTERS) for less, more in pairwise(shares))
 
 
 def _row(season: Season, name: str) -> tuple[str, ...]:
-    """Return one participant's last day."""
+    """Return the table row of a participant's last day."""
     traded = [line for line in season.last_day[name] if line.kind in _TRADED]
     energy_wh = sum(line.energy_wh for line in traded)
     money_nano = sum(abs(line.amount_nano) for line in traded)

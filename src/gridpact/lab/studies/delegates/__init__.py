@@ -1,1 +1,1 @@
-"""How many delegates are malicious, [WANG24] 4.2."""
+"""The share of malicious delegates, [WANG24] 4.2."""

@@ -1,4 +1,4 @@
-"""Delegates of whom each half hears nothing of the other for a while, and what both then decide."""
+"""A temporary partition of the delegates into two halves, and whether it causes a fork."""
 
 from __future__ import annotations
 
@@ -8,39 +8,39 @@ from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.world import World
 from gridpact.lab.studies.replicas import SECOND_US, Kind, world_of
 
-APART_US = 20 * SECOND_US
+PARTITION_US = 20 * SECOND_US
 BLOCKS = 10
 DELEGATES = "abcd"
 HALF = "01"
-"""Places of one half."""
+"""Host indices of one half, as digits."""
 
 
-def go_apart(world: World, side: str) -> None:
-    """Let hosts hear nothing of the others for a while, and give each leader blocks.
+def run_partition(world: World, side: str) -> None:
+    """Partition the network temporarily, and submit blocks to the leader of each side.
 
     Args:
-        side: places of those on one side.
+        side: indices of the hosts on one side, as digits.
     """
-    mask = sum(1 << int(place) for place in side)
-    arrange(world, [Action(world.now_us, world.now_us + APART_US, "partition", (mask,))])
+    mask = sum(1 << int(index) for index in side)
+    arrange(world, [Action(world.now_us, world.now_us + PARTITION_US, "partition", (mask,))])
     for number in range(BLOCKS):
         for host in world.hosts:
             if host.replica.leader == host.name:
                 world.step(host, Propose(1, b"%d at %d" % (number, host.index)))
             else:
                 world.step(host, Overdue())
-        world.run(world.now_us + APART_US // BLOCKS)
-    world.run(world.now_us + 3 * APART_US)
+        world.run(world.now_us + PARTITION_US // BLOCKS)
+    world.run(world.now_us + 3 * PARTITION_US)
 
 
 def halves_fork(protocol: Kind) -> bool:
-    """Whether two halves of honest delegates decide different blocks at one height."""
+    """Return whether two halves of honest delegates commit different blocks at one height."""
     world = world_of(protocol, dict.fromkeys(DELEGATES, 1))
     for host in world.hosts:
         world.start(host)
     world.run(SECOND_US)
     try:
-        go_apart(world, HALF)
+        run_partition(world, HALF)
     except Violation as violation:
         return violation.rule == "state machine agreement"
     return False

@@ -27,19 +27,19 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
 SEEDS = 400
-"""Draws that medians and bands are over."""
+"""Number of samples behind the medians and bands."""
 BANNED = 6
-"""Elections; the paper's K, which it does not print."""
+"""Ban length in elections: the paper's K, whose value it does not print."""
 BANS = (1, 3, 6, 9, 12, 15, 18)
 BAND = (5, 95)
-"""Percentiles: nine of ten draws lie between them."""
+"""Percentiles that enclose 90 % of the samples."""
 PLAIN, SOON, LITERAL, QUEUE = (
     "plain DPoS",
     "honest again after a ban",
     "malicious for good",
     "found out in one's turn only",
 )
-WAYS = {
+VARIANTS = {
     PLAIN: Rules(by_score=False),
     SOON: Rules(BANNED, heals=True),
     LITERAL: Rules(BANNED),
@@ -48,21 +48,21 @@ WAYS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Played:
-    """Parts of the delegates that are malicious."""
+class DelegateResults:
+    """Simulated fractions of malicious delegates."""
 
     shares: dict[str, FloatArray]
-    """By way, shape (seeds, rounds)."""
+    """Fractions for each variant of the rules, shape (seeds, rounds)."""
     worst: list[float]
-    """By `BANS`, where nodes are honest again: the most in any round of nine of ten draws."""
+    """95th percentile of the peak fraction for each of `BANS`, if nodes reform after a ban."""
 
-    def median(self, way: str) -> FloatArray:
+    def median(self, variant: str) -> FloatArray:
         """Return the median of each round."""
-        return np.asarray(np.median(self.shares[way], axis=0))
+        return np.asarray(np.median(self.shares[variant], axis=0))
 
     @property
     def claims(self) -> list[Claim]:
-        """Compare what figure 3 and its text say."""
+        """Comparison of figure 3 and its text with the results."""
         plain, literal, queue = map(self.median, (PLAIN, LITERAL, QUEUE))
         return [
             Claim(
@@ -95,14 +95,14 @@ class Played:
 
     @property
     def plots(self) -> list[Plot]:
-        """The share by round, and by length of a ban."""
+        """Plots of the malicious fraction by round and by ban length."""
         rounds = range(1, ROUNDS + 1)
         lines = []
-        for way, colour in zip(WAYS, "abcd", strict=True):
-            lines.append(Line(way, rounds, (100 * self.median(way)).tolist(), colour))
-            if way in {SOON, LITERAL}:
-                edges = np.percentile(100 * self.shares[way], BAND, axis=0)
-                lines += [Line("", rounds, one.tolist(), colour, dashed=True) for one in edges]
+        for variant, colour in zip(VARIANTS, "abcd", strict=True):
+            lines.append(Line(variant, rounds, (100 * self.median(variant)).tolist(), colour))
+            if variant in {SOON, LITERAL}:
+                edges = np.percentile(100 * self.shares[variant], BAND, axis=0)
+                lines += [Line("", rounds, edge.tolist(), colour, dashed=True) for edge in edges]
         lines.append(
             Line("paper, by score: never above", rounds, [50] * ROUNDS, "grid", dashed=True)
         )
@@ -121,49 +121,52 @@ class Played:
                 "Long bans leave too few to elect, and malicious nodes that were never delegates "
                 "come in. Nine of ten draws stay below the line.",
                 ("elections that a malicious delegate misses", "of all delegates (%)"),
-                [Line("worst round", BANS, [100 * each for each in self.worst], "b", marks=True)],
+                [Line("worst round", BANS, [100 * peak for peak in self.worst], "b", marks=True)],
             ),
         ]
 
 
 def _round(median: FloatArray) -> str:
-    """Say when half of the delegates are malicious."""
+    """Describe the first round in which half of the delegates are malicious."""
     above = np.flatnonzero(median >= 0.5)
     return f"in round {above[0] + 1}" if len(above) else "in no round"
 
 
-def play(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Played:
-    """Play all ways and bans with the same seeds."""
-    steps = len(WAYS) + len(BANS)
+def simulate(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> DelegateResults:
+    """Simulate all rule variants and ban lengths with the same seeds."""
+    steps = len(VARIANTS) + len(BANS)
 
-    def played(rules: Rules, step: int) -> FloatArray:
-        found = np.array([malicious_share(rules, seed) for seed in range(seeds)])
+    def sample(rules: Rules, step: int) -> FloatArray:
+        samples = np.array([malicious_share(rules, seed) for seed in range(seeds)])
         progress(step, steps)
-        return found
+        return samples
 
-    shares = {way: played(rules, step) for step, (way, rules) in enumerate(WAYS.items(), start=1)}
+    shares = {
+        variant: sample(rules, step)
+        for step, (variant, rules) in enumerate(VARIANTS.items(), start=1)
+    }
     worst = []
-    for step, ban in enumerate(BANS, start=len(WAYS) + 1):
-        most = played(Rules(ban, heals=True), step).max(axis=1)
-        worst.append(float(np.percentile(most, BAND[1])))
-    return Played(shares, worst)
+    for step, ban in enumerate(BANS, start=len(VARIANTS) + 1):
+        peaks = sample(Rules(ban, heals=True), step).max(axis=1)
+        worst.append(float(np.percentile(peaks, BAND[1])))
+    return DelegateResults(shares, worst)
 
 
 def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study:
-    """Play everything and compare it with the paper."""
-    found = play(seeds, progress)
+    """Run all simulations and compare them with the paper."""
+    results = simulate(seeds, progress)
     forks = {"paper": halves_fork(PAPERS["score-dpos"]), "hardened": halves_fork(SCORE)}
     numbers = {
         "shares": {
-            way: {
-                "median": found.median(way),
+            variant: {
+                "median": results.median(variant),
                 "low": np.percentile(shares, BAND[0], axis=0),
                 "high": np.percentile(shares, BAND[1], axis=0),
             }
-            for way, shares in found.shares.items()
+            for variant, shares in results.shares.items()
         },
-        "highest": {way: float(shares.max()) for way, shares in found.shares.items()},
-        "worst": dict(zip(BANS, found.worst, strict=True)),
+        "highest": {variant: float(shares.max()) for variant, shares in results.shares.items()},
+        "worst": dict(zip(BANS, results.worst, strict=True)),
         "halves_fork": forks,
     }
     lead = (
@@ -172,17 +175,17 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         f"with a chance of {percent(TURNS)} a round. This is a model of reputation, and says "
         "nothing of what liars can do to a chain."
     )
-    claims = [*found.claims, _half_claim(forks)]
-    return Study("delegates", "Malicious delegates", lead, found.plots, numbers, claims)
+    claims = [*results.claims, _half_claim(forks)]
+    return Study("delegates", "Malicious delegates", lead, results.plots, numbers, claims)
 
 
 def _half_claim(forks: Mapping[str, bool]) -> Claim:
-    """Compare what approvals of half of the delegates are worth, 3.3.2."""
-    said = {True: "two blocks at one height", False: "never two blocks"}
+    """Compare the claim of 3.3.2 that approvals of half of the delegates suffice for a block."""
+    wording = {True: "two blocks at one height", False: "never two blocks"}
     return Claim(
         "approvals of half of the delegates are enough for a block",
         "yes",
-        f"{said[forks['paper']]}, where two halves of {len(APART)} honest ones hear nothing of "
+        f"{wording[forks['paper']]}, where two halves of {len(APART)} honest ones hear nothing of "
         "each other for a while",
-        f"in the profile that validators run, {said[forks['hardened']]}",
+        f"in the profile that validators run, {wording[forks['hardened']]}",
     )

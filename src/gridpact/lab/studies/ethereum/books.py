@@ -7,7 +7,7 @@ from random import Random
 
 from gridpact.core.model import TieRule
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.lab.studies.ethereum.evm_client import Call, Game, Order, Play, Rules
+from gridpact.lab.studies.ethereum.evm_client import Call, CallSequence, Executor, Order, Rules
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.markets.auction.matching import match
 
@@ -17,26 +17,26 @@ KINDS = (
     (range(10_000), range(1, 10_001), range(4_000)),
     ((0, 1, QUANTITY_MAX - 1, QUANTITY_MAX), (1, 2, 2**22 + 1, QUANTITY_MAX), (0, 1, QUANTITY_MAX)),
 )
-"""Prices, energies, and how far limits may be from prices."""
+"""Value ranges of prices, energies and the distance between limit and price."""
 ANY = Rules(1, 0, QUANTITY_MAX, QUANTITY_MAX)
 
 Trade = list[int]
-"""Stage, row of the seller, row of the buyer, Wh, twice the price."""
+"""Stage, seller's row, buyer's row, energy in Wh, and twice the price."""
 
 
-def random_book(chance: Random) -> list[Order]:
+def random_book(rng: Random) -> list[Order]:
     """Draw a book of up to 24 orders."""
-    prices, energies, slack = chance.choice(KINDS)
+    prices, energies, slack = rng.choice(KINDS)
     book = []
-    for _ in range(chance.randint(0, ORDERS_MAX)):
-        buys, price, room = chance.random() < 0.5, chance.choice(prices), chance.choice(slack)
-        limit = min(price + room, QUANTITY_MAX) if buys else max(price - room, 0)
-        book.append((buys, chance.choice(energies), price, limit))
+    for _ in range(rng.randint(0, ORDERS_MAX)):
+        buys, price, margin = rng.random() < 0.5, rng.choice(prices), rng.choice(slack)
+        limit = min(price + margin, QUANTITY_MAX) if buys else max(price - margin, 0)
+        book.append((buys, rng.choice(energies), price, limit))
     return book
 
 
-def cleared(book: Sequence[Order]) -> list[Trade]:
-    """Clear a book with gridpact; empty orders do not count."""
+def clear_book(book: Sequence[Order]) -> list[Trade]:
+    """Clear a book with gridpact, ignoring orders without energy."""
     bid_rows = [row for row, (buys, wh, _, _) in enumerate(book) if wh and buys]
     offer_rows = [row for row, (buys, wh, _, _) in enumerate(book) if wh and not buys]
     trades = match(_side(book, bid_rows), _side(book, offer_rows), TieRule.PRO_RATA).trades
@@ -62,7 +62,9 @@ def _side(book: Sequence[Order], rows: list[int]) -> Orders:
     )
 
 
-def cleared_apart(play: Play, books: Sequence[Sequence[Order]], *, node: bool) -> list[list[Trade]]:
+def clear_on_evm(
+    play: Executor, books: Sequence[Sequence[Order]], *, node: bool
+) -> list[list[Trade]]:
     """Clear books with the contract."""
-    played = play(Game(ANY, [Call("match", [book]) for book in books], 1, node))
-    return [answer.value for answer in played.answers]
+    results = play(CallSequence(ANY, [Call("match", [book]) for book in books], 1, node))
+    return [answer.value for answer in results.answers]

@@ -20,16 +20,16 @@ from gridpact.lab.studies.auction.year import (
     Days,
     clear_days,
 )
-from gridpact.lab.studies.ethereum.books import cleared
+from gridpact.lab.studies.ethereum.books import clear_book
 from gridpact.lab.studies.ethereum.evm_client import (
     DEPOSIT_NANO,
     Call,
-    Game,
+    CallSequence,
+    Executor,
     Order,
-    Play,
     Rules,
-    opening,
-    placing,
+    order_call,
+    setup_calls,
 )
 from gridpact.ledger.settlement import NO_BILL, add_lines, imbalance_line, trade_lines
 
@@ -42,7 +42,7 @@ RULES = Rules(HOUR_S, FEED_IN, RETAIL, 1_000_000)
 MEMBERS = len(BUYERS) + len(SELLERS)
 """Buyers come first."""
 MISSED = 0.1
-"""How far meters may be from orders where they are not the same."""
+"""Maximum relative deviation of meter readings from orders on a day with imbalances."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,20 +50,20 @@ class Hour:
     """One slot of all members."""
 
     book: list[Order]
-    """The row is the member's number less 1."""
+    """One order per member; the row index is the member's number minus 1."""
     net_wh: list[int]
-    """Export of each meter less its import."""
+    """Export minus import of each meter."""
 
 
 def nearest_day(days: Days, seller_gain: float, buyer_gain: float) -> int:
-    """Return the day on which honest quotes bring about these gains."""
-    found = clear_days(days)
-    apart = np.fmax(abs(found.seller_gain - seller_gain), abs(found.buyer_gain - buyer_gain))
-    return int(np.nanargmin(apart))
+    """Return the day on which truthful quotes give the gains closest to the given ones."""
+    results = clear_days(days)
+    distance = np.fmax(abs(results.seller_gain - seller_gain), abs(results.buyer_gain - buyer_gain))
+    return int(np.nanargmin(distance))
 
 
 def honest_day(days: Days, day: int) -> list[Hour]:
-    """Let all quote the grid's prices and keep to their orders."""
+    """Return a day on which all members quote the grid's prices and fulfil their orders."""
     hours = []
     for hour in range(HOURS):
         load, sun = (energy[:, day, hour].tolist() for energy in (days.load_wh, days.sun_wh))
@@ -73,29 +73,28 @@ def honest_day(days: Days, day: int) -> list[Hour]:
     return hours
 
 
-def careless_day(honest: Sequence[Hour], chance: Random) -> list[Hour]:
-    """Let all quote any price, and meters miss orders."""
+def careless_day(honest: Sequence[Hour], rng: Random) -> list[Hour]:
+    """Return the day with random quotes and with meter readings that deviate from the orders."""
     hours = []
     for hour in honest:
-        book = [
-            (buys, wh, chance.randint(FEED_IN, RETAIL), limit) for buys, wh, _, limit in hour.book
-        ]
-        net_wh = [round(wh * (1 + chance.uniform(-MISSED, MISSED))) for wh in hour.net_wh]
+        book = [(buys, wh, rng.randint(FEED_IN, RETAIL), limit) for buys, wh, _, limit in hour.book]
+        net_wh = [round(wh * (1 + rng.uniform(-MISSED, MISSED))) for wh in hour.net_wh]
         hours.append(Hour(book, net_wh))
     return hours
 
 
-def billed(hours: Sequence[Hour]) -> list[int]:
-    """Bill a day with gridpact, contracts being firm.
+def bill_day(hours: Sequence[Hour]) -> list[int]:
+    """Bill a day with gridpact, with firm contracts.
 
     Returns:
-        what each member gets, in nano, and last the operator, who has the other side of all bills.
+        Each member's net income in nano, followed by that of the operator, which is the
+        counterparty of all bills.
     """
     bills = [NO_BILL] * MEMBERS
     for number, hour in enumerate(hours):
         start_s = _start_s(number)
         contracts: defaultdict[int, list[Contract]] = defaultdict(list)
-        for trade, (stage, seller, buyer, wh, price_sum) in enumerate(cleared(hour.book)):
+        for trade, (stage, seller, buyer, wh, price_sum) in enumerate(clear_book(hour.book)):
             paid, received, _ = split_half_unit(price_sum, wh)
             for row, other, side, nano in (
                 (seller, buyer, Side.OFFER, received),
@@ -127,14 +126,16 @@ def billed(hours: Sequence[Hour]) -> list[int]:
     return [*totals, -sum(totals)]
 
 
-def billed_apart(play: Play, hours: Sequence[Hour], *, node: bool) -> tuple[list[int], list[str]]:
-    """Bill a day with the contract; return the same, and all refusals."""
-    calls = opening(MEMBERS)
+def bill_on_evm(
+    play: Executor, hours: Sequence[Hour], *, node: bool
+) -> tuple[list[int], list[str]]:
+    """Bill a day with the contract; return the totals, as `bill_day` does, and all reverts."""
+    calls = setup_calls(MEMBERS)
     for number, hour in enumerate(hours):
         start_s = _start_s(number)
         placed = [(member, order) for member, order in enumerate(hour.book, 1) if order[1]]
         calls += [
-            placing(member, [(start_s, order)], start_s - HOUR_S // 2 if first == 0 else None)
+            order_call(member, [(start_s, order)], start_s - HOUR_S // 2 if first == 0 else None)
             for first, (member, order) in enumerate(placed)
         ]
         calls.append(Call("clear", [start_s], sender=1, at_s=start_s))
@@ -143,9 +144,9 @@ def billed_apart(play: Play, hours: Sequence[Hour], *, node: bool) -> tuple[list
     last_s = _start_s(len(hours) - 1)
     calls.append(Call("settle", [last_s, hours[-1].net_wh], at_s=last_s + HOUR_S))
     calls += [Call("balances", [member]) for member in range(MEMBERS + 1)]
-    played = play(Game(RULES, calls, FROM_S, node))
-    operator, *members = (answer.value - DEPOSIT_NANO for answer in played.answers[-MEMBERS - 1 :])
-    return [*members, operator], played.refusals
+    results = play(CallSequence(RULES, calls, FROM_S, node))
+    operator, *members = (answer.value - DEPOSIT_NANO for answer in results.answers[-MEMBERS - 1 :])
+    return [*members, operator], results.refusals
 
 
 def _start_s(number: int) -> int:

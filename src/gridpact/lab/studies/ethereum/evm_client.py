@@ -1,4 +1,4 @@
-"""Play calls of the market's contract in the environment that `make ethereum` makes."""
+"""Client that runs calls of the market contract in the environment built by `make ethereum`."""
 
 from __future__ import annotations
 
@@ -17,24 +17,24 @@ from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.lab.studies.ethereum.machine import PROGRAM
 
 SETTING = "GRIDPACT_ETHEREUM"
-"""Names the folder of another environment."""
+"""Environment variable that overrides the folder of the environment."""
 OPERATOR = 0
-"""Number of its account; members have theirs from 1, here and in the contract."""
+"""The operator's account number. Members are numbered from 1, here and in the contract."""
 DEPOSIT_NANO = 10**15
-"""More than anything in a study costs."""
+"""A deposit that exceeds every cost in the study."""
 
 Order: TypeAlias = tuple[bool, int, int, int]
-"""Whether it buys, Wh, price and limit in micro-currency per kWh, as the contract has it."""
+"""The contract's order tuple: is a bid, energy in Wh, price and limit in micro-currency per kWh."""
 
 
 class Rules(Struct, frozen=True, array_like=True):
-    """What a market begins with, in the order of the contract."""
+    """Constructor arguments of the market contract, in order."""
 
     slot_s: int
     feed_in_micro_per_kwh: int
     retail_micro_per_kwh: int
     most_wh: int
-    """What a member's connection carries in a slot."""
+    """Capacity of a member's grid connection per slot."""
 
 
 class Call(Struct, frozen=True):
@@ -42,56 +42,57 @@ class Call(Struct, frozen=True):
 
     name: str
     arguments: Sequence[object] = ()
-    """Accounts stand as their numbers."""
+    """Arguments of the call; accounts are given by their numbers."""
     sender: int = OPERATOR
     nano: int = 0
-    """Money that goes with it."""
+    """Money sent with the call."""
     at_s: int | None = None
-    """When; a second after the call before, if left out."""
+    """Block timestamp; by default one second after the previous call."""
 
 
-class Game(Struct, frozen=True):
-    """Calls on a new chain."""
+class CallSequence(Struct, frozen=True):
+    """A sequence of calls to run on a new chain."""
 
     rules: Rules
     calls: Sequence[Call]
     from_s: int
-    """The chain begins then; the first call is later."""
+    """Genesis timestamp; the first call must be later."""
     node: bool = True
-    """Whether on a local node, anvil, which is faster and knows the gas of whole transactions, or
-    in the process of the program."""
+    """Whether to use a local anvil node, which is faster and reports the gas of whole
+    transactions, instead of the in-process virtual machine.
+    """
 
 
 class Answer(Struct, frozen=True):
-    """What became of a call."""
+    """Result of a call."""
 
     value: Any
-    """Of a call that only asks."""
+    """Return value of a read-only call."""
     gas: int
     refusal: str | None
-    """Why nothing changed."""
+    """Revert reason, or None if the call succeeded."""
 
 
-class Played(Struct, frozen=True):
-    """What became of a game."""
+class CallResults(Struct, frozen=True):
+    """Results of a sequence of calls."""
 
     deploying_gas: int
     answers: list[Answer]
 
     @property
     def refusals(self) -> list[str]:
-        """All reasons."""
+        """Revert reasons of all failed calls."""
         return [answer.refusal for answer in self.answers if answer.refusal is not None]
 
 
-Play: TypeAlias = Callable[[Game], Played]
+Executor: TypeAlias = Callable[[CallSequence], CallResults]
 
 
 def find_python() -> Path:
-    """Find the Python of the environment: as the setting names it, or beside ours.
+    """Find the environment's Python interpreter, in the configured folder or beside ours.
 
     Raises:
-        InputError: it is missing; says how to make it.
+        InputError: the environment is missing; the message explains how to create it.
     """
     folder = Path(os.environ.get(SETTING) or Path(sys.prefix, "ethereum"))
     if not all((folder / "bin" / name).exists() for name in ("python", "anvil")):
@@ -102,8 +103,8 @@ def find_python() -> Path:
 
 
 @contextmanager
-def machine() -> Iterator[Play]:
-    """Start the program once for many games, and end it afterwards.
+def machine() -> Iterator[Executor]:
+    """Start the EVM subprocess for any number of call sequences, and stop it afterwards.
 
     Raises:
         InputError: its environment is missing.
@@ -111,26 +112,26 @@ def machine() -> Iterator[Play]:
     command = [find_python(), PROGRAM]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe) as program:  # noqa: S603
-        questions, answers = cast("IO[bytes]", program.stdin), cast("IO[bytes]", program.stdout)
+        requests, responses = cast("IO[bytes]", program.stdin), cast("IO[bytes]", program.stdout)
 
-        def play(game: Game) -> Played:
-            questions.write(encode(game) + b"\n")
-            questions.flush()
-            answer = answers.readline()
-            invariant(answer != b"", "the program ended; what it wrote above says why")
-            return decode(answer, type=Played)
+        def play(sequence: CallSequence) -> CallResults:
+            requests.write(encode(sequence) + b"\n")
+            requests.flush()
+            response = responses.readline()
+            invariant(response != b"", "the program ended; what it wrote above says why")
+            return decode(response, type=CallResults)
 
         yield play
 
 
-def opening(members: int) -> list[Call]:
-    """Register members, and let everybody deposit."""
+def setup_calls(members: int) -> list[Call]:
+    """Return the calls that register the members and make every account's deposit."""
     return [
         *(Call("register", [member]) for member in range(1, members + 1)),
-        *(Call("deposit", sender=one, nano=DEPOSIT_NANO) for one in range(members + 1)),
+        *(Call("deposit", sender=account, nano=DEPOSIT_NANO) for account in range(members + 1)),
     ]
 
 
-def placing(member: int, slots: Sequence[tuple[int, Order]], at_s: int | None = None) -> Call:
-    """Let a member order for some slots in one transaction."""
+def order_call(member: int, slots: Sequence[tuple[int, Order]], at_s: int | None = None) -> Call:
+    """Return the call that places a member's orders for several slots in one transaction."""
     return Call("place", [slots], sender=member, at_s=at_s)

@@ -1,8 +1,8 @@
-"""Play calls of the market's contract on an Ethereum virtual machine: JSON on stdin and stdout.
+"""Run calls of the market contract on an Ethereum virtual machine, with JSON on stdin and stdout.
 
-This is a program for the environment that `make ethereum` makes. That has no gridpact, so nothing
-of it is imported here; and what only that environment has is imported where it is used. `playing`
-starts the program, and says what is in a line of either side.
+This program runs in the environment built by `make ethereum`. That environment lacks gridpact, so
+nothing is imported from it, and packages that only that environment has are imported where they are
+used. `evm_client` starts the program and defines the request and response lines.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ ANVIL = Path(sys.prefix, "bin", "anvil")
 WEI_PER_NANO = 10**9
 PURSE_WEI = 10**40
 FIRST_ADDRESS = 2**32
-"""Lower ones may be programs of the machine itself."""
+"""Lower addresses may belong to precompiled contracts."""
 GAS_MAX = 2**24
-"""Most gas of one transaction. Source: EIP-7825."""
+"""Gas limit of one transaction. Source: EIP-7825."""
 REASON = bytes.fromhex("08c379a0")
-"""Output that begins so is why a call was refused."""
+"""Selector of `Error(string)`; output that starts with it holds a revert reason."""
 
 
-class Done(NamedTuple):
-    """What became of a call."""
+class CallResult(NamedTuple):
+    """Raw result of a call."""
 
     accepted: bool
     output: bytes
@@ -38,7 +38,7 @@ class Done(NamedTuple):
 
 
 class InProcess:
-    """The virtual machine of titanoboa. Its gas is that of the contract without the transaction."""
+    """The virtual machine of titanoboa, whose gas excludes the transaction's intrinsic cost."""
 
     def __init__(self, code: bytes, at_s: int) -> None:
         import boa  # type: ignore[import-not-found]
@@ -48,70 +48,70 @@ class InProcess:
         self._contract, _ = self._env.deploy_code(sender=address(0), bytecode=code)
         self.deploying_gas = 0
 
-    def look(self, data: bytes) -> Done:
-        """Call the contract and change nothing."""
+    def view(self, data: bytes) -> CallResult:
+        """Make a read-only call."""
         return self._run(address(0), data, 0, simulate=True)
 
-    def send(self, sender: str, data: bytes, wei: int, at_s: int | None) -> Done:
-        """Call the contract at a time, or a second after the last call."""
+    def send(self, sender: str, data: bytes, wei: int, at_s: int | None) -> CallResult:
+        """Send a transaction at `at_s`, or one second after the previous one."""
         time = self._env.evm.patch
         time.timestamp = time.timestamp + 1 if at_s is None else at_s
         self._env.set_balance(sender, PURSE_WEI)
         return self._run(sender, data, wei, simulate=False)
 
-    def _run(self, sender: str, data: bytes, wei: int, *, simulate: bool) -> Done:
+    def _run(self, sender: str, data: bytes, wei: int, *, simulate: bool) -> CallResult:
         self._env.evm.reset_access_counters()
         run = self._env.execute_code(self._contract, sender, GAS_MAX, wei, data, simulate=simulate)
-        return Done(not run.is_error, run.output, run.get_gas_used())
+        return CallResult(not run.is_error, run.output, run.get_gas_used())
 
 
 class Anvil:
-    """A node on this computer that puts each transaction in a block at once."""
+    """A local node that mines each transaction immediately."""
 
     def __init__(self, port: int, code: bytes) -> None:
         self._http = HTTPConnection("127.0.0.1", port, timeout=60)
         self._senders: set[str] = set()
-        self.ask("anvil_setLoggingEnabled", False)
+        self.call_rpc("anvil_setLoggingEnabled", False)
         self._contract = None
-        receipt = self._mined(address(0), code, 0)
+        receipt = self._mine(address(0), code, 0)
         self._contract = receipt["contractAddress"]
         self.deploying_gas = int(receipt["gasUsed"], 16)
 
-    def ask(self, method: str, *params: object) -> Any:
-        """Return the node's answer to one question."""
-        question = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
+    def call_rpc(self, method: str, *params: object) -> Any:
+        """Send one JSON-RPC request to the node and return its result."""
+        request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
         headers = {"Content-Type": "application/json"}
-        self._http.request("POST", "/", json.dumps(question), headers)
-        answer = json.loads(self._http.getresponse().read())
-        if "error" in answer:
-            raise RuntimeError(f"{method}: {answer['error']}")
-        return answer["result"]
+        self._http.request("POST", "/", json.dumps(request), headers)
+        response = json.loads(self._http.getresponse().read())
+        if "error" in response:
+            raise RuntimeError(f"{method}: {response['error']}")
+        return response["result"]
 
-    def look(self, data: bytes) -> Done:
-        """Call the contract and change nothing."""
+    def view(self, data: bytes) -> CallResult:
+        """Make a read-only call."""
         call = {"from": address(0), "to": self._contract, "data": f"0x{data.hex()}"}
-        return Done(True, bytes.fromhex(self.ask("eth_call", call, "latest")[2:]), 0)
+        return CallResult(True, bytes.fromhex(self.call_rpc("eth_call", call, "latest")[2:]), 0)
 
-    def send(self, sender: str, data: bytes, wei: int, at_s: int | None) -> Done:
-        """Call the contract in a block of its own, at a time or when the node wants."""
+    def send(self, sender: str, data: bytes, wei: int, at_s: int | None) -> CallResult:
+        """Send a transaction in its own block, at `at_s` or at a time that the node chooses."""
         if at_s is not None:
-            self.ask("evm_setNextBlockTimestamp", at_s)
-        receipt = self._mined(sender, data, wei)
+            self.call_rpc("evm_setNextBlockTimestamp", at_s)
+        receipt = self._mine(sender, data, wei)
         accepted, output = receipt["status"] == "0x1", b""
         if not accepted:
             hashed, how = receipt["transactionHash"], {"tracer": "callTracer"}
-            trace = self.ask("debug_traceTransaction", hashed, how)
+            trace = self.call_rpc("debug_traceTransaction", hashed, how)
             output = bytes.fromhex(trace.get("output", "0x")[2:])
-        return Done(accepted, output, int(receipt["gasUsed"], 16))
+        return CallResult(accepted, output, int(receipt["gasUsed"], 16))
 
-    def _mined(self, sender: str, data: bytes, wei: int) -> dict[str, Any]:
+    def _mine(self, sender: str, data: bytes, wei: int) -> dict[str, Any]:
         if sender not in self._senders:
-            self.ask("anvil_setBalance", sender, hex(PURSE_WEI))
+            self.call_rpc("anvil_setBalance", sender, hex(PURSE_WEI))
             self._senders.add(sender)
         sent = {"from": sender, "data": f"0x{data.hex()}", "value": hex(wei), "gas": hex(GAS_MAX)}
         if self._contract:
             sent["to"] = self._contract
-        receipt: dict[str, Any] = self.ask("eth_sendTransactionSync", sent)
+        receipt: dict[str, Any] = self.call_rpc("eth_sendTransactionSync", sent)
         return receipt
 
 
@@ -120,7 +120,7 @@ Chain: TypeAlias = InProcess | Anvil
 
 @contextmanager
 def anvil(code: bytes, at_s: int) -> Iterator[Anvil]:
-    """Start a node whose first block is of a time, with the contract; end it afterwards."""
+    """Run a node with the given genesis time and the deployed contract, and stop it afterwards."""
     options = "--host 127.0.0.1 --port 0 --accounts 1 --auto-impersonate --timestamp"
     command = [str(ANVIL), *options.split(), str(at_s)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:  # noqa: S603
@@ -137,7 +137,7 @@ def address(number: int) -> str:
 
 
 def type_of(parameter: dict[str, Any]) -> str:
-    """Return a type as encoders spell it, such as `(bool,uint256)[]`.
+    """Return the canonical ABI name of a type, such as `(bool,uint256)[]`.
 
     >>> type_of({"type": "tuple[]", "components": [{"type": "bool"}, {"type": "uint256"}]})
     '(bool,uint256)[]'
@@ -148,7 +148,7 @@ def type_of(parameter: dict[str, Any]) -> str:
 
 
 class Contract:
-    """The compiled contract: from names and numbers to bytes, and back."""
+    """The compiled contract, with ABI encoding of calls and decoding of their results."""
 
     def __init__(self) -> None:
         from vyper.cli.vyper_compile import compile_files  # type: ignore[import-not-found]
@@ -163,30 +163,30 @@ class Contract:
         self._abi = {entry.get("name", entry["type"]): entry for entry in compiled["abi"]}
 
     def code(self, rules: list[int]) -> bytes:
-        """Return what puts a contract with these rules on a chain."""
-        return self._code + self._encoded("constructor", rules)
+        """Return the deployment bytecode for a contract with these rules."""
+        return self._code + self._encode("constructor", rules)
 
-    def play(self, chain: Chain, call: dict[str, Any]) -> dict[str, Any]:
-        """Make one call and return what became of it."""
+    def execute(self, chain: Chain, call: dict[str, Any]) -> dict[str, Any]:
+        """Execute one call and return its result."""
         from eth_abi import decode  # type: ignore[import-not-found]
 
         name = call["name"]
-        data = self._methods[name] + self._encoded(name, call["arguments"])
+        data = self._methods[name] + self._encode(name, call["arguments"])
         abi = self._abi[name]
         if abi["stateMutability"] in {"view", "pure"}:
-            done = chain.look(data)
+            result = chain.view(data)
         else:
             wei = call["nano"] * WEI_PER_NANO
-            done = chain.send(address(call["sender"]), data, wei, call["at_s"])
+            result = chain.send(address(call["sender"]), data, wei, call["at_s"])
         value, refusal = None, None
-        if not done.accepted:
-            explained = done.output.startswith(REASON)
-            refusal = decode(["string"], done.output[4:])[0] if explained else "without a reason"
-        elif done.output:
-            (value,) = decode([type_of(each) for each in abi["outputs"]], done.output)
-        return {"value": value, "gas": done.gas, "refusal": refusal}
+        if not result.accepted:
+            explained = result.output.startswith(REASON)
+            refusal = decode(["string"], result.output[4:])[0] if explained else "without a reason"
+        elif result.output:
+            (value,) = decode([type_of(output) for output in abi["outputs"]], result.output)
+        return {"value": value, "gas": result.gas, "refusal": refusal}
 
-    def _encoded(self, name: str, arguments: list[Any]) -> bytes:
+    def _encode(self, name: str, arguments: list[Any]) -> bytes:
         from eth_abi import encode
 
         types = [type_of(parameter) for parameter in self._abi[name]["inputs"]]
@@ -199,18 +199,18 @@ class Contract:
 
 
 def main() -> None:
-    """Answer each line."""
+    """Answer each request line on stdin with one line on stdout."""
     contract = Contract()
     for line in sys.stdin:
-        game = json.loads(line)
-        code = contract.code(game["rules"])
-        if game["node"]:
-            with anvil(code, game["from_s"]) as chain:
-                answers = [contract.play(chain, call) for call in game["calls"]]
+        sequence = json.loads(line)
+        code = contract.code(sequence["rules"])
+        if sequence["node"]:
+            with anvil(code, sequence["from_s"]) as chain:
+                answers = [contract.execute(chain, call) for call in sequence["calls"]]
                 gas = chain.deploying_gas
         else:
-            alone = InProcess(code, game["from_s"])
-            answers, gas = [contract.play(alone, call) for call in game["calls"]], 0
+            in_process = InProcess(code, sequence["from_s"])
+            answers, gas = [contract.execute(in_process, call) for call in sequence["calls"]], 0
         sys.stdout.write(json.dumps({"deploying_gas": gas, "answers": answers}) + "\n")
         sys.stdout.flush()
 

@@ -9,17 +9,17 @@ from random import Random
 
 from gridpact.lab.benches.day import processor_s
 from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
-from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, year
-from gridpact.lab.studies.ethereum.books import cleared, cleared_apart, random_book
+from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, load_year
+from gridpact.lab.studies.ethereum.books import clear_book, clear_on_evm, random_book
 from gridpact.lab.studies.ethereum.day import (
     Hour,
-    billed,
-    billed_apart,
+    bill_day,
+    bill_on_evm,
     careless_day,
     honest_day,
     nearest_day,
 )
-from gridpact.lab.studies.ethereum.evm_client import Play, machine
+from gridpact.lab.studies.ethereum.evm_client import Executor, machine
 from gridpact.lab.studies.ethereum.gas import Gas, measure
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points, short
 from gridpact.simulation.runner import run_scenario
@@ -30,7 +30,7 @@ SEED = 1
 HOMES = 100
 SIZES = (2, 8, 25, 50, HOMES)
 SLOTS = {"an hour": 365 * 24, "a quarter of an hour": 365 * 96}
-"""Slots of a year by their length."""
+"""Number of slots per year, by slot length."""
 NODES = {True: "anvil, a local node", False: "titanoboa, in process"}
 LEAD = (
     "Wang et al. (2024), section 4.1, run their market as a contract on a private Ethereum chain, "
@@ -45,8 +45,8 @@ FORMULA = (
 
 
 @dataclass(frozen=True, slots=True)
-class Compared:
-    """How many results of the contract were held against gridpact's."""
+class Comparison:
+    """Number of the contract's results that were compared with gridpact's, and of mismatches."""
 
     what: str
     where: str
@@ -56,7 +56,7 @@ class Compared:
 
 @dataclass(frozen=True, slots=True)
 class LedgerDay:
-    """What a day of 99 homes and 96 slots takes on a gridpact ledger."""
+    """Resources that a day of 99 households and 96 slots uses on a gridpact ledger."""
 
     processor_s: float
     store_mb: float
@@ -68,51 +68,55 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     Raises:
         InputError: the environment with the virtual machine is missing.
     """
-    chance, steps = Random(SEED), 4 + len(SIZES)
+    rng, steps = Random(SEED), 4 + len(SIZES)
     with machine() as play:
-        compared = compare_books(play, chance)
+        compared = compare_books(play, rng)
         progress(1, steps)
-        days = year()
+        days = load_year()
         honest = honest_day(days, nearest_day(days, SELLER_GAIN, BUYER_GAIN))
         compared += compare_days(play, {"bills of the paper's day": honest})
         progress(2, steps)
-        careless = careless_day(honest, chance)
+        careless = careless_day(honest, rng)
         compared += compare_days(play, {"bills where meters miss orders": careless})
         progress(3, steps)
         costs = []
         for members in SIZES:
-            costs.append(measure(play, members, chance))
+            costs.append(measure(play, members, rng))
             progress(3 + len(costs), steps)
     ledger = measure_ledger()
     progress(steps, steps)
     return study_of(compared, honest, costs, ledger)
 
 
-def compare_books(play: Play, chance: Random) -> list[Compared]:
+def compare_books(play: Executor, rng: Random) -> list[Comparison]:
     """Clear random books on both machines."""
-    books = [random_book(chance) for _ in range(BOOKS)]
-    ours, found = [cleared(book) for book in books], []
+    books = [random_book(rng) for _ in range(BOOKS)]
+    ours, comparisons = [clear_book(book) for book in books], []
     for node, count in ((True, BOOKS), (False, BOOKS_IN_PROCESS)):
-        theirs = cleared_apart(play, books[:count], node=node)
-        different = sum(one != other for one, other in zip(theirs, ours[:count], strict=True))
-        found.append(Compared("trades of random books", NODES[node], count, different))
-    return found
+        theirs = clear_on_evm(play, books[:count], node=node)
+        different = sum(
+            actual != expected for actual, expected in zip(theirs, ours[:count], strict=True)
+        )
+        comparisons.append(Comparison("trades of random books", NODES[node], count, different))
+    return comparisons
 
 
-def compare_days(play: Play, days: dict[str, list[Hour]]) -> list[Compared]:
+def compare_days(play: Executor, days: dict[str, list[Hour]]) -> list[Comparison]:
     """Bill days on both machines."""
-    found = []
+    comparisons = []
     for name, hours in days.items():
-        ours = billed(hours)
+        ours = bill_day(hours)
         for node, where in NODES.items():
-            theirs, _ = billed_apart(play, hours, node=node)
-            different = sum(one != other for one, other in zip(theirs, ours, strict=True))
-            found.append(Compared(name, where, len(ours), different))
-    return found
+            theirs, _ = bill_on_evm(play, hours, node=node)
+            different = sum(
+                actual != expected for actual, expected in zip(theirs, ours, strict=True)
+            )
+            comparisons.append(Comparison(name, where, len(ours), different))
+    return comparisons
 
 
 def measure_ledger() -> LedgerDay:
-    """Trade the built-in day on a ledger of one process."""
+    """Trade the built-in day on a single-process ledger and measure its cost."""
     began = processor_s()
     with tempfile.TemporaryDirectory() as folder:
         result = run_scenario(builtin_scenario(), Path(folder) / "ledger")
@@ -120,9 +124,9 @@ def measure_ledger() -> LedgerDay:
 
 
 def study_of(
-    compared: list[Compared], day: list[Hour], costs: list[Gas], ledger: LedgerDay
+    compared: list[Comparison], day: list[Hour], costs: list[Gas], ledger: LedgerDay
 ) -> Study:
-    """Put results together."""
+    """Build the report from the measurements."""
     sellers, buyers = gains(day)
     claims = [
         Claim(name, percent(theirs), percent(ours), points(ours - theirs))
@@ -134,19 +138,19 @@ def study_of(
     equal = Table(
         "The contract against gridpact, to the nano",
         ("results", "on", "compared", "different"),
-        [(one.what, one.where, f"{one.results:,}", str(one.different)) for one in compared],
+        [(row.what, row.where, f"{row.results:,}", str(row.different)) for row in compared],
     )
     gas = Table(
         "Gas of a slot",
         ("orders", "trades", "an order", "the same, by day", "clearing", "settlement", "a trade"),
         [
             (
-                str(one.orders),
-                str(one.trades),
-                *map(short, (one.order, one.order_of_day, one.clearing, one.settlement)),
-                short(one.slot / one.trades) if one.trades else "",
+                str(row.orders),
+                str(row.trades),
+                *map(short, (row.order, row.order_of_day, row.clearing, row.settlement)),
+                short(row.slot / row.trades) if row.trades else "",
             )
-            for one in costs
+            for row in costs
         ],
         "An order is a transaction of its own, or one of 24 for a day. A trade is its part of all.",
     )
@@ -161,8 +165,8 @@ def study_of(
 
 
 def gains(day: list[Hour]) -> tuple[float, float]:
-    """Return what sellers earn more and buyers pay less than with the grid."""
-    *bills, _ = billed(day)
+    """Return the sellers' relative gain and the buyers' relative saving against the grid."""
+    *bills, _ = bill_day(day)
     load = -sum(wh for hour in day for wh in hour.net_wh[: len(BUYERS)])
     sun = sum(wh for hour in day for wh in hour.net_wh[len(BUYERS) :])
     paid, earned = -sum(bills[: len(BUYERS)]), sum(bills[len(BUYERS) :])

@@ -1,4 +1,4 @@
-"""One window of microgrids: what they gain by trade, and what a lie about costs would bring.
+"""One window of microgrids: their gains from trade, and the payoff of misreporting costs.
 
 Every number is from a clearing with an accepted proof.
 
@@ -17,7 +17,7 @@ import numpy as np
 from gridpact.core.model import MicrogridBid
 from gridpact.core.model.microgrids import Column, Row
 from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
-from gridpact.lab.studies.microgrids.rolling_day import Cleared, cleared
+from gridpact.lab.studies.microgrids.rolling_day import Clearing, clear_checked
 from gridpact.markets.microgrid.exact import Solution, account_of, window_of
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 
@@ -28,7 +28,7 @@ Bid = TypeVar("Bid", bound=msgspec.Struct)
 
 @dataclass(frozen=True, slots=True)
 class Bargain:
-    """A whole day cleared at once; lists by microgrid, currency."""
+    """Outcome of clearing a whole day at once; lists are by microgrid and money is in currency."""
 
     alone: list[float]
     """Costs without trade: the disagreement point."""
@@ -37,23 +37,23 @@ class Bargain:
     gains: list[float]
     transfers: list[float]
     net_sales_kwh: list[float]
-    """+ sold to the others over the day."""
+    """Net sales to the other microgrids over the day; positive for a net seller."""
     traded_kwh: float
 
     @property
     def surplus(self) -> float:
-        """What trade saves all together."""
+        """Total saving of all microgrids from trade."""
         return sum(self.gains)
 
 
-def whole(window: MicrogridWindow) -> Cleared:
+def clear_window(window: MicrogridWindow) -> Clearing:
     """Clear a whole window from the true bids."""
-    return cleared(window.terms, window.bids)
+    return clear_checked(window.terms, window.bids)
 
 
-def bargain_of(found: Cleared) -> Bargain:
-    """Return what a clearing brings each microgrid."""
-    proof, plan = found.certificate, found.plan
+def bargain_of(clearing: Clearing) -> Bargain:
+    """Return each microgrid's costs, gain and net sales under a clearing."""
+    proof, plan = clearing.certificate, clearing.plan
     alone = [nano / NANO_PER_CURRENCY for nano in proof.alone_cost_nano]
     transfers = [nano / NANO_PER_CURRENCY for nano in proof.transfer_nano]
     together = [nano / NANO_PER_CURRENCY for nano in proof.cost_nano]
@@ -70,7 +70,7 @@ def bargain_of(found: Cleared) -> Bargain:
 
 
 def without_green(window: MicrogridWindow) -> MicrogridWindow:
-    """Return the same window where nobody minds whether energy is green."""
+    """Return the window with no premium on green energy."""
     return _with_bids(
         window, [msgspec.structs.replace(bid, shortage_micro_per_kwh=0) for bid in window.bids]
     )
@@ -84,34 +84,35 @@ def with_feed_in(window: MicrogridWindow, micro_per_kwh: int) -> MicrogridWindow
 
 
 @dataclass(frozen=True, slots=True)
-class Lie:
-    """What somebody gains by telling the market something else, in currency."""
+class Misreport:
+    """Payoff of misreporting a cost to the market, in currency."""
 
     who: str
     told: str
     honest: float
-    """Gain of the honest."""
+    """Gain with a truthful bid."""
     gain: float
-    """Its true gain after the lie."""
+    """True gain after the misreport."""
 
     @property
     def change(self) -> float:
-        """Relative to honesty."""
+        """Relative change of the gain against a truthful bid."""
         return self.gain / self.honest - 1
 
 
-def misreport(window: MicrogridWindow, number: int, permille: int) -> Lie:
-    """Let one microgrid tell a share of its loss of green shortage; its gain is by true costs."""
+def misreport(window: MicrogridWindow, number: int, permille: int) -> Misreport:
+    """Let a microgrid report a scaled green-shortage cost, and value the outcome at true costs."""
     truth = window.bids[number]
     told = truth.shortage_micro_per_kwh * permille // 1000
     bids = list(window.bids)
     bids[number] = msgspec.structs.replace(truth, shortage_micro_per_kwh=told)
-    honest = whole(window)
-    lied = whole(_with_bids(window, bids))
+    honest = clear_window(window)
+    manipulated = clear_window(_with_bids(window, bids))
     true_cost = (
-        _costs(window, lied)[number] - lied.certificate.transfer_nano[number] / NANO_PER_CURRENCY
+        _costs(window, manipulated)[number]
+        - manipulated.certificate.transfer_nano[number] / NANO_PER_CURRENCY
     )
-    return Lie(
+    return Misreport(
         who=window.ids[number],
         told=f"{permille / 1000:g} times its loss of green shortage",
         honest=bargain_of(honest).gains[number],
@@ -119,48 +120,48 @@ def misreport(window: MicrogridWindow, number: int, permille: int) -> Lie:
     )
 
 
-def _costs(window: MicrogridWindow, found: Cleared) -> list[float]:
-    """Compute what a plan costs by the costs of a window, in currency, before transfers."""
+def _costs(window: MicrogridWindow, clearing: Clearing) -> list[float]:
+    """Compute each microgrid's cost of a plan under a window's bids, before transfers."""
     checked = window_of(window.terms, window.bids)
-    microgrids, periods = found.plan.shape[1:]
+    microgrids, periods = clearing.plan.shape[1:]
     duals = np.zeros((len(Row), microgrids, periods), np.int64)
-    plan = Solution(found.plan, duals, np.zeros(periods, np.int64))
+    plan = Solution(clearing.plan, duals, np.zeros(periods, np.int64))
     return [pico / PICO for pico in account_of(checked, plan).costs]
 
 
 def null_player(window: MicrogridWindow, number: int | None) -> float:
-    """Compute what a microgrid with no load, generation, turbine or storage gains.
+    """Compute the gain of a microgrid that has no load, generation, turbine or storage.
 
     Args:
-        window: of the others.
-        number: whom it replaces; None joins it as one more.
+        window: the window of the other microgrids.
+        number: index of the microgrid that it replaces, or None to add it to the market.
     """
-    idle = _scaled(window.bids[0], 0, 1)
+    idle = _scale(window.bids[0], 0, 1)
     bids = list(window.bids)
     if number is None:
         bids.append(idle)
     else:
         bids[number] = idle
-    gains = bargain_of(whole(_with_bids(window, bids))).gains
+    gains = bargain_of(clear_window(_with_bids(window, bids))).gains
     return gains[-1 if number is None else number]
 
 
 def split_in_two(window: MicrogridWindow, number: int) -> float:
-    """Compute what one microgrid gains when it appears as two halves."""
-    half = _scaled(window.bids[number], 1, 2)
+    """Compute the total gain of a microgrid that bids as two halves."""
+    half = _scale(window.bids[number], 1, 2)
     bids = [*window.bids, half]
     bids[number] = half
-    gains = bargain_of(whole(_with_bids(window, bids))).gains
+    gains = bargain_of(clear_window(_with_bids(window, bids))).gains
     return gains[number] + gains[-1]
 
 
-def _scaled(bid: Bid, top: int, bottom: int) -> Bid:
-    """Return a microgrid of another size, with the same costs at the same shares of its limits."""
+def _scale(bid: Bid, top: int, bottom: int) -> Bid:
+    """Scale a microgrid by top / bottom, keeping its unit costs at equal shares of its limits."""
     changed: dict[str, object] = {}
     for name in bid.__struct_fields__:
         value = getattr(bid, name)
         if isinstance(value, msgspec.Struct):
-            changed[name] = _scaled(value, top, bottom)
+            changed[name] = _scale(value, top, bottom)
         elif name == "quadratic_pico_per_wh2":
             changed[name] = value * bottom // top if top else value
         elif name.endswith(("_wh", "_uwh")):
@@ -169,6 +170,6 @@ def _scaled(bid: Bid, top: int, bottom: int) -> Bid:
 
 
 def _with_bids(window: MicrogridWindow, bids: Sequence[MicrogridBid]) -> MicrogridWindow:
-    """Return the same terms with other bids; who is new has a number as name."""
-    names = [*window.ids, *(f"new-{place}" for place in range(len(window.ids), len(bids)))]
+    """Return the window with other bids; additional microgrids get numbered names."""
+    names = [*window.ids, *(f"new-{index}" for index in range(len(window.ids), len(bids)))]
     return MicrogridWindow(tuple(names), window.terms, tuple(bids))

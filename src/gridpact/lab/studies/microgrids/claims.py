@@ -1,19 +1,19 @@
-"""What [AEPS22] claims of its bargain, what comes out on the stand-in day, and the gap."""
+"""Claims of [AEPS22] about its bargaining, compared with our results on the stand-in day."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from gridpact.lab.studies.microgrids.bargain import Bargain
-from gridpact.lab.studies.microgrids.penalties import CONSTANT, Compared, Played
+from gridpact.lab.studies.microgrids.penalties import CONSTANT, Comparison, SeedResult
 from gridpact.lab.studies.page import MINUS, Claim, percent, points
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 CALIBRATED_MICRO = 53_830
-"""Feed-in price at which each gains what the paper prints: a choice of ours."""
+"""Feed-in price that we calibrated so that each microgrid gains the published amount."""
 PAPER_GAIN = 2133
 PAPER_PENALTIES = {"MG2": (125.3, 106.5, 0.150), "MG3": (95.1, 81.6, 0.142)}
-"""Unified, rolling, share saved."""
+"""Penalty under unified clearing, penalty under rolling clearing, and the fraction saved."""
 
 
 def _amounts(values: Sequence[float]) -> str:
@@ -74,45 +74,46 @@ def bargain_claims(
 
 
 def penalty_claims(
-    window: MicrogridWindow, compared: Sequence[Compared], sellers: Sequence[int]
+    window: MicrogridWindow, compared: Sequence[Comparison], sellers: Sequence[int]
 ) -> list[Claim]:
     """Compare table 3 of the paper, for each error model."""
     claims = []
-    for one in compared:
+    for comparison in compared:
         for number in sellers:
             name = window.ids[number]
-            unified, rolling, cut = PAPER_PENALTIES.get(name, (0.0, 0.0, 0.0))
-            known = f"{unified:g} to {rolling:g} USD, {percent(-cut)}" if cut else "not given"
-            ours = one.cut(number)
+            unified, rolling, saving = PAPER_PENALTIES.get(name, (0.0, 0.0, 0.0))
+            known = f"{unified:g} to {rolling:g} USD, {percent(-saving)}" if saving else "not given"
+            ours = comparison.cut(number)
             claims.append(
                 Claim(
-                    f"penalty of {name}, unified to rolling; errors {one.error}",
+                    f"penalty of {name}, unified to rolling; errors {comparison.error}",
                     known,
-                    f"{one.unified(number):.1f} to {one.rolling(number):.1f} USD, {percent(-ours)}",
+                    f"{comparison.unified(number):.1f} to {comparison.rolling(number):.1f} USD, "
+                    f"{percent(-ours)}",
                     "errors that do not grow leave nothing to save"
-                    if one.error == CONSTANT
-                    else f"{points(ours - cut)}; the size is the error model's",
+                    if comparison.error == CONSTANT
+                    else f"{points(ours - saving)}; the size is the error model's",
                 )
             )
         claims.append(
             Claim(
-                f"seeds in which rolling pays less; errors {one.error}",
+                f"seeds in which rolling pays less; errors {comparison.error}",
                 "one day, less",
-                f"{one.better} of {len(one.played)}",
-                f"clearings without an accepted proof: {one.refused}",
+                f"{comparison.better} of {len(comparison.played)}",
+                f"clearings without an accepted proof: {comparison.refused}",
             )
         )
     return claims
 
 
-def perfect_claims(perfect: Played) -> list[Claim]:
-    """Compare what is left of the difference when nobody is wrong."""
-    apart = sum(perfect.rolling_costs) - sum(perfect.unified_costs)
+def perfect_claims(perfect: SeedResult) -> list[Claim]:
+    """Compare rolling and unified clearing under perfect forecasts."""
+    difference = sum(perfect.rolling_costs) - sum(perfect.unified_costs)
     return [
         Claim(
             "perfect forecasts: total cost, rolling less unified",
             "not given; the same by theory",
-            f"{apart:+.6f}".replace("-", MINUS) + f" of {sum(perfect.unified_costs):,.2f} USD",
+            f"{difference:+.6f}".replace("-", MINUS) + f" of {sum(perfect.unified_costs):,.2f} USD",
             f"rounding to whole Wh; penalties {sum(perfect.rolling):g} and "
             f"{sum(perfect.unified):g} USD",
         )
@@ -120,31 +121,36 @@ def perfect_claims(perfect: Played) -> list[Claim]:
 
 
 def payment_claims(
-    compared: Sequence[Compared],
-    perfect: Played,
+    compared: Sequence[Comparison],
+    perfect: SeedResult,
     by_first: Sequence[float],
     by_left: Sequence[float],
     green: Bargain,
 ) -> list[Claim]:
-    """Say where the paper's rule for the next hour alone leads."""
-    days = sum(len(one.played) for one in compared)
+    """Describe the consequences of the paper's rule of settling only the next hour."""
+    days = sum(len(comparison.played) for comparison in compared)
     hours = sorted(
-        {hour for one in compared for each in one.played for hour in each.negative_slots}
+        {
+            hour
+            for comparison in compared
+            for sample in comparison.played
+            for hour in sample.negative_slots
+        }
     )
-    apart = max(abs(a - b) for a, b in zip(by_first, green.transfers, strict=True))
+    difference = max(abs(a - b) for a, b in zip(by_first, green.transfers, strict=True))
     exact = max(abs(a - b) for a, b in zip(by_left, green.transfers, strict=True))
     return [
         Claim(
             "hours whose first-period surplus is below zero, where eq. (18) has no logarithm",
             "none mentioned",
-            f"{sum(one.negative for one in compared)} in {days} days; "
+            f"{sum(comparison.negative for comparison in compared)} in {days} days; "
             f"{len(perfect.negative_slots)} with perfect forecasts",
             "hours from 0: " + (", ".join(str(hour) for hour in hours) or "none"),
         ),
         Claim(
             "perfect forecasts: largest difference of a day's transfers to those of the whole day",
             "not given",
-            f"{apart:,.1f} USD by first periods, {exact:.6f} USD by what is left",
+            f"{difference:,.1f} USD by first periods, {exact:.6f} USD by what is left",
             "first periods depend on which of many best plans is proposed",
         ),
     ]

@@ -1,4 +1,4 @@
-"""The figures of the study of microgrids, each with a title and what to see in it."""
+"""Plots of the microgrid study, with their titles and captions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gridpact.core.model import Agreement
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.microgrids.bargain import Bargain
 from gridpact.lab.studies.microgrids.payments import DeliveryCost, day_surpluses_nano, pairs_of
-from gridpact.lab.studies.microgrids.penalties import Compared
+from gridpact.lab.studies.microgrids.penalties import Comparison
 from gridpact.lab.studies.microgrids.rolling_day import UWH_PER_KWH, Day
 from gridpact.lab.studies.plots import Bars, Line, Plot, draw_bars, draw_lines
 from gridpact.markets.microgrid.io.window import MicrogridWindow
@@ -19,14 +19,14 @@ COLOURS = ("a", "b", "c", "d", "e", "grid")
 HOURS = "hour of the day"
 
 
-def held(name: str, values: Sequence[float], colour: str, *, dashed: bool = False) -> Line:
-    """Return one value for each slot, which holds to its end."""
+def step_line(name: str, values: Sequence[float], colour: str, *, dashed: bool = False) -> Line:
+    """Return a step curve that holds each value until the end of its slot."""
     xs = range(len(values) + 1)
     return Line(name, xs, [*values, values[-1]], colour, dashed=dashed, steps=True)
 
 
 def positions_plot(window: MicrogridWindow, day: Day) -> Plot:
-    """Draw who sells and who buys, by hour: the paper's figure 3."""
+    """Plot each microgrid's hourly net sales: the paper's figure 3."""
 
     def sold_kwh(agreement: Agreement) -> float:
         sold_wh = sum(flow.energy_wh for flow in agreement.sales)
@@ -39,20 +39,20 @@ def positions_plot(window: MicrogridWindow, day: Day) -> Plot:
         "and MG4 buy. The sums of each hour are unique only up to swaps that cost nothing.",
         (HOURS, "kWh in the hour"),
         [
-            held(name, [sold_kwh(slot.agreements[number]) for slot in day.slots], colour)
+            step_line(name, [sold_kwh(slot.agreements[number]) for slot in day.slots], colour)
             for number, (name, colour) in enumerate(zip(window.ids, COLOURS, strict=False))
         ],
     )
 
 
 def storage_plot(window: MicrogridWindow, day: Day) -> Plot:
-    """Draw what storages hold."""
+    """Plot the state of charge of each storage."""
     lines = []
     for number, (name, colour) in enumerate(zip(window.ids, COLOURS, strict=False)):
         start = window.bids[number].storage.content_start_uwh
-        held_uwh = [start, *(slot.content_uwh[number] for slot in day.slots)]
+        content_uwh = [start, *(slot.content_uwh[number] for slot in day.slots)]
         lines.append(
-            Line(name, range(len(held_uwh)), [uwh / UWH_PER_KWH for uwh in held_uwh], colour)
+            Line(name, range(len(content_uwh)), [uwh / UWH_PER_KWH for uwh in content_uwh], colour)
         )
     return draw_lines(
         "storage",
@@ -65,8 +65,8 @@ def storage_plot(window: MicrogridWindow, day: Day) -> Plot:
     )
 
 
-def price_plot(window: MicrogridWindow, day: Day, outside: int, every: int) -> Plot:
-    """Draw prices of pairs between the tariffs; `outside` of `every` price lie outside."""
+def price_plot(window: MicrogridWindow, day: Day, outside: int, total: int) -> Plot:
+    """Plot pairwise prices and the tariffs; `outside` of `total` prices lie outside these."""
     prices = np.array(
         [pairs_of(window, slot, period).prices for period, slot in enumerate(day.slots)]
     )
@@ -74,7 +74,7 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, every: int) -> P
     for seller, buyer in np.argwhere(np.isfinite(prices).any(axis=0)).tolist():
         name = f"{window.ids[seller]} to {window.ids[buyer]}"
         colour = COLOURS[len(lines) % len(COLOURS)]
-        lines.append(held(name, prices[:, seller, buyer].tolist(), colour))
+        lines.append(step_line(name, prices[:, seller, buyer].tolist(), colour))
     terms = window.terms
     retail = [price / MICRO_PER_CURRENCY for price in terms.retail_micro_per_kwh]
     feed_in = [price / MICRO_PER_CURRENCY for price in terms.feed_in_micro_per_kwh]
@@ -83,10 +83,14 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, every: int) -> P
         "Prices of pairs, one choice of many",
         "Only what each receives in all is determined; with two sellers and two buyers many prices "
         "pay it. These are the nearest to the middle of the tariffs. Equal gains push them far: "
-        f"{outside} of {every} lie below feed-in or above what the buyer loses without the energy. "
+        f"{outside} of {total} lie below feed-in or above what the buyer loses without the energy. "
         "Gaps: nothing is sold.",
         (HOURS, "USD/kWh"),
-        [*lines, held("retail", retail, "grid"), held("feed-in", feed_in, "grid", dashed=True)],
+        [
+            *lines,
+            step_line("retail", retail, "grid"),
+            step_line("feed-in", feed_in, "grid", dashed=True),
+        ],
     )
 
 
@@ -121,13 +125,15 @@ def volume_plot(window: MicrogridWindow, green: Bargain, plain: Bargain) -> Plot
     )
 
 
-def penalty_plot(compared: Sequence[Compared]) -> Plot:
+def penalty_plot(compared: Sequence[Comparison]) -> Plot:
     """Draw penalties of all sellers by error model."""
     bars = []
     for name, colour in (("unified", "grid"), ("rolling", "a")):
-        sums = [[sum(getattr(each, name)) for each in one.played] for one in compared]
-        errors = [float(np.std(each, ddof=1) / len(each) ** 0.5) for each in sums]
-        bars.append(Bars(name, [float(np.mean(each)) for each in sums], colour, errors))
+        sums = [
+            [sum(getattr(sample, name)) for sample in comparison.played] for comparison in compared
+        ]
+        errors = [float(np.std(sample, ddof=1) / len(sample) ** 0.5) for sample in sums]
+        bars.append(Bars(name, [float(np.mean(sample)) for sample in sums], colour, errors))
     return draw_bars(
         "penalties",
         "Penalties for what was sold and not delivered",
@@ -135,16 +141,16 @@ def penalty_plot(compared: Sequence[Compared]) -> Plot:
         "forecasts, so their difference is surer than the whiskers say. How fast errors grow with "
         "the lead decides what rolling saves, and the paper's text does not give it.",
         ("error of forecasts", "USD a day"),
-        [one.error for one in compared],
+        [comparison.error for comparison in compared],
         bars,
     )
 
 
 def surplus_plot(day: Day) -> Plot:
-    """Draw what the two rules share in each slot."""
+    """Plot the surplus that each of the two payment rules distributes in each slot."""
     first = [
-        one.first_surplus_nano / NANO_PER_CURRENCY if one is not None else 0.0
-        for one in day.windows
+        clearing.first_surplus_nano / NANO_PER_CURRENCY if clearing is not None else 0.0
+        for clearing in day.windows
     ]
     left = [nano / NANO_PER_CURRENCY for nano in day_surpluses_nano(day)]
     return draw_lines(
@@ -158,17 +164,17 @@ def surplus_plot(day: Day) -> Plot:
         "would cost.",
         (HOURS, "USD"),
         [
-            held("first period of both plans", first, "b"),
-            held("what is left of the day, less what is left later", left, "a"),
+            step_line("first period of both plans", first, "b"),
+            step_line("what is left of the day, less what is left later", left, "a"),
         ],
     )
 
 
 def delivery_plot(buyer: str, costs: Sequence[DeliveryCost]) -> Plot:
-    """Draw a buyer's cost by what comes."""
-    xs = [100 * each.delivered_share for each in costs]
-    contract = [each.paid_by_contract for each in costs]
-    delivery = [each.paid_by_delivery for each in costs]
+    """Plot a buyer's cost against the delivered share of its purchases."""
+    xs = [100 * cost.delivered_share for cost in costs]
+    contract = [cost.paid_by_contract for cost in costs]
+    delivery = [cost.paid_by_delivery for cost in costs]
     return draw_lines(
         "delivery",
         f"What an hour costs {buyer}, by how much its sellers deliver",

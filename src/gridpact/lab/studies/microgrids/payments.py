@@ -1,6 +1,6 @@
-"""How a rolling market can pay: by slot or by what is left of the day; for contracts or delivery.
+"""Payment rules of a rolling market: per slot or by remaining savings, on contract or delivery.
 
-Source: [AEPS22], eqs. (18), (19). Ours: the second of each, and all prices of pairs.
+Source: [AEPS22], eqs. (18), (19). Ours: the second option of each pair, and all pairwise prices.
 """
 
 from __future__ import annotations
@@ -26,50 +26,50 @@ if TYPE_CHECKING:
 
 PICO_PER_NANO = 1000
 TILT = 1e-5
-"""Relative; moves no plan that costs more than that over the window."""
+"""Relative cost perturbation; it selects only among plans whose costs differ by less than this."""
 DELIVERED_PERCENT = tuple(range(0, 101, 10))
 
 
 def day_transfers_nano(day: Day) -> list[list[int]]:
-    """By slot and microgrid: the savings still to come in one window less those in the next.
+    """Return transfers by slot and microgrid, from the drop in remaining savings between windows.
 
-    They depend on least costs alone, which are unique, and add up to the whole day's bargain where
-    forecasts are perfect. A slot without a clearing pays nothing.
+    The transfers depend only on optimal costs, which are unique. With perfect forecasts they sum to
+    the transfers of the whole-day bargain. A slot without a clearing pays nothing.
     """
     return [transfers_nano(savings, [1] * len(savings)) for savings in _slot_savings_pico(day)]
 
 
 def day_surpluses_nano(day: Day) -> list[int]:
-    """By slot: the surplus that `day_transfers_nano` shares."""
+    """Return the surplus that `day_transfers_nano` distributes in each slot."""
     return [sum(savings) // PICO_PER_NANO for savings in _slot_savings_pico(day)]
 
 
 def _slot_savings_pico(day: Day) -> list[list[int]]:
     left = [0] * len(day.end_nano)
-    found = []
+    by_slot = []
     for window in reversed(day.windows):
         now = left
         if window is not None:
             proof = window.certificate
             saved = savings_pico(proof.alone_cost_nano, proof.cost_nano)
             now = [nano * PICO_PER_NANO for nano in saved]
-        found.append(savings_pico(now, left))
+        by_slot.append(savings_pico(now, left))
         left = now
-    return found[::-1]
+    return by_slot[::-1]
 
 
 @dataclass(frozen=True, slots=True)
 class Pairs:
-    """Prices of a slot that pay its transfers, in currency per kWh."""
+    """Pairwise prices that realise the transfers of a slot, in currency per kWh."""
 
     prices: FloatArray
     """(M, M), seller by buyer, NaN where nothing is sold."""
     side: FloatArray
-    """(M,): what no price per kWh can carry, in currency."""
+    """(M,): side payments that no price per kWh can express, in currency."""
 
 
 def pairs_of(window: MicrogridWindow, slot: Slot, period: int) -> Pairs:
-    """Return the nearest prices to the middle of feed-in and retail; many others pay as well."""
+    """Return the prices closest to the midpoint of feed-in and retail; they are not unique."""
     count = len(window.ids)
     flows = np.zeros((count, count))
     for seller, agreement in enumerate(slot.agreements):
@@ -77,37 +77,37 @@ def pairs_of(window: MicrogridWindow, slot: Slot, period: int) -> Pairs:
             flows[seller, window.ids.index(flow.counterparty)] = flow.energy_wh / WH_PER_KWH
     terms = window.terms
     tariffs = terms.retail_micro_per_kwh[period] + terms.feed_in_micro_per_kwh[period]
-    transfers = np.array([one.transfer_nano / NANO_PER_CURRENCY for one in slot.agreements])
+    transfers = np.array([party.transfer_nano / NANO_PER_CURRENCY for party in slot.agreements])
     return Pairs(*pair_prices(flows, transfers, tariffs / 2 / MICRO_PER_CURRENCY))
 
 
 def outside_tariffs(window: MicrogridWindow, day: Day) -> tuple[int, int]:
-    """Count pair prices below feed-in or above what the buyer loses without the energy, and all."""
-    lost = np.array([bid.shortage_micro_per_kwh for bid in window.bids])
-    outside = every = 0
+    """Count prices below feed-in or above the buyer's shortfall cost; also return the total."""
+    shortage = np.array([bid.shortage_micro_per_kwh for bid in window.bids])
+    outside = total = 0
     for period, slot in enumerate(day.slots):
         prices = pairs_of(window, slot, period).prices
         low = window.terms.feed_in_micro_per_kwh[period] / MICRO_PER_CURRENCY
-        high = (window.terms.retail_micro_per_kwh[period] + lost) / MICRO_PER_CURRENCY
-        every += int(np.isfinite(prices).sum())
+        high = (window.terms.retail_micro_per_kwh[period] + shortage) / MICRO_PER_CURRENCY
+        total += int(np.isfinite(prices).sum())
         outside += int(((prices < low) | (prices > high)).sum())
-    return outside, every
+    return outside, total
 
 
 @dataclass(frozen=True, slots=True)
-class Compensated:
-    """What one buyer got for what did not come, in currency."""
+class Compensation:
+    """Compensation of one buyer for undelivered energy, in currency."""
 
     who: str
     missing_kwh: float
     compensation: float
-    """Its green loss and the price of replacing: it is exactly whole."""
+    """Green-shortage cost plus replacement cost, which makes the buyer exactly whole."""
     over: float
-    """More than that, were it to pay for delivered energy alone."""
+    """Overcompensation if the buyer paid only for delivered energy."""
 
 
-def compensated(window: MicrogridWindow, day: Day) -> list[Compensated]:
-    """Return what each microgrid got on a day."""
+def compute_compensation(window: MicrogridWindow, day: Day) -> list[Compensation]:
+    """Return each microgrid's compensation over a day."""
     count = len(window.ids)
     missing, paid, over = (np.zeros(count) for _ in range(3))
     for period, slot in enumerate(day.slots):
@@ -120,61 +120,63 @@ def compensated(window: MicrogridWindow, day: Day) -> list[Compensated]:
                 paid[buyer] += kwh * flow.compensation_micro_per_kwh / MICRO_PER_CURRENCY
                 over[buyer] += kwh * prices[seller, buyer] if kwh else 0.0
     rows = zip(window.ids, missing.tolist(), paid.tolist(), over.tolist(), strict=True)
-    return [Compensated(*row) for row in rows]
+    return [Compensation(*row) for row in rows]
 
 
 @dataclass(frozen=True, slots=True)
 class DeliveryCost:
-    """What a slot costs a buyer when sellers generate only a part of what they should."""
+    """A buyer's cost in a slot in which its sellers generate only part of their forecast."""
 
     generated_percent: int
     delivered_share: float
-    """Of what it bought."""
+    """Delivered fraction of the buyer's purchases."""
     paid_by_contract: float
-    """Currency: pays for contracts, gets compensation."""
+    """Cost in currency if the buyer pays for contracted energy and is compensated."""
     paid_by_delivery: float
-    """Currency: pays for deliveries, gets the same compensation."""
+    """Cost in currency if the buyer pays for delivered energy and gets the same compensation."""
 
 
 def delivery_costs(
     window: MicrogridWindow, day: Day, period: int, buyer: int
 ) -> list[DeliveryCost]:
-    """Compute the cost of one buyer in one slot, by how much its sellers generate.
+    """Compute one buyer's cost in one slot as a function of its sellers' generation.
 
     Args:
-        window: what really happens when all goes well.
-        day: with the agreements of the slot, made from perfect forecasts.
+        window: the actual loads and generation without a shortfall.
+        day: the day that holds the slot's agreements, cleared with perfect forecasts.
     """
     slot = day.slots[period]
     bought_wh = sum(flow.energy_wh for flow in slot.agreements[buyer].purchases)
     invariant(bought_wh > 0, f"microgrid {buyer} buys nothing in period {period}")
     prices = pairs_of(window, slot, period).prices
-    found = []
+    costs = []
     for percent in DELIVERED_PERCENT:
-        real = MicrogridWindow(window.ids, window.terms, _generating(window, slot, period, percent))
+        real = MicrogridWindow(
+            window.ids, window.terms, _scale_generation(window, slot, period, percent)
+        )
         sites = MicrogridSites(real.bids, PERFECT, 0)
         if period:
             sites.content_uwh = list(day.slots[period - 1].content_uwh)
-        came = settle(real, sites, period, slot.agreements)
+        outcome = settle(real, sites, period, slot.agreements)
         missing_kwh = [
             sum(
                 (flow.energy_wh - sent) / WH_PER_KWH
-                for flow, sent in zip(one.sales, sent_wh, strict=True)
+                for flow, sent in zip(agreement.sales, sent_wh, strict=True)
                 if flow.counterparty == window.ids[buyer]
             )
-            for one, sent_wh in zip(slot.agreements, came.sent_wh, strict=True)
+            for agreement, sent_wh in zip(slot.agreements, outcome.sent_wh, strict=True)
         ]
         over = sum(kwh * prices[seller, buyer] for seller, kwh in enumerate(missing_kwh) if kwh)
-        cost = came.cost_nano[buyer] / NANO_PER_CURRENCY
+        cost = outcome.cost_nano[buyer] / NANO_PER_CURRENCY
         share = 1 - sum(missing_kwh) * WH_PER_KWH / bought_wh
-        found.append(DeliveryCost(percent, share, cost, cost - over))
-    return found
+        costs.append(DeliveryCost(percent, share, cost, cost - over))
+    return costs
 
 
-def _generating(
+def _scale_generation(
     window: MicrogridWindow, slot: Slot, period: int, percent: int
 ) -> tuple[MicrogridBid, ...]:
-    """Return the bids with a part of the generation of all who sell in a slot."""
+    """Return the bids with the generation of a slot's sellers scaled to `percent`."""
     bids = []
     for bid, agreement in zip(window.bids, slot.agreements, strict=True):
         if not agreement.sales:
@@ -188,27 +190,28 @@ def _generating(
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What a proposer may pick: least-cost plans differ in what the first slot costs."""
+    """The range of first-slot costs among optimal plans, from which a proposer can choose."""
 
     period: int
     who: str
     least: float
-    """Cost alone in that slot, in currency."""
+    """Lowest no-trade cost in that slot, in currency."""
     most: float
 
 
 def widest_choice(window: MicrogridWindow, day: Day, number: int) -> Choice:
-    """Find the slot in which the first-period rule leaves the most open for one microgrid.
+    """Find the slot in which the first-period rule leaves a microgrid's cost least determined.
 
-    Plans without trade that cost the same over the window put different costs into its first slot.
-    Found by making that slot a little dearer or cheaper and counting at true prices.
+    No-trade plans of equal cost over the window can have different costs in the first slot. The
+    extremes are found by perturbing that slot's costs up and down and valuing the resulting plans
+    at true prices.
 
     Args:
-        window: what really happens.
-        day: rolling, from perfect forecasts; windows begin with its storages.
+        window: the actual loads and generation.
+        day: a rolling day with perfect forecasts; each window starts from its storage levels.
     """
     sites = MicrogridSites(window.bids, PERFECT, 0)
-    found = []
+    choices = []
     for period, slot in enumerate(day.slots):
         programme = programme_of(window.terms.since(period), sites.bids(period))
         first = []
@@ -218,11 +221,11 @@ def widest_choice(window: MicrogridWindow, day: Day, number: int) -> Choice:
             curvature[:, 0] *= factor
             tilted = replace(programme, cost=cost, curvature=curvature)
             first.append(float(programme.costs(solve_alone(tilted).plan_kwh)[number, 0]))
-        found.append(Choice(period, window.ids[number], *first))
+        choices.append(Choice(period, window.ids[number], *first))
         sites.content_uwh = list(slot.content_uwh)
-    return max(found, key=lambda one: one.most - one.least)
+    return max(choices, key=lambda choice: choice.most - choice.least)
 
 
 def totals(rows: Sequence[Sequence[int]]) -> list[float]:
-    """Add up slots by microgrid, nano in, currency out."""
-    return [sum(each) / NANO_PER_CURRENCY for each in zip(*rows, strict=True)]
+    """Sum the slots of each microgrid and convert from nano to currency."""
+    return [sum(amounts) / NANO_PER_CURRENCY for amounts in zip(*rows, strict=True)]

@@ -1,4 +1,4 @@
-"""Rolling against unified clearing over many seeds: what sellers pay for what they do not deliver.
+"""Sellers' non-delivery penalties under rolling and unified clearing, over many seeds.
 
 Source: [AEPS22], section 3.2 of its case study and its table 3.
 """
@@ -18,40 +18,40 @@ ERRORS = {
     "5 % + 1.8 % per hour": ForecastError(0.05, 0.018),
     "5 % always": ForecastError(0.05, 0.0),
 }
-"""Spread of the last forecast, and of the news of each hour before it."""
+"""Error models: the spread of the final forecast and of each earlier hourly update."""
 CONSTANT = "5 % always"
 
 
 @dataclass(frozen=True, slots=True)
-class Played:
-    """Days of one seed under one error model; by microgrid, in currency."""
+class SeedResult:
+    """Rolling and unified results of one seed and error model, by microgrid and in currency."""
 
     rolling: list[float]
-    """Penalties."""
+    """Penalties under rolling clearing."""
     unified: list[float]
     rolling_costs: list[float]
-    """Of the day, everything included."""
+    """Total cost of the day under rolling clearing."""
     unified_costs: list[float]
     refused: int
-    """Rolling clearings that no proof was accepted for, so that nobody traded."""
+    """Number of rolling clearings without an accepted proof, in whose slots nobody traded."""
     negative_slots: list[int]
     """Slots whose first-period surplus is below zero, in rolling clearing."""
 
 
 @dataclass(frozen=True, slots=True)
-class Compared:
-    """All seeds of one error model."""
+class Comparison:
+    """Results of all seeds for one error model."""
 
     error: str
-    played: list[Played]
+    played: list[SeedResult]
 
     def rolling(self, number: int) -> float:
-        """Return the mean penalty of one microgrid."""
-        return _mean([each.rolling[number] for each in self.played])
+        """Return a microgrid's mean penalty under rolling clearing."""
+        return _mean([sample.rolling[number] for sample in self.played])
 
     def unified(self, number: int) -> float:
-        """Return the mean penalty of one microgrid."""
-        return _mean([each.unified[number] for each in self.played])
+        """Return a microgrid's mean penalty under unified clearing."""
+        return _mean([sample.unified[number] for sample in self.played])
 
     def cut(self, number: int) -> float:
         """Return the share of one microgrid's mean penalty that rolling saves."""
@@ -60,53 +60,53 @@ class Compared:
 
     @property
     def better(self) -> int:
-        """Count seeds in which rolling costs all sellers together less in penalties."""
-        return sum(sum(each.rolling) < sum(each.unified) for each in self.played)
+        """Number of seeds in which rolling clearing lowers the sellers' total penalty."""
+        return sum(sum(sample.rolling) < sum(sample.unified) for sample in self.played)
 
     @property
     def refused(self) -> int:
         """Count rolling clearings without an accepted proof."""
-        return sum(each.refused for each in self.played)
+        return sum(sample.refused for sample in self.played)
 
     @property
     def negative(self) -> int:
         """Count first-period surpluses below zero."""
-        return sum(len(each.negative_slots) for each in self.played)
+        return sum(len(sample.negative_slots) for sample in self.played)
 
 
 def compare(
     window: MicrogridWindow, seeds: int, progress: Callable[[], None] = lambda: None
-) -> list[Compared]:
-    """Play all error models over the same seeds; `progress` is called after each."""
-    found = []
+) -> list[Comparison]:
+    """Simulate all error models with the same seeds, and call `progress` after each run."""
+    comparisons = []
     for name, error in ERRORS.items():
-        played = []
+        samples = []
         for seed in range(seeds):
             rolling = rolling_day(window, error, seed)
-            played.append(played_of(rolling, unified_day(window, error, seed)))
+            samples.append(summarise_days(rolling, unified_day(window, error, seed)))
             progress()
-        found.append(Compared(name, played))
-    return found
+        comparisons.append(Comparison(name, samples))
+    return comparisons
 
 
-def played_of(rolling: Day, unified: Day) -> Played:
+def summarise_days(rolling: Day, unified: Day) -> SeedResult:
     """Return penalties and costs of two days with the same forecasts."""
-    return Played(
+    return SeedResult(
         rolling=_currency(rolling.penalties_nano),
         unified=_currency(unified.penalties_nano),
         rolling_costs=_currency(rolling.costs_nano),
         unified_costs=_currency(unified.costs_nano),
-        refused=sum(one is None for one in rolling.windows),
+        refused=sum(clearing is None for clearing in rolling.windows),
         negative_slots=[
             period
-            for period, one in enumerate(rolling.windows)
-            if one is not None and one.first_surplus_nano < 0
+            for period, clearing in enumerate(rolling.windows)
+            if clearing is not None and clearing.first_surplus_nano < 0
         ],
     )
 
 
 def _currency(nano: list[int]) -> list[float]:
-    return [each / NANO_PER_CURRENCY for each in nano]
+    return [amount / NANO_PER_CURRENCY for amount in nano]
 
 
 def _mean(values: list[float]) -> float:

@@ -1,7 +1,7 @@
-"""A day of microgrids without a ledger: cleared anew every slot, or once and never again.
+"""A day of microgrids without a ledger, cleared either in every slot or once for the whole day.
 
-The same forecasts, the same proofs, the same settlement as on the ledger; only signatures, blocks
-and deposits are left out. So two ways to clear can be played over many seeds.
+Forecasts, proofs and settlement are the same as on the ledger. Only signatures, blocks and deposits
+are omitted, which makes it fast enough to compare the two methods over many seeds.
 
 Source: [AEPS22], sections 2 and 4.
 """
@@ -43,8 +43,8 @@ UWH_PER_KWH = 10**9
 
 
 @dataclass(frozen=True, slots=True)
-class Cleared:
-    """A window with its proof, and the plan in it."""
+class Clearing:
+    """The clearing of a window: its certificate and its plan."""
 
     certificate: Certificate
     first_surplus_nano: int
@@ -54,109 +54,117 @@ class Cleared:
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """What a slot came to; lists by microgrid, money in nano-currency."""
+    """Settlement result of a slot; lists are by microgrid and money is in nano-currency."""
 
     agreements: list[Agreement]
     sent_wh: list[list[int]]
-    """By microgrid and sale."""
+    """Delivered energy, by microgrid and sale."""
     content_uwh: list[int]
-    """Of each storage after the slot."""
+    """State of charge of each storage after the slot."""
     penalty_nano: list[int]
     cost_nano: list[int]
 
 
 @dataclass(frozen=True, slots=True)
 class Day:
-    """All slots of a day, and what each was cleared from."""
+    """All slots of a day, with the clearings on which they are based."""
 
     slots: list[Slot]
-    windows: list[Cleared | None]
-    """One for each slot, or a single one for all; None where no clearing was accepted, so that
-    nobody trades."""
+    windows: list[Clearing | None]
+    """One clearing per slot, or a single one for the day. None means that no clearing was
+    accepted and nobody trades.
+    """
     end_nano: list[int]
-    """By microgrid: price of stored energy that is missing after the day."""
+    """Each microgrid's cost of the energy missing from its storage at the end of the day."""
 
     @property
     def penalties_nano(self) -> list[int]:
-        """By microgrid, of the day."""
-        return [sum(each) for each in zip(*(slot.penalty_nano for slot in self.slots), strict=True)]
+        """Each microgrid's total penalty for the day."""
+        return [
+            sum(amounts)
+            for amounts in zip(*(slot.penalty_nano for slot in self.slots), strict=True)
+        ]
 
     @property
     def costs_nano(self) -> list[int]:
-        """By microgrid, of the day with what is missing in the storage after it."""
+        """Each microgrid's total cost for the day, including `end_nano`."""
         slots = zip(*(slot.cost_nano for slot in self.slots), strict=True)
-        return [sum(each) + end for each, end in zip(slots, self.end_nano, strict=True)]
+        return [sum(amounts) + end for amounts, end in zip(slots, self.end_nano, strict=True)]
 
 
-def clear(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Cleared | None:
-    """Propose a clearing of a window and check its proof, as every replica does.
+def clear(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Clearing | None:
+    """Propose a clearing of a window and verify its proof, as every replica does.
 
     Returns:
-        None where the proof is not as tight as markets demand: then nobody trades.
+        None if the optimality gap exceeds the market's limit, in which case nobody trades.
     """
     weights = [1] * len(bids)
-    found = propose(terms, bids, weights)
-    if verify(terms, bids, weights, found.certificate, GAP_PPB_DEFAULT):
+    proposal = propose(terms, bids, weights)
+    if verify(terms, bids, weights, proposal.certificate, GAP_PPB_DEFAULT):
         return None
-    plan = plan_of(found.certificate, len(bids), len(terms.retail_micro_per_kwh))
-    return Cleared(found.certificate, found.first_surplus_nano, plan)
+    plan = plan_of(proposal.certificate, len(bids), len(terms.retail_micro_per_kwh))
+    return Clearing(proposal.certificate, proposal.first_surplus_nano, plan)
 
 
-def cleared(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Cleared:
-    """Clear a whole day, which is always proved tightly enough."""
-    found = clear(terms, bids)
-    if found is None:
+def clear_checked(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Clearing:
+    """Clear a whole day, and raise InvariantError if its proof is rejected."""
+    clearing = clear(terms, bids)
+    if clearing is None:
         raise InvariantError("no clearing of the window is accepted")
-    return found
+    return clearing
 
 
 def rolling_day(window: MicrogridWindow, error: ForecastError, seed: int) -> Day:
-    """Clear the rest of the day in every slot, from the newest forecasts and the real storages."""
+    """Re-clear the rest of the day in each slot, from the latest forecasts and storage levels."""
     sites = MicrogridSites(window.bids, error, seed)
     windows, slots = [], []
     for period in range(sites.periods):
         terms, bids = window.terms.since(period), sites.bids(period)
-        found = clear(terms, bids)
+        clearing = clear(terms, bids)
         agreements = [NO_AGREEMENT] * len(bids)
-        if found is not None:
+        if clearing is not None:
             agreements = agreements_of(
                 terms,
                 dict(zip(window.ids, bids, strict=True)),
-                found.plan[:, :, 0].tolist(),
-                found.certificate.first_transfer_nano,
+                clearing.plan[:, :, 0].tolist(),
+                clearing.certificate.first_transfer_nano,
             )
         slots.append(settle(window, sites, period, agreements))
-        windows.append(found)
+        windows.append(clearing)
     return Day(slots, windows, _end_nano(window, sites))
 
 
 def unified_day(window: MicrogridWindow, error: ForecastError, seed: int) -> Day:
-    """Clear the whole day from the first slot's forecasts; transfers are all paid in it.
+    """Clear the whole day from the first slot's forecasts, and pay all transfers in that slot.
 
-    A storage that could not charge as planned gives later what it has, and takes what fits.
+    If a storage could not charge as planned, its later schedule is limited to its actual content
+    and headroom.
     """
     sites = MicrogridSites(window.bids, error, seed)
     bids = sites.bids(0)
-    found = cleared(window.terms, bids)
+    clearing = clear_checked(window.terms, bids)
     offered = dict(zip(window.ids, bids, strict=True))
     slots = []
     for period in range(sites.periods):
-        transfers = found.certificate.transfer_nano if period == 0 else [0] * len(bids)
+        transfers = clearing.certificate.transfer_nano if period == 0 else [0] * len(bids)
         agreements = agreements_of(
             window.terms.since(period),
             offered,
-            found.plan[:, :, period].tolist(),
+            clearing.plan[:, :, period].tolist(),
             transfers,
         )
-        possible = [_possible(sites, number, one) for number, one in enumerate(agreements)]
+        possible = [
+            _limit_to_storage(sites, number, agreement)
+            for number, agreement in enumerate(agreements)
+        ]
         slots.append(settle(window, sites, period, possible))
-    return Day(slots, [found], _end_nano(window, sites))
+    return Day(slots, [clearing], _end_nano(window, sites))
 
 
 def settle(
     window: MicrogridWindow, sites: MicrogridSites, period: int, agreements: list[Agreement]
 ) -> Slot:
-    """Deliver, meter and settle a slot; storages move on."""
+    """Deliver, meter and settle a slot, and update the storage levels."""
     terms = window.terms
     metered = {
         name: Metered(bid.renewable_wh[period], bid.load_wh[period], "")
@@ -210,15 +218,15 @@ def settle(
     )
 
 
-def _possible(sites: MicrogridSites, number: int, agreement: Agreement) -> Agreement:
-    """Limit an agreement to what the storage holds, and to what it takes."""
-    store, held_uwh = sites.truth[number].storage, sites.content_uwh[number]
-    held_wh = (held_uwh - store.content_min_uwh) // UWH_PER_WH
-    discharge_wh = min(agreement.discharge_wh, held_wh)
-    room_uwh = store.content_max_uwh - held_uwh + UWH_PER_WH * discharge_wh
-    room_wh = room_uwh // (store.charge_permille * store.discharge_permille)
+def _limit_to_storage(sites: MicrogridSites, number: int, agreement: Agreement) -> Agreement:
+    """Limit an agreement to the storage's content and headroom."""
+    store, content_uwh = sites.truth[number].storage, sites.content_uwh[number]
+    available_wh = (content_uwh - store.content_min_uwh) // UWH_PER_WH
+    discharge_wh = min(agreement.discharge_wh, available_wh)
+    headroom_uwh = store.content_max_uwh - content_uwh + UWH_PER_WH * discharge_wh
+    headroom_wh = headroom_uwh // (store.charge_permille * store.discharge_permille)
     return msgspec.structs.replace(
-        agreement, discharge_wh=discharge_wh, charge_wh=min(agreement.charge_wh, room_wh)
+        agreement, discharge_wh=discharge_wh, charge_wh=min(agreement.charge_wh, headroom_wh)
     )
 
 

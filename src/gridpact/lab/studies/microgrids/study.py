@@ -1,7 +1,7 @@
-"""The study of bargaining microgrids: claims of [AEPS22], theirs, ours, the gap.
+"""Study of bargaining microgrids: the claims of [AEPS22] compared with our results.
 
-One run over seeds gives a page, its plots and the numbers behind them. The day is a stand-in: the
-paper's parameters are not in its text.
+One run over several seeds produces a page, its plots and their data. The day is a stand-in, because
+the paper's parameters are not in its text.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from pathlib import Path
 
 from gridpact.lab.studies.microgrids.bargain import (
     Bargain,
-    Lie,
+    Misreport,
     bargain_of,
+    clear_window,
     misreport,
     null_player,
     split_in_two,
-    whole,
     with_feed_in,
     without_green,
 )
@@ -39,16 +39,22 @@ from gridpact.lab.studies.microgrids.figures import (
 )
 from gridpact.lab.studies.microgrids.payments import (
     Choice,
-    Compensated,
+    Compensation,
     DeliveryCost,
-    compensated,
+    compute_compensation,
     day_transfers_nano,
     delivery_costs,
     outside_tariffs,
     totals,
     widest_choice,
 )
-from gridpact.lab.studies.microgrids.penalties import ERRORS, Compared, Played, compare, played_of
+from gridpact.lab.studies.microgrids.penalties import (
+    ERRORS,
+    Comparison,
+    SeedResult,
+    compare,
+    summarise_days,
+)
 from gridpact.lab.studies.microgrids.rolling_day import Day, rolling_day, unified_day
 from gridpact.lab.studies.page import MINUS, Progress, Study, Table
 from gridpact.markets.microgrid.agents.sites import PERFECT, STAND_IN
@@ -62,37 +68,37 @@ LEAD = (
     "directions can match and single amounts can not. Every clearing is proposed and proved as on "
     "the ledger."
 )
-TOLD_PERMILLE = (0, 300, 800, 1300)
-TOLD_BY_SELLERS_PERMILLE = (300, 1300)
-"""Shares of the true loss that a microgrid tells."""
+REPORTED_PERMILLE = (0, 300, 800, 1300)
+SELLER_REPORTED_PERMILLE = (300, 1300)
+"""Multiples of the true green-shortage cost that a microgrid reports, in thousandths."""
 
 
 @dataclass(frozen=True, slots=True)
 class Payments:
-    """What ways to pay come to; a day with perfect forecasts unless stated."""
+    """Results of the payment rules, for a day with perfect forecasts unless stated otherwise."""
 
     rolling: Day
-    perfect: Played
+    perfect: SeedResult
     by_first: list[float]
-    """Transfers of the day by microgrid, each slot's by the first periods of both plans."""
+    """Each microgrid's daily transfers if slots are settled by the first period of both plans."""
     by_left: list[float]
-    """The same, each slot's by what is left to save."""
+    """Each microgrid's daily transfers if slots are settled by the remaining savings."""
     outside: tuple[int, int]
-    """Pair prices outside the tariffs, and all."""
-    compensated: list[Compensated]
-    """Of seed 0 with forecasts that are wrong as documented."""
+    """Number of pairwise prices outside the tariffs, and the total number."""
+    compensated: list[Compensation]
+    """Compensation for seed 0 with the documented forecast errors."""
     delivery: list[DeliveryCost]
-    """Of the first buyer in the slot in which it buys the most."""
+    """Costs of the first buyer in the slot in which it buys the most."""
     choice: Choice
 
 
 def run_study(
     seeds: int = SEEDS, day: Path | None = None, progress: Progress = lambda *_: None
 ) -> Study:
-    """Play everything and compare it with the paper.
+    """Run all simulations and compare them with the paper.
 
     Args:
-        day: file that says what really happens; None for the stand-in.
+        day: file with the actual loads and generation, or None for the stand-in day.
     """
     window = standin_window() if day is None else load_microgrids(day)
     steps = seeds * len(ERRORS) + 3
@@ -101,16 +107,22 @@ def run_study(
     def step() -> None:
         progress(next(done), steps)
 
-    green, plain = bargain_of(whole(window)), bargain_of(whole(without_green(window)))
-    calibrated = bargain_of(whole(with_feed_in(window, CALIBRATED_MICRO)))
+    green, plain = bargain_of(clear_window(window)), bargain_of(clear_window(without_green(window)))
+    calibrated = bargain_of(clear_window(with_feed_in(window, CALIBRATED_MICRO)))
     step()
     sellers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh > 0]
     buyers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh < 0]
     paid = _payments(window, buyers[0])
     step()
     compared = compare(window, seeds, step)
-    lies = [misreport(window, who, told) for who in buyers for told in TOLD_PERMILLE]
-    lies += [misreport(window, who, told) for who in sellers for told in TOLD_BY_SELLERS_PERMILLE]
+    misreports = [
+        misreport(window, index, permille) for index in buyers for permille in REPORTED_PERMILLE
+    ]
+    misreports += [
+        misreport(window, index, permille)
+        for index in sellers
+        for permille in SELLER_REPORTED_PERMILLE
+    ]
     step()
     claims = bargain_claims(window, green, plain, calibrated)
     claims += penalty_claims(window, compared, sellers) + perfect_claims(paid.perfect)
@@ -121,8 +133,8 @@ def run_study(
         "bargain": green,
         "without_green_attribute": plain,
         "feed_in_calibrated": calibrated,
-        "penalties": {one.error: _numbers_of(one) for one in compared},
-        "misreports": [asdict(each) | {"change": each.change} for each in lies],
+        "penalties": {comparison.error: _numbers_of(comparison) for comparison in compared},
+        "misreports": [asdict(report) | {"change": report.change} for report in misreports],
         **_payment_numbers(paid, green),
         **_membership_numbers(window),
     }
@@ -131,7 +143,7 @@ def run_study(
         "Microgrids that bargain, cleared anew every hour",
         f"{LEAD} Averages are over {seeds} seeds.",
         [
-            _unprotected(window, green, lies, paid.choice),
+            _manipulation_table(window, green, misreports, paid.choice),
             _transfers(window, paid, green),
             _compensations(paid.compensated),
             positions_plot(window, paid.rolling),
@@ -157,11 +169,13 @@ def _payments(window: MicrogridWindow, buyer: int) -> Payments:
     busiest = bought_wh.index(max(bought_wh))
     return Payments(
         rolling=rolling,
-        perfect=played_of(rolling, unified_day(window, PERFECT, 0)),
-        by_first=totals([[one.transfer_nano for one in slot.agreements] for slot in rolling.slots]),
+        perfect=summarise_days(rolling, unified_day(window, PERFECT, 0)),
+        by_first=totals(
+            [[agreement.transfer_nano for agreement in slot.agreements] for slot in rolling.slots]
+        ),
         by_left=totals(day_transfers_nano(rolling)),
         outside=outside_tariffs(window, rolling),
-        compensated=compensated(window, rolling_day(window, STAND_IN, 0)),
+        compensated=compute_compensation(window, rolling_day(window, STAND_IN, 0)),
         delivery=delivery_costs(window, rolling, busiest, buyer),
         choice=widest_choice(window, rolling, buyer),
     )
@@ -193,7 +207,7 @@ def _membership_numbers(window: MicrogridWindow) -> dict[str, object]:
     }
 
 
-def _numbers_of(compared: Compared) -> dict[str, object]:
+def _numbers_of(compared: Comparison) -> dict[str, object]:
     return {
         "played": compared.played,
         "better": compared.better,
@@ -202,8 +216,10 @@ def _numbers_of(compared: Compared) -> dict[str, object]:
     }
 
 
-def _unprotected(window: MicrogridWindow, green: Bargain, lies: list[Lie], choice: Choice) -> Table:
-    """Return what pays although nobody is better served by it."""
+def _manipulation_table(
+    window: MicrogridWindow, green: Bargain, lies: list[Misreport], choice: Choice
+) -> Table:
+    """Tabulate the manipulations that pay off without benefiting anybody else."""
     honest, last = green.gains[0], len(window.ids) - 1
     joins = null_player(window, None)
     gains = [
@@ -229,8 +245,8 @@ def _unprotected(window: MicrogridWindow, green: Bargain, lies: list[Lie], choic
             "for nothing",
         ),
         *(
-            (what, _money(before, 0), _money(after, 0), f"{100 * (after / before - 1):+.0f} %")
-            for what, before, after in gains
+            (action, _money(before, 0), _money(after, 0), f"{100 * (after / before - 1):+.0f} %")
+            for action, before, after in gains
         ),
         (
             picks,
@@ -261,14 +277,19 @@ def _transfers(window: MicrogridWindow, paid: Payments, green: Bargain) -> Table
     )
 
 
-def _compensations(paid: list[Compensated]) -> Table:
+def _compensations(paid: list[Compensation]) -> Table:
     return Table(
         "Pay for the contract, or for what comes",
         ("buyer", "did not come", "compensation, USD", "too much if it pays for deliveries, USD"),
         [
-            (each.who, f"{each.missing_kwh:,.0f} kWh", _money(each.compensation), _money(each.over))
-            for each in paid
-            if each.missing_kwh
+            (
+                buyer.who,
+                f"{buyer.missing_kwh:,.0f} kWh",
+                _money(buyer.compensation),
+                _money(buyer.over),
+            )
+            for buyer in paid
+            if buyer.missing_kwh
         ],
         "One day with forecasts that are wrong as documented (seed 0). Compensation pays for "
         "replacing the energy and for its green loss; who then need not pay for the energy "

@@ -1,4 +1,4 @@
-"""Windows of made-up microgrids, solved and certified: material for bench and study."""
+"""Solved and certified windows of synthetic microgrids, for benchmarks and studies."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from gridpact.markets.microgrid.solver.proposal import propose
 from gridpact.markets.microgrid.solver.sparse import form_of, piqp_point
 
 ENERGY_WH = 1_000_000
-"""What the sizes of microgrids are multiples of, by default."""
+"""Default unit of which the sizes of microgrids are multiples."""
 UWH_PER_WH = 10**6
 
 
 @dataclass(frozen=True, slots=True)
-class Solved:
+class SolvedWindow:
     """A window with its certificate."""
 
     terms: MicrogridTerms
@@ -43,7 +43,7 @@ def random_bids(
 
     Loads are 2..9 times `energy_wh` in an hour, generation up to 14 times.
     """
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     hour = np.arange(periods) % 24
     peak = np.isin(hour, (8, 9, 10, 18, 19, 20))
     retail = np.where(hour < 7, 60_000, np.where(peak, 168_000, 115_000))
@@ -53,15 +53,15 @@ def random_bids(
     capacity = int(3.8 * energy_wh) * UWH_PER_WH
     bids = []
     for _ in range(microgrids):
-        load = shape * chance.uniform(4, 9) * chance.uniform(0.9, 1.1, periods) * energy_wh
-        wind = chance.uniform(0.2, 0.8, periods)
-        renewable = (0.65 * sun + 0.35 * wind) * chance.uniform(3, 14) * energy_wh
+        load = shape * rng.uniform(4, 9) * rng.uniform(0.9, 1.1, periods) * energy_wh
+        wind = rng.uniform(0.2, 0.8, periods)
+        renewable = (0.65 * sun + 0.35 * wind) * rng.uniform(3, 14) * energy_wh
         bids.append(
             MicrogridBid(
                 load_wh=load.astype(int).tolist(),
-                green_demand_wh=(load * chance.uniform(0.4, 0.9)).astype(int).tolist(),
+                green_demand_wh=(load * rng.uniform(0.4, 0.9)).astype(int).tolist(),
                 renewable_wh=renewable.astype(int).tolist(),
-                shortage_micro_per_kwh=int(chance.integers(30_000, 70_000)),
+                shortage_micro_per_kwh=int(rng.integers(30_000, 70_000)),
                 turbine=Turbine(
                     quadratic_pico_per_wh2=min(2**20, 15 * ENERGY_WH // energy_wh),
                     linear_micro_per_kwh=85_000,
@@ -87,18 +87,18 @@ def random_bids(
     return terms, bids
 
 
-def solved(terms: MicrogridTerms, bids: list[MicrogridBid]) -> Solved:
-    """Solve a window with and without trade, in whole numbers, with its proof."""
+def solve_window(terms: MicrogridTerms, bids: list[MicrogridBid]) -> SolvedWindow:
+    """Solve a window in integers, with and without trade, and certify the result."""
     certificate = propose(terms, bids, [1] * len(bids)).certificate
-    return Solved(terms, bids, window_of(terms, bids), certificate)
+    return SolvedWindow(terms, bids, window_of(terms, bids), certificate)
 
 
-def opened(window: Window, proof: Certificate) -> tuple[Solution, Solution]:
-    """Return the joint plan of a good certificate, and the plans without trade."""
-    found = solutions_of(window, proof)
-    if found is None:
+def unpack_certificate(window: Window, proof: Certificate) -> tuple[Solution, Solution]:
+    """Return the joint solution and the no-trade solution of a valid certificate."""
+    solutions = solutions_of(window, proof)
+    if solutions is None:
         raise InvariantError("a certificate that was made here cannot be read")
-    return found
+    return solutions
 
 
 def piqp_seconds(programme: Programme) -> float:

@@ -1,1 +1,1 @@
-"""All that the five papers claim, and what the studies answer: `gridpact study papers`."""
+"""All claims of the five papers and the studies' verdicts on them: `gridpact study papers`."""

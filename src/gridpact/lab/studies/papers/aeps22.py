@@ -1,4 +1,4 @@
-"""Claims of [AEPS22]: microgrids that bargain, and agree on their own clearing."""
+"""Claims of [AEPS22]: microgrids that bargain and reach consensus on their own clearing."""
 
 from __future__ import annotations
 
@@ -13,81 +13,85 @@ from gridpact.lab.studies.page import MINUS, percent, points
 from gridpact.lab.studies.papers.claims import (
     Finding,
     Paper,
-    Stated,
+    PaperClaim,
     Studies,
     Verdict,
+    from_claim,
+    from_numbers,
     numbers,
-    played,
-    shown,
     unknown,
 )
 
-GREW = "5 % + 0.9 % per hour"
-"""The error of forecasts that penalties are compared with."""
+GROWING_ERROR = "5 % + 0.9 % per hour"
+"""The forecast-error model under which penalties are compared."""
 MANY = 100
-"""Delegates."""
+"""Number of delegates at which message counts are compared."""
 STAND_IN = "loads, prices and devices are a stand-in"
 
 
 def _gains(studies: Studies, kind: str = "bargain") -> list[float]:
-    found: list[float] = numbers(studies, "microgrids", "numbers", kind).gains
-    return found
+    gains: list[float] = numbers(studies, "microgrids", "numbers", kind).gains
+    return gains
 
 
-def _decided(studies: Studies, case: str) -> bool:
-    """Whether the right result was decided in both profiles."""
-    rounds = [one for one in numbers(studies, "byzantine", "rounds") if one["what"] == case]
-    return len(rounds) == len(PROFILES) and all(one["right"] for one in rounds)
+def _commits_correct_result(studies: Studies, case: str) -> bool:
+    """Return whether the correct result was committed in both profiles."""
+    rounds = [
+        result for result in numbers(studies, "byzantine", "rounds") if result["what"] == case
+    ]
+    return len(rounds) == len(PROFILES) and all(result["right"] for result in rounds)
 
 
 def _block(studies: Studies, protocol: str) -> Block:
-    """Return what a block costs many delegates."""
+    """Return the cost of a block with `MANY` delegates."""
     blocks: list[Block] = numbers(studies, "byzantine", "blocks")
-    return next(one for one in blocks if (one.protocol, one.delegates) == (protocol, MANY))
+    return next(block for block in blocks if (block.protocol, block.delegates) == (protocol, MANY))
 
 
-def _penalty(name: str) -> Stated:
-    """State a line of table 3."""
-    unified, rolling, cut = PAPER_PENALTIES[name]
+def _penalty(name: str) -> PaperClaim:
+    """Return the claim of one row of table 3."""
+    unified, rolling, saving = PAPER_PENALTIES[name]
 
     def answer(studies: Studies) -> Finding:
-        place = numbers(studies, "microgrids", "numbers", "microgrids").index(name)
-        days = numbers(studies, "microgrids", "numbers", "penalties", GREW, "played")
-        paid = [fmean(getattr(day, way)[place] for day in days) for way in ("unified", "rolling")]
+        index = numbers(studies, "microgrids", "numbers", "microgrids").index(name)
+        days = numbers(studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "played")
+        paid = [
+            fmean(getattr(day, method)[index] for day in days) for method in ("unified", "rolling")
+        ]
         ours = 1 - paid[1] / paid[0]
         return Finding(
             f"{percent(-ours)}, {paid[0]:.1f} to {paid[1]:.1f} USD",
-            f"{points(ours - cut)} saved; decided by how fast errors grow, "
+            f"{points(ours - saving)} saved; decided by how fast errors grow, "
             "which is not in the text",
             Verdict.SHAPE if ours > 0 else Verdict.NOT,
         )
 
-    return Stated(
+    return PaperClaim(
         "3.2, table 3",
         f"penalty of {name} where each hour is cleared anew",
-        f"{percent(-cut)}, {unified:g} to {rolling:g} USD",
+        f"{percent(-saving)}, {unified:g} to {rolling:g} USD",
         answer,
     )
 
 
 CLAIMS = (
-    Stated(
+    PaperClaim(
         "3, table 1 and figure B1",
         "devices, loads and generation of four microgrids, errors of forecasts",
         "not in the text",
         unknown("neither the table nor the appendix is", "a stand-in day"),
     ),
-    Stated(
+    PaperClaim(
         "3.1, figure 3",
         "who buys and who sells",
         "MG1, MG4; MG2, MG3",
-        played("microgrids", "buyers; sellers", verdict=Verdict.SHAPE),
+        from_claim("microgrids", "buyers; sellers", verdict=Verdict.SHAPE),
     ),
-    Stated(
+    PaperClaim(
         "3.1, figure 3",
         "more is traded where green energy is worth more",
         "yes",
-        played(
+        from_claim(
             "microgrids",
             "traded with the green attribute, and without",
             lambda studies: (
@@ -96,11 +100,11 @@ CLAIMS = (
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1, figure 4",
         "in each hour the costs of all fall by the same",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: "in all but {} of 24 hours".format(
                 len(numbers(studies, "microgrids", "numbers", "perfect_forecasts").negative_slots)
             ),
@@ -112,39 +116,39 @@ CLAIMS = (
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1, table 2",
         "over the day all gain the same",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 "to a nano-USD" if max(_gains(studies)) - min(_gains(studies)) < 5e-9 else "no"
             ),
             lambda studies: max(_gains(studies)) - min(_gains(studies)) < 5e-9,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1, table 2",
         "what each gains",
         f"{PAPER_GAIN:,} USD",
-        shown(
+        from_numbers(
             lambda studies: f"{_gains(studies)[0]:,.0f} USD",
             lambda studies: min(_gains(studies)) > 0,
             STAND_IN,
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1, table 2 and figure C1",
         "costs, network fees, income and spending of each",
         "not in the text",
         unknown("of these the text has the gain alone", "costs of a stand-in day"),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "costs where green energy is worth no more",
         f"2,618, {MINUS}2,664, {MINUS}2,087, 3,173 USD",
-        shown(
+        from_numbers(
             lambda studies: (
                 ", ".join(
                     f"{cost:,.0f}".replace("-", MINUS)
@@ -167,11 +171,11 @@ CLAIMS = (
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "buyers and sellers gain more where green energy is worth more",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{_gains(studies)[0]:,.0f} instead of "
                 f"{_gains(studies, 'without_green_attribute')[0]:,.0f} USD each"
@@ -181,80 +185,90 @@ CLAIMS = (
     ),
     _penalty("MG2"),
     _penalty("MG3"),
-    Stated(
+    PaperClaim(
         "3.2",
         "clearing each hour anew lowers penalties",
         "yes, on one day",
-        shown(
+        from_numbers(
             lambda studies: "in {better} of {days} days".format(
-                better=numbers(studies, "microgrids", "numbers", "penalties", GREW, "better"),
-                days=len(numbers(studies, "microgrids", "numbers", "penalties", GREW, "played")),
+                better=numbers(
+                    studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "better"
+                ),
+                days=len(
+                    numbers(studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "played")
+                ),
             ),
             lambda studies: (
-                numbers(studies, "microgrids", "numbers", "penalties", GREW, "better")
-                > len(numbers(studies, "microgrids", "numbers", "penalties", GREW, "played")) / 2
+                numbers(studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "better")
+                > len(
+                    numbers(studies, "microgrids", "numbers", "penalties", GROWING_ERROR, "played")
+                )
+                / 2
             ),
             "none; where errors do not grow with the lead it saves nothing",
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.3, figure 5a",
         "a follower that is dead or refuses to sign stops nothing",
         "yes",
-        played(
+        from_claim(
             "byzantine",
             "case 1: one follower of two is dead, or does not sign a right result",
-            lambda studies: _decided(studies, DEAD_FOLLOWER),
+            lambda studies: _commits_correct_result(studies, DEAD_FOLLOWER),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.3, figures 5b and 5c",
         "a leader that lowers its rival's price is refused, and the next one solves again",
         "yes",
-        played(
+        from_claim(
             "byzantine",
             "case 2: the leader lowers its rival's price and raises its own",
-            lambda studies: _decided(studies, MOVED_MONEY),
+            lambda studies: _commits_correct_result(studies, MOVED_MONEY),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.3",
         "a dead leader is replaced",
         "yes",
-        played(
+        from_claim(
             "byzantine",
             "case 2: the leader is dead",
-            lambda studies: _decided(studies, DEAD_LEADER),
+            lambda studies: _commits_correct_result(studies, DEAD_LEADER),
         ),
     ),
-    Stated(
+    PaperClaim(
         "2.2 and 3.3",
         "three delegates tolerate one that lies",
         "yes",
-        played(
+        from_claim(
             "byzantine",
             "liars that three delegates tolerate",
             lambda studies: numbers(studies, "byzantine", "results_decided", PAPER) == 1,
         ),
     ),
-    Stated(
+    PaperClaim(
         "2.2",
         "no delegate can alter a result",
         "yes",
-        played(
+        from_claim(
             "byzantine",
             "no delegate can alter a result",
             lambda studies: (
-                not any(one.judged == ACCEPTED for one in numbers(studies, "byzantine", "altered"))
+                not any(
+                    alteration.judged == ACCEPTED
+                    for alteration in numbers(studies, "byzantine", "altered")
+                )
             ),
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "2.2",
         "messages grow with the delegates, and with their square in PBFT",
         "O(K), O(K\N{SUPERSCRIPT TWO})",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{_block(studies, 'SDBFT, paper').messages:,} and "
                 f"{_block(studies, 'PBFT').messages:,} with {MANY} delegates"
@@ -266,11 +280,11 @@ CLAIMS = (
             "none: 3 (n - 1) and 2 n (n - 1)",
         ),
     ),
-    Stated(
+    PaperClaim(
         "2.2",
         "fewer messages make clearing faster",
         "yes; no times",
-        played(
+        from_claim(
             "byzantine",
             "fewer messages make clearing faster",
             lambda studies: (

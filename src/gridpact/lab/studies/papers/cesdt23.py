@@ -17,33 +17,33 @@ from gridpact.lab.studies.community.figures import (
     PAPER_ALL,
     PAPER_CONSUMERS,
     PAPER_GENERATORS,
-    served,
+    local_supply_share,
 )
 from gridpact.lab.studies.community.study import MINUTE_HOMES
 from gridpact.lab.studies.page import MINUS, percent
 from gridpact.lab.studies.papers.claims import (
     Paper,
-    Stated,
+    PaperClaim,
     Studies,
     Verdict,
+    from_claim,
+    from_numbers,
     numbers,
-    played,
     share,
-    shown,
     unknown,
 )
 
 WITHIN = 0.05
 DAYTIME, NOON = range(9, 17), range(11, 14)
 ABSTRACT = 0.6
-"""Part of their costs that customers save. Source: abstract."""
+"""Fraction of their costs that customers save. Source: abstract."""
 EARNS_FROM = 70
-"""Percent of homes that generate. Source: 4.2."""
+"""Percentage of generating households from which generators earn money. Source: 4.2."""
 
 
 def _days(studies: Studies, share: int, kind: str = "with_market") -> Sequence[Day]:
-    found: Sequence[Day] = numbers(studies, "community", kind, share)
-    return found
+    days: Sequence[Day] = numbers(studies, "community", kind, share)
+    return days
 
 
 def _costs(share: int, group: str) -> Callable[[Studies], float]:
@@ -51,7 +51,7 @@ def _costs(share: int, group: str) -> Callable[[Studies], float]:
 
 
 def _by_share(studies: Studies, energies: str, hours: range) -> list[float]:
-    """Return what a home takes in these hours, by percent of homes that generate."""
+    """Return a household's import in these hours, by percentage of generating households."""
     return [
         sum(per_home_kwh(days, energies)[hour] for hour in hours)
         for days in numbers(studies, "community", "with_market").values()
@@ -59,13 +59,13 @@ def _by_share(studies: Studies, energies: str, hours: range) -> list[float]:
 
 
 def _by_size(studies: Studies) -> list[float]:
-    """Return what a home needs in a day, by number of homes."""
+    """Return a household's daily demand, by number of households."""
     sizes = numbers(studies, "community", "sizes").values()
     return [sum(per_home_kwh(days, "need_wh")) for days in sizes]
 
 
 def _ends(values: Sequence[float], digits: int) -> str:
-    """Return the first and the last value, where fewest and where most homes generate."""
+    """Format the first and last value: those with the fewest and the most generating households."""
     return f"{values[0]:.{digits}f} to {values[-1]:.{digits}f}".replace("-", MINUS)
 
 
@@ -74,61 +74,62 @@ def _falls(values: Sequence[float]) -> bool:
 
 
 def _group(studies: Studies, group: str) -> list[float]:
-    """Return what a group pays, in percent of its loads' cost, by percent that generate."""
-    found = numbers(studies, "community", "with_market").values()
-    return [100 * cost_share(days, group) for days in found]
+    """Return a group's cost in percent of its grid-only cost, by percentage that generate."""
+    samples = numbers(studies, "community", "with_market").values()
+    return [100 * cost_share(days, group) for days in samples]
 
 
 def _served_by_size(studies: Studies) -> tuple[float, float]:
-    few, *_, many = map(served, numbers(studies, "community", "sizes").values())
+    few, *_, many = map(local_supply_share, numbers(studies, "community", "sizes").values())
     return few, many
 
 
 CLAIMS = (
-    Stated(
+    PaperClaim(
         "4.1, table 1",
         "parameters of the simulation",
         "in a picture",
         unknown("the text has the plants' 5 kW and the batteries' 5 kWh alone", "30 homes"),
     ),
-    Stated(
+    PaperClaim(
         "4.1, table 2",
         "price of energy by hour",
         "in a picture",
         unknown("the text has the 10 cents for feeding in alone", "13 to 53 cents, made up"),
     ),
-    Stated(
+    PaperClaim(
         "4.1, figures 3 and 4",
         "hourly loads of 15 homes and generation of 3",
         "in pictures",
         unknown("the homes are not named", "16 homes of the same state and month"),
     ),
-    Stated(
+    PaperClaim(
         "4.1",
         "random settlement intervals relieve the network",
         "yes",
-        played(
+        from_claim(
             "community",
             "random settlement intervals relieve the network",
             lambda studies: numbers(studies, "community", "busiest_minute") < MINUTE_HOMES / 2,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 5",
         "by day neighbours serve a part of what homes need",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
-                f"{percent(served(_days(studies, HALF)))} of the day's need, where half generate"
+                f"{percent(local_supply_share(_days(studies, HALF)))} of the day's need, "
+                "where half generate"
             ),
-            lambda studies: served(_days(studies, HALF)) > 0,
+            lambda studies: local_supply_share(_days(studies, HALF)) > 0,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 6",
         "what a home needs does not change with the number of homes",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{min(_by_size(studies)):.1f} to {max(_by_size(studies)):.1f} kWh "
                 "a day, with 15 to 300 homes"
@@ -137,21 +138,21 @@ CLAIMS = (
             "within a tenth; homes are drawn",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 7",
         "the more homes, the less each takes from the grid by day",
         "yes",
-        played(
+        from_claim(
             "community",
             "more homes serve each other better",
             lambda studies: _served_by_size(studies)[1] > _served_by_size(studies)[0] + 0.02,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 8",
         "the more homes generate, the less they need from 9:00 on",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{_ends(_by_share(studies, 'need_wh', DAYTIME), 1)} kWh a home until 17:00"
             ),
@@ -159,17 +160,17 @@ CLAIMS = (
             "none; where 10 and 90 % generate",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 9",
         "the more homes generate, the less the grid gives at noon",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: f"{_ends(_by_share(studies, 'grid_wh', NOON), 2)} kWh a home",
             lambda studies: _falls(_by_share(studies, "grid_wh", NOON)),
             "none; where 10 and 90 % generate",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 9",
         "where more than half generate, some energy is wasted",
         "yes",
@@ -202,42 +203,42 @@ CLAIMS = (
         WITHIN,
         shape=lambda ours: 0 < ours < 1,
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 10",
         f"homes with a plant earn money where {EARNS_FROM} % generate",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: f"they pay {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
             lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
             "here they do so wherever homes generate",
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 10",
         "the more homes generate, the less consumers pay",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: f"{_ends(_group(studies, CONSUMERS), 0)} %",
             lambda studies: _falls(_group(studies, CONSUMERS)),
             "none; where 10 and 90 % generate",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 10",
         "the more homes generate, the less homes with a plant pay",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
             lambda studies: _falls(_group(studies, GENERATORS)),
             otherwise="they earn, and the more there are, the less each sells",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 10",
         "where 30 % generate, consumers pay less than homes with a plant did before",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{percent(_costs(30, CONSUMERS)(studies))}; "
                 f"{percent(cost_share(_days(studies, 30, 'without_market'), GENERATORS))}"
@@ -257,11 +258,11 @@ CLAIMS = (
         WITHIN,
         shape=lambda ours: ours > 0,
     ),
-    Stated(
+    PaperClaim(
         "4.2",
         "the market takes load off the grid when it is highest",
         "yes",
-        played(
+        from_claim(
             "community",
             "the market takes load off the grid when it is highest, where half generate",
             lambda studies: (

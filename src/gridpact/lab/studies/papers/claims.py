@@ -1,7 +1,7 @@
-"""Claims of a paper, each with what answers it: a number of a study, or a reason why there is none.
+"""Claims of a paper, each answered by a study's result or by the reason why there is none.
 
-An answer reads what studies found and says how far it bears the claim out. No result of ours is
-written down here.
+An answer is a function that reads the studies' results and gives a verdict on the claim. None of
+our results is hard-coded here.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from typing import Any
 from gridpact.lab.studies.page import Claim, Study, percent, points
 
 Studies = Mapping[str, Study]
-"""What studies found, by name."""
+"""Results of the studies, by name."""
 
 
 class Verdict(StrEnum):
-    """How far a claim is borne out; the words are explained on the page."""
+    """How well a claim is reproduced; `MEANINGS` explains each value on the page."""
 
     REPRODUCED = "reproduced"
     SHAPE = "shape only"
@@ -40,7 +40,7 @@ MEANINGS: dict[str, str] = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """What answers a claim."""
+    """Our result for a claim, with the gap and the verdict."""
 
     ours: str
     gap: str
@@ -51,28 +51,28 @@ Answer = Callable[[Studies], Finding]
 
 
 @dataclass(frozen=True, slots=True)
-class Stated:
+class PaperClaim:
     """A claim, a table or a figure of a paper."""
 
     place: str
     """Section, table or figure."""
     claim: str
-    """In our words."""
+    """The claim, paraphrased."""
     theirs: str
-    """Number of the paper, or what it says without one."""
+    """The paper's number, or its statement if it gives none."""
     answer: Answer
 
 
 @dataclass(frozen=True, slots=True)
-class Judged(Claim):
-    """A claim with its answer."""
+class EvaluatedClaim(Claim):
+    """A claim with its verdict."""
 
     verdict: Verdict
     paper: str
 
     @property
     def cells(self) -> tuple[str, ...]:
-        """See `Claim.cells`; in the order of `JUDGED_HEAD`."""
+        """The claim's table cells, in the order of `JUDGED_HEAD`."""
         return (self.name, self.theirs, self.ours, self.gap, self.verdict)
 
 
@@ -81,91 +81,93 @@ JUDGED_HEAD = ("claim", "theirs", "ours", "gap", "verdict")
 
 @dataclass(frozen=True, slots=True)
 class Paper:
-    """A paper, and what its page has."""
+    """A paper and the contents of its page."""
 
     key: str
-    """In `docs/sources.md`."""
+    """Citation key in `docs/sources.md`."""
     title: str
-    """What it is about, in a few words."""
+    """Short description of the paper's subject."""
     lead: str
-    """Authors, journal, and what is played."""
-    claims: Sequence[Stated]
+    """Authors, journal, and a summary of the simulated system."""
+    claims: Sequence[PaperClaim]
     data: Mapping[str, str]
-    """What went in, and where it is from."""
+    """Input data and their sources."""
     readings: Mapping[str, str]
-    """Where the paper is wrong or silent, and what is done here instead."""
+    """Errors and omissions of the paper, each with our resolution."""
     shown: Sequence[tuple[str, str, str]]
-    """(place in the paper, study, title of its table or name of its plot)."""
+    """(location in the paper, study, title of its table or name of its plot)."""
 
-    def judged(self, studies: Studies) -> list[Judged]:
-        """Answer all claims."""
-        found = []
-        for each in self.claims:
-            answer = each.answer(studies)
-            name = f"{each.place}: {each.claim}"
-            found.append(
-                Judged(name, each.theirs, answer.ours, answer.gap, answer.verdict, self.key)
+    def evaluate(self, studies: Studies) -> list[EvaluatedClaim]:
+        """Evaluate all claims against the studies' results."""
+        evaluations = []
+        for stated in self.claims:
+            answer = stated.answer(studies)
+            name = f"{stated.place}: {stated.claim}"
+            evaluations.append(
+                EvaluatedClaim(
+                    name, stated.theirs, answer.ours, answer.gap, answer.verdict, self.key
+                )
             )
-        return found
+        return evaluations
 
 
 def numbers(studies: Studies, study: str, *keys: object) -> Any:
-    """Return what a study found, as it stands in its `numbers`."""
-    found: Any = studies[study].numbers
+    """Look up a result in a study's `numbers` by a path of keys."""
+    value: Any = studies[study].numbers
     for key in keys:
-        found = found[key]
-    return found
+        value = value[key]
+    return value
 
 
 def unknown(reason: str, ours: str = "none") -> Answer:
-    """Answer that the paper's text does not have what it takes.
+    """Return the answer that the paper's text lacks the data for a comparison.
 
     Args:
-        ours: what is used in its place.
+        ours: the substitute that we use.
     """
     return lambda _: Finding(ours, reason, Verdict.UNKNOWN)
 
 
-def untried(reason: str) -> Answer:
-    """Answer that nobody has played it."""
+def not_simulated(reason: str) -> Answer:
+    """Return the answer that the claim was not simulated."""
     return lambda _: Finding("none", reason, Verdict.UNTRIED)
 
 
-def played(
+def from_claim(
     study: str,
     name: str,
     holds: Callable[[Studies], bool] | None = None,
     verdict: Verdict = Verdict.REPRODUCED,
 ) -> Answer:
-    """Answer with the words of a study's own claim.
+    """Return an answer that reuses the text of a study's own claim.
 
     Args:
-        holds: whether it bears the paper out; when None, whether ours is the same as theirs.
-        verdict: where it does.
+        holds: tests whether the results support the paper; by default, ours must equal theirs.
+        verdict: the verdict if they do.
     """
 
     def answer(studies: Studies) -> Finding:
-        claim = next(each for each in studies[study].claims if each.name == name)
-        is_so = claim.ours == claim.theirs if holds is None else holds(studies)
-        return Finding(claim.ours, claim.gap, verdict if is_so else Verdict.NOT)
+        claim = next(candidate for candidate in studies[study].claims if candidate.name == name)
+        is_supported = claim.ours == claim.theirs if holds is None else holds(studies)
+        return Finding(claim.ours, claim.gap, verdict if is_supported else Verdict.NOT)
 
     return answer
 
 
-def shown(
+def from_numbers(
     ours: Callable[[Studies], str],
     holds: Callable[[Studies], bool],
     gap: str = "none",
     verdict: Verdict = Verdict.REPRODUCED,
     otherwise: str = "it comes out otherwise",
 ) -> Answer:
-    """Answer with words about a study's numbers.
+    """Return an answer that describes a study's numbers.
 
     Args:
-        holds: whether these bear the paper out.
-        gap: where they do.
-        verdict: where they do.
-        otherwise: the gap where they do not.
+        holds: tests whether the numbers support the paper.
+        gap: the gap if they do.
+        verdict: the verdict if they do.
+        otherwise: the gap if they do not.
     """
 
     def answer(studies: Studies) -> Finding:
@@ -185,22 +187,23 @@ def share(
     *,
     shape: Callable[[float], bool],
     chosen: str = "",
-) -> Stated:
-    """State a claim whose number is a share, and compare ours with it.
+) -> PaperClaim:
+    """Return a claim whose number is a fraction, answered by comparing ours with it.
 
     Args:
         within: the tolerance.
-        shape: whether a number beyond the tolerance still goes the same way.
-        chosen: what we chose that decides the number; then no number is more than its shape.
+        shape: tests whether a number outside the tolerance still agrees qualitatively.
+        chosen: our own assumption that determines the number, if any. The verdict is then at best
+            "shape only".
     """
 
     def answer(studies: Studies) -> Finding:
-        found = ours(studies)
-        apart = found - theirs
-        gap = f"{points(apart)}; tolerance {100 * within:g}"
-        verdict = Verdict.REPRODUCED if abs(apart) <= within else Verdict.SHAPE
+        value = ours(studies)
+        difference = value - theirs
+        gap = f"{points(difference)}; tolerance {100 * within:g}"
+        verdict = Verdict.REPRODUCED if abs(difference) <= within else Verdict.SHAPE
         if chosen:
-            gap, verdict = f"{points(apart)}; {chosen}", Verdict.SHAPE
-        return Finding(percent(found), gap, verdict if shape(found) else Verdict.NOT)
+            gap, verdict = f"{points(difference)}; {chosen}", Verdict.SHAPE
+        return Finding(percent(value), gap, verdict if shape(value) else Verdict.NOT)
 
-    return Stated(place, claim, percent(theirs), answer)
+    return PaperClaim(place, claim, percent(theirs), answer)

@@ -1,4 +1,4 @@
-"""The study of all papers: plays the other studies and holds every claim against them."""
+"""Overview of all papers: runs the other studies and evaluates every claim against them."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from gridpact.lab.studies.papers.cesdt23 import CESDT23
 from gridpact.lab.studies.papers.claims import (
     JUDGED_HEAD,
     MEANINGS,
-    Judged,
+    EvaluatedClaim,
     Paper,
     Studies,
     Verdict,
@@ -47,7 +47,7 @@ STUDIES: dict[str, Callable[[], Study]] = {
     "delegates": delegates,
     "tracing": tracing,
 }
-"""The longest first, so that no process is left with one of them at the end."""
+"""The studies, longest first, so that no long one starts last and delays the end."""
 PROCESSES = 2
 LEAD = (
     "What the five papers that gridpact builds on claim, with each of their tables and plots, and "
@@ -57,9 +57,9 @@ LEAD = (
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Play all studies, two at a time, and compare them with the papers."""
+    """Run all studies, two at a time, and compare them with the papers."""
     with worker_pool(PROCESSES) as pool:
-        running = {pool.submit(play): name for name, play in STUDIES.items()}
+        running = {pool.submit(run): name for name, run in STUDIES.items()}
         for number, done in enumerate(as_completed(running), 1):
             done.result()
             progress(number, len(running))
@@ -67,8 +67,8 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def study_of(studies: Studies) -> Study:
-    """Put results together."""
-    judged = {paper.key: paper.judged(studies) for paper in PAPERS}
+    """Build the overview from the studies' results."""
+    judged = {paper.key: paper.evaluate(studies) for paper in PAPERS}
     every = [
         replace(claim, name=f"{key} {claim.name}")
         for key, claims in judged.items()
@@ -91,14 +91,14 @@ def study_of(studies: Studies) -> Study:
     )
 
 
-def _counts(claims: Sequence[Judged]) -> dict[str, int]:
+def _counts(claims: Sequence[EvaluatedClaim]) -> dict[str, int]:
     """Count claims by verdict."""
     counted = Counter(claim.verdict for claim in claims)
     return {verdict.value: counted[verdict] for verdict in Verdict}
 
 
-def _count_table(judged: dict[str, list[Judged]]) -> Table:
-    """Return how many claims of each paper have which verdict."""
+def _count_table(judged: dict[str, list[EvaluatedClaim]]) -> Table:
+    """Tabulate the number of each paper's claims by verdict."""
     rows = [
         (
             tag("a", key, href=f"{key.lower()}/{PAGE}"),
@@ -112,8 +112,8 @@ def _count_table(judged: dict[str, list[Judged]]) -> Table:
     return Table("Claims by verdict", ("paper", *Verdict, "all"), rows)
 
 
-def _page(paper: Paper, claims: Sequence[Judged], studies: Studies) -> Study:
-    """Put the page of a paper together, with plots and tables in the paper's form."""
+def _page(paper: Paper, claims: Sequence[EvaluatedClaim], studies: Studies) -> Study:
+    """Build the page of a paper, with plots and tables that mirror the paper's own."""
     return Study(
         paper.key.lower(),
         paper.title,
@@ -129,7 +129,7 @@ def _page(paper: Paper, claims: Sequence[Judged], studies: Studies) -> Study:
 
 
 def _part(study: Study, name: str, place: str) -> Table | Plot:
-    """Return a table or a plot of a study under the place in the paper that has its like."""
+    """Return a study's table or plot, titled with the location of its counterpart in the paper."""
     for part in study.parts:
         if isinstance(part, Table) and part.title == name:
             return replace(part, title=f"{place}: {part.title}")

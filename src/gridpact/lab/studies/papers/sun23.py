@@ -6,23 +6,23 @@ from typing import Any
 
 from gridpact.lab.studies.papers.claims import (
     Paper,
-    Stated,
+    PaperClaim,
     Studies,
     Verdict,
+    from_claim,
+    from_numbers,
     numbers,
-    played,
-    shown,
     unknown,
 )
 from gridpact.lab.studies.protocols.steady_state import Cost
 
-APART_MAX = 1e-9
-"""Largest difference of a result from masked data and the real one, relative."""
+DIFFERENCE_MAX = 1e-9
+"""Largest relative difference between a result from masked data and the true one."""
 SECOND_MS = 1000
 
 
 def _slots(studies: Studies) -> tuple[Any, Any]:
-    """Return a slot of one community, and one of many."""
+    """Return the slot with the fewest communities and the slot with the most."""
     first, *_, last = numbers(studies, "chains", "rounds")
     return first, last
 
@@ -37,37 +37,37 @@ def _messages(studies: Studies, chain: str) -> str:
 
 def _cost(studies: Studies, protocol: str) -> Cost:
     costs: list[Cost] = numbers(studies, "chains", "protocols")
-    return next(one for one in costs if one.protocol == protocol)
+    return next(cost for cost in costs if cost.protocol == protocol)
 
 
 def _udp(studies: Studies) -> tuple[Any, Any, Any]:
-    """Return readings by datagrams, by TLS, and by datagrams over a line that loses some."""
+    """Return the collection results for UDP, TLS, and UDP over a lossy link."""
     datagrams, _, tls, lossy, *_ = numbers(studies, "chains", "collected")
     return datagrams, tls, lossy
 
 
 CLAIMS = (
-    Stated(
+    PaperClaim(
         "4.3, table 1",
         "loads and lines of the four-node system, real and virtual results",
         "in a picture",
         unknown("the text names two thermal units and nothing else", "the system of its source"),
     ),
-    Stated(
+    PaperClaim(
         "4.3, table 1",
         "results from virtual data are the real ones",
         "yes",
-        played(
+        from_claim(
             "tracing",
             "results from masked data are the real ones",
-            lambda studies: max(numbers(studies, "tracing", "apart").values()) < APART_MAX,
+            lambda studies: max(numbers(studies, "tracing", "apart").values()) < DIFFERENCE_MAX,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.1 and 4.2",
         "all carbon of the units is handed on to loads and losses",
         "yes",
-        played(
+        from_claim(
             "tracing",
             "all carbon of the units is handed on to loads and losses",
             lambda studies: (
@@ -76,79 +76,79 @@ CLAIMS = (
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.3",
         "comparing two providers makes results correct",
         "yes",
-        played(
+        from_claim(
             "tracing",
             "two providers that are compared make results correct",
-            lambda studies: _seen(studies) > 0,
+            lambda studies: _count_detected(studies) > 0,
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.1.2",
         "masks keep data from the provider",
         "yes",
-        played(
+        from_claim(
             "tracing",
             "masks keep the grid's data from the provider",
             lambda studies: not all(numbers(studies, "tracing", "degrees_shown").values()),
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "on one chain the work of each node grows with the nodes",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: _messages(studies, "one"),
             lambda studies: (
                 _slots(studies)[1]["one"]["messages"] > 10 * _slots(studies)[0]["one"]["messages"]
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "on slave chains it does not",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: _messages(studies, "own"),
             lambda studies: (
                 _slots(studies)[1]["own"]["messages"] == _slots(studies)[0]["own"]["messages"]
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "who changes a block has to change almost all data of the network",
         "yes",
-        played(
+        from_claim(
             "chains",
             "who changes a block has to change all that are anchored with it",
-            lambda _: True,  # an argument: nothing is measured
+            lambda _: True,  # a qualitative argument; nothing is measured
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.1",
         "UDP suits collecting better than TCP, with 8 bytes of header instead of 20",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: "{:.0f} instead of {:.0f} ms a reading".format(
-                *(one.median_ms for one in _udp(studies)[:2])
+                *(result.median_ms for result in _udp(studies)[:2])
             ),
             lambda studies: _udp(studies)[0].median_ms < _udp(studies)[1].median_ms,
             "readings are lost, and everybody can read them",
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.2",
         "slave chains: nodes in reserve relieve PBFT",
         "yes",
-        played(
+        from_claim(
             "chains",
             "slave chains: PBFT is relieved by nodes in reserve",
             lambda studies: (
@@ -157,18 +157,18 @@ CLAIMS = (
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.2",
         "master chain: blocks within a second",
         "yes",
-        played(
+        from_claim(
             "chains",
             "master chain: DPoS makes blocks within a second",
             lambda studies: _cost(studies, "ea-dpos").everywhere_ms < SECOND_MS,
             Verdict.SHAPE,
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.2",
         "agents drawn anew keep a few from holding all power",
         "yes",
@@ -177,8 +177,8 @@ CLAIMS = (
 )
 
 
-def _seen(studies: Studies) -> int:
-    """Count wrong answers that the paper's check refuses."""
+def _count_detected(studies: Studies) -> int:
+    """Count the wrong answers that the paper's check rejects."""
     return sum(not passed.double for passed in numbers(studies, "tracing", "told").values())
 
 

@@ -8,26 +8,28 @@ from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
 from gridpact.lab.studies.delegates.study import LITERAL, PLAIN, SOON
 from gridpact.lab.studies.papers.claims import (
     Paper,
-    Stated,
+    PaperClaim,
     Studies,
+    from_claim,
+    from_numbers,
+    not_simulated,
     numbers,
-    played,
     share,
-    shown,
     unknown,
-    untried,
 )
 
 CHOSEN = "decided by the day, which the paper does not name; ours is a year of other homes"
 
 
-def _median(studies: Studies, way: str) -> list[float]:
-    """Return the malicious part of the delegates by round."""
-    return [float(each) for each in numbers(studies, "delegates", "shares", way, "median")]
+def _median(studies: Studies, variant: str) -> list[float]:
+    """Return the median fraction of malicious delegates in each round."""
+    return [
+        float(fraction) for fraction in numbers(studies, "delegates", "shares", variant, "median")
+    ]
 
 
 CLAIMS = (
-    Stated(
+    PaperClaim(
         "4.1",
         "hourly loads of three buyers and generation of four sellers",
         "not in the text",
@@ -51,29 +53,29 @@ CLAIMS = (
         shape=lambda ours: ours > 0,
         chosen=CHOSEN,
     ),
-    Stated(
+    PaperClaim(
         "4.1",
         "the market runs as a contract on a private Ethereum chain",
         "yes; neither gas nor time is given",
-        untried("`gridpact study ethereum` plays it, with an environment of its own"),
+        not_simulated("`gridpact study ethereum` plays it, with an environment of its own"),
     ),
-    Stated(
+    PaperClaim(
         "3.2.2",
         "two stages take less work than a continuous auction",
         "yes",
         unknown("the paper measures neither"),
     ),
-    Stated(
+    PaperClaim(
         "3.3.2",
         "approvals of half of the delegates are enough for a block",
         "yes",
-        played(
+        from_claim(
             "delegates",
             "approvals of half of the delegates are enough for a block",
             lambda studies: not numbers(studies, "delegates", "halves_fork", "paper"),
         ),
     ),
-    Stated(
+    PaperClaim(
         "3.3.2",
         "delegates agree on the paths that traded energy takes",
         "yes",
@@ -82,31 +84,31 @@ CLAIMS = (
             "cheapest paths with room left, gridpact route",
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 3",
         "malicious delegates elected by score stay below half in 24 rounds",
         "never above 50 %",
-        played(
+        from_claim(
             "delegates",
             "malicious delegates, composite score",
             lambda studies: numbers(studies, "delegates", "highest", SOON) <= 0.5,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 3",
         "the same where who turns malicious stays so, as the text has it",
         "never above 50 %",
-        played(
+        from_claim(
             "delegates",
             "the same if nodes turn for good",
             lambda studies: max(_median(studies, LITERAL)) <= 0.5,
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 3",
         "malicious delegates of plain DPoS become ever more",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{100 * _median(studies, PLAIN)[0]:.0f} to "
                 f"{100 * _median(studies, PLAIN)[-1]:.0f} %"
@@ -117,11 +119,11 @@ CLAIMS = (
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "4.2, figure 3",
         "plain DPoS begins with many more of them",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{100 * _median(studies, PLAIN)[0]:.0f} %, by score "
                 f"{100 * _median(studies, SOON)[0]:.0f} %"

@@ -10,28 +10,28 @@ from gridpact.lab.studies.consensus.savings import PAPER as BY_SCORE
 from gridpact.lab.studies.consensus.savings import SCENARIOS
 from gridpact.lab.studies.papers.claims import (
     Paper,
-    Stated,
+    PaperClaim,
     Studies,
     Verdict,
+    from_claim,
+    from_numbers,
     numbers,
-    played,
     share,
-    shown,
     unknown,
 )
 
 NEAR = "U(16.5, 43.5) ms"
 CHI_SQUARED_MAX = 58.3
-"""Of 200 elections over 30 equal participants, exceeded by one draw in a thousand."""
+"""Chi-squared critical value at p = 0.001 for 200 elections among 30 equal participants."""
 CENT = 0.01
 DRIFT_MAX = 2
-"""Points: by how much a total score that has reached its level may still move."""
+"""Largest drift, in points, of a total score that counts as settled."""
 
 
 def _totals(studies: Studies) -> list[list[tuple[int, float, float, float]]]:
     """Return for each leader (rounds, plain s, weighted s, saved)."""
-    found = numbers(studies, "consensus", "numbers", "scenarios")
-    return [found[leader] for leader in SCENARIOS]
+    by_leader = numbers(studies, "consensus", "numbers", "scenarios")
+    return [by_leader[leader] for leader in SCENARIOS]
 
 
 def _plain_ms(studies: Studies) -> list[float]:
@@ -39,12 +39,12 @@ def _plain_ms(studies: Studies) -> list[float]:
 
 
 def _weighted_ms(studies: Studies) -> list[tuple[float, float]]:
-    """Return by leader the mean time of a round in the first quarter and in the last."""
-    found = []
+    """Return each leader's mean round time in the first and in the last quarter of the season."""
+    means = []
     for rows in _totals(studies):
         (rounds, _, first, _), *_, (_, _, before, _), (_, _, last, _) = rows
-        found.append((1000 * first / rounds, 1000 * (last - before) / rounds))
-    return found
+        means.append((1000 * first / rounds, 1000 * (last - before) / rounds))
+    return means
 
 
 def _is_even(studies: Studies) -> bool:
@@ -55,17 +55,17 @@ def _is_even(studies: Studies) -> bool:
 
 def _three_win(studies: Studies) -> bool:
     won = numbers(studies, "consensus", "numbers", "winners_weighted")
-    one, *others = (won[name] for name in SCENARIOS)
-    return bool(one + sum(others) == sum(won.values()) and one > sum(others))
+    first, *others = (won[name] for name in SCENARIOS)
+    return bool(first + sum(others) == sum(won.values()) and first > sum(others))
 
 
 def _credit(studies: Studies, name: str) -> list[float]:
-    found: list[float] = numbers(studies, "contracts", "credit", name)
-    return found
+    credit: list[float] = numbers(studies, "contracts", "credit", name)
+    return credit
 
 
 def _grows_slower(studies: Studies) -> bool:
-    """Whether credit gains less in each third of the season."""
+    """Return whether credit grows less in each third of the season than in the one before."""
     for name in ("p01", "p11", "p27"):
         credit = _credit(studies, name)
         third = len(credit) // 3
@@ -78,7 +78,7 @@ def _grows_slower(studies: Studies) -> bool:
 
 
 def _certificates_move(studies: Studies) -> bool:
-    """Whether each sale takes from the sellers' parts and adds to a buyer's."""
+    """Return whether each sale lowers the sellers' certificate scores and raises a buyer's."""
     parts = numbers(studies, "consensus", "numbers", "certificates")
     sales = range(2 * SALE_EVERY, len(parts[SELLERS[0]]), SALE_EVERY)
     return all(
@@ -89,7 +89,7 @@ def _certificates_move(studies: Studies) -> bool:
 
 
 def _drift(studies: Studies) -> float:
-    """Return by how much a mean total score still moves in the second half of the season."""
+    """Return the largest drift of a mean total score in the second half of the season."""
     moved = []
     for scores in numbers(studies, "consensus", "numbers", "scores").values():
         quarter = len(scores) // 4
@@ -99,7 +99,7 @@ def _drift(studies: Studies) -> float:
 
 
 CLAIMS = (
-    Stated(
+    PaperClaim(
         "5.1, tables 1 and 2",
         "energy, price, income and credit of each of 30 participants",
         "in pictures",
@@ -107,33 +107,33 @@ CLAIMS = (
             "the text names no energy and no price", "a table of the same form, from drawn data"
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.1, tables 1 and 2",
         "who pays penalties",
         "17 and 29",
-        played("contracts", "who pays penalties"),
+        from_claim("contracts", "who pays penalties"),
     ),
-    Stated(
+    PaperClaim(
         "5.1",
         "who has more credit gets more of the fines",
         "yes",
-        played("contracts", "greater credit gets a greater part of fines"),
+        from_claim("contracts", "greater credit gets a greater part of fines"),
     ),
-    Stated(
+    PaperClaim(
         "5.1",
         "who keeps a contract that the other breaks is made whole",
         "yes",
-        played(
+        from_claim(
             "contracts",
             "who sold to 17 or 29 gets as much as agreed",
             lambda studies: abs(numbers(studies, "contracts", "missing")) < CENT,
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.1",
         "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: "at most {highest_paid:.2f}, at least {lowest_got:.2f}".format(
                 **numbers(studies, "contracts", "prices")
             ),
@@ -144,23 +144,23 @@ CLAIMS = (
             "none: contracts at other prices are refused",
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.2.1, table 3",
         "plain Raft elects each of 30 about equally often",
         "yes",
-        played("consensus", "plain: elections won by each of 30", _is_even),
+        from_claim("consensus", "plain: elections won by each of 30", _is_even),
     ),
-    Stated(
+    PaperClaim(
         "5.2.1, table 4",
         "of 200 elections by weight 1, 2 and 5 win",
         "146, 24, 30",
-        played("consensus", "weighted: elections won by 1 / 2 / 5", _three_win, Verdict.SHAPE),
+        from_claim("consensus", "weighted: elections won by 1 / 2 / 5", _three_win, Verdict.SHAPE),
     ),
-    Stated(
+    PaperClaim(
         "5.2.2, figures 1 to 3",
         "rounds of plain Raft all take equally long",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"{min(_plain_ms(studies)):.0f} to {max(_plain_ms(studies)):.0f} ms, by leader"
             ),
@@ -170,11 +170,11 @@ CLAIMS = (
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.2.2, figures 1 to 3",
         "rounds of weighted Raft get shorter",
         "yes, with three leaders",
-        shown(
+        from_numbers(
             lambda studies: "; ".join(
                 f"{first:.1f} to {last:.1f} ms" for first, last in _weighted_ms(studies)
             ),
@@ -182,11 +182,11 @@ CLAIMS = (
             "means of the first and the last 50 rounds; link delays are ours",
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.2.3, figures 4 to 6",
         "what weighted Raft saves grows with the rounds",
         "yes, with three leaders",
-        shown(
+        from_numbers(
             lambda studies: "; ".join(
                 f"{100 * rows[0][3]:.1f} to {100 * rows[-1][3]:.1f} %" for rows in _totals(studies)
             ),
@@ -198,7 +198,7 @@ CLAIMS = (
             "after 50 and after 200 rounds; link delays are ours",
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.2.3, tables 5 to 7",
         "total time after so many rounds, three leaders",
         "in pictures",
@@ -216,27 +216,27 @@ CLAIMS = (
         shape=lambda ours: ours > 0,
         chosen="decided by link delays, which the paper does not give; ours are chosen near it",
     ),
-    Stated(
+    PaperClaim(
         "5.3.1, figure 7",
         "credit of 1, 11 and 27 grows ever slower and stays in a band",
         "yes",
-        played("contracts", "credit after 200 days of 1, 11, 27", _grows_slower),
+        from_claim("contracts", "credit after 200 days of 1, 11, 27", _grows_slower),
     ),
-    Stated(
+    PaperClaim(
         "5.3.1, figure 7",
         "credit of 17, which defaults often, is low and moves more",
         "yes",
-        played(
+        from_claim(
             "contracts",
             "credit after 200 days of 17",
             lambda studies: max(_credit(studies, "p17")[100:]) < min(_credit(studies, "p11")[100:]),
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.3.1, figure 8",
         "credit of who always complies goes from 0 up, with a dent at each decay",
         "a curve without numbers",
-        shown(
+        from_numbers(
             lambda studies: "{:.1f} after 10, {:.1f} after 200 rounds".format(
                 *(
                     numbers(studies, "consensus", "numbers", "credit", "complying")[k]
@@ -248,11 +248,11 @@ CLAIMS = (
             ),
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.3.1, figure 8",
         "credit of who always defaults goes from 100 to 0",
         "a curve without numbers",
-        shown(
+        from_numbers(
             lambda studies: "{:.1f} after 10, {:.1f} after 20 rounds".format(
                 *(
                     numbers(studies, "consensus", "numbers", "credit", "defaulting")[k]
@@ -265,20 +265,20 @@ CLAIMS = (
             "none; ours is 30 % short each time",
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.3.2, figure 9",
         "who sells green certificates loses weight, who buys them gains it",
         "yes",
-        shown(
+        from_numbers(
             lambda _: "at each sale",
             _certificates_move,
         ),
     ),
-    Stated(
+    PaperClaim(
         "5.3.3, figure 10",
         "total weights rise to a level and stay in a band",
         "yes",
-        shown(
+        from_numbers(
             lambda studies: (
                 f"means of rounds 101 to 150 and 151 to 200 are {_drift(studies):.1f} "
                 "points apart at most"
@@ -286,7 +286,7 @@ CLAIMS = (
             lambda studies: _drift(studies) < DRIFT_MAX,
         ),
     ),
-    Stated(
+    PaperClaim(
         "6",
         "weights make companies generate and use more renewable energy",
         "yes",

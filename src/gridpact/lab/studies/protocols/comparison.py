@@ -1,4 +1,4 @@
-"""The comparison of all consensus protocols: runs on all cores, table, page, numbers."""
+"""Comparison of all consensus protocols: runs them in parallel and builds the report."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from gridpact.lab.simulator.schedule import DPOS_NAME, PROTOCOLS
 from gridpact.lab.studies.page import Progress, Study, Table, short
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 from gridpact.lab.studies.protocols import faults, steady_state
-from gridpact.lab.studies.protocols.faults import Borne, play_faults
+from gridpact.lab.studies.protocols.faults import FaultTolerance, measure_fault_tolerance
 from gridpact.lab.studies.protocols.steady_state import Cost, measure
 from gridpact.node.runtime.workers import worker_pool
 
 SIZES = (4, 7, 31, 100)
 PLAIN_MAX = 31
-"""Largest group of `dpos`: it decides after two turns of all, which takes minutes beyond."""
+"""Largest group for `dpos`, which needs two full rotations to commit and is too slow beyond it."""
 SEED = 1
 NUMBERS = "consensus.json"
 COLOURS = "abcde"
@@ -47,8 +47,8 @@ FINAL: dict[Finality | None, str] = {
 }
 
 
-def compared(costs: Sequence[Cost], borne: Sequence[Borne]) -> Study:
-    """Put results together, both in the order of `PROTOCOLS`."""
+def build_report(costs: Sequence[Cost], tolerances: Sequence[FaultTolerance]) -> Study:
+    """Build the report; both arguments are in the order of `PROTOCOLS`."""
     finality = {cost.protocol: cost.finality for cost in costs}
     cost_rows = [
         (
@@ -64,14 +64,14 @@ def compared(costs: Sequence[Cost], borne: Sequence[Borne]) -> Study:
     ]
     fault_rows = [
         (
-            one.protocol,
-            FINAL.get(finality.get(one.protocol), "n/a"),
-            str(one.crashes),
-            str(one.liars),
-            one.late,
-            one.partition,
+            result.protocol,
+            FINAL.get(finality.get(result.protocol), "n/a"),
+            str(result.crashes),
+            str(result.liars),
+            result.late,
+            result.partition,
         )
-        for one in borne
+        for result in tolerances
     ]
     return Study(
         "consensus",
@@ -91,7 +91,7 @@ def compared(costs: Sequence[Cost], borne: Sequence[Borne]) -> Study:
             "seed": SEED,
             "costs": costs,
             "faults_members": faults.MEMBERS,
-            "faults": borne,
+            "faults": tolerances,
         },
         numbers_file=NUMBERS,
     )
@@ -99,11 +99,11 @@ def compared(costs: Sequence[Cost], borne: Sequence[Borne]) -> Study:
 
 def _plot(costs: Sequence[Cost], name: str, title: str, value: Callable[[Cost], float]) -> Plot:
     lines = []
-    for place, protocol in enumerate(PROTOCOLS):
-        found = [cost for cost in costs if cost.protocol == protocol]
-        again, colour = divmod(place, len(COLOURS))
-        xs, ys = [cost.members for cost in found], [value(cost) for cost in found]
-        lines.append(Line(protocol, xs, ys, COLOURS[colour], dashed=bool(again), marks=True))
+    for index, protocol in enumerate(PROTOCOLS):
+        series = [cost for cost in costs if cost.protocol == protocol]
+        cycle, colour = divmod(index, len(COLOURS))
+        xs, ys = [cost.members for cost in series], [value(cost) for cost in series]
+        lines.append(Line(protocol, xs, ys, COLOURS[colour], dashed=bool(cycle), marks=True))
     return draw_lines(name, title, "", ("members", title.lower()), lines, log_y=True)
 
 
@@ -112,7 +112,7 @@ def compare_protocols(
     protocols: Sequence[str] = PROTOCOLS,
     progress: Progress = lambda *_: None,
 ) -> Study:
-    """Measure all protocols; each process has one protocol in one size at a time."""
+    """Measure all protocols, with one task per protocol and group size."""
     runs = [
         (protocol, size)
         for size in sorted(sizes, reverse=True)  # the longest first
@@ -121,13 +121,13 @@ def compare_protocols(
     ]
     with worker_pool() as pool:
         costs = [pool.submit(measure, protocol, size, SEED) for protocol, size in runs]
-        borne = [pool.submit(play_faults, protocol) for protocol in protocols]
-        tasks: list[Future[Any]] = [*costs, *borne]
+        tolerances = [pool.submit(measure_fault_tolerance, protocol) for protocol in protocols]
+        tasks: list[Future[Any]] = [*costs, *tolerances]
         for number, task in enumerate(as_completed(tasks), 1):
             task.result()
             progress(number, len(tasks))
-    order = {protocol: place for place, protocol in enumerate(protocols)}
-    found = sorted(
-        (each.result() for each in costs), key=lambda cost: (order[cost.protocol], cost.members)
+    order = {protocol: index for index, protocol in enumerate(protocols)}
+    ordered = sorted(
+        (future.result() for future in costs), key=lambda cost: (order[cost.protocol], cost.members)
     )
-    return compared(found, [each.result() for each in borne])
+    return build_report(ordered, [future.result() for future in tolerances])

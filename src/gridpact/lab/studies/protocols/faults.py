@@ -1,4 +1,4 @@
-"""Which faults a group bears, played: it must go on, and no two members may ever disagree."""
+"""Fault tolerance by simulation: a group must stay live, and its members must never disagree."""
 
 from __future__ import annotations
 
@@ -20,40 +20,45 @@ from gridpact.lab.studies.protocols.steady_state import plan_for
 
 MEMBERS = 7
 SEEDS = 2
-"""Runs of each fault; the worst one counts."""
+"""Number of runs per fault; the worst outcome counts."""
 CALM_UNITS, FAULTY_UNITS, HEALED_UNITS = 4, 24, 8
-"""Lengths of the three parts of a run, in times after which a leader is missed. The
-last one is repeated until something is decided."""
+"""Lengths of the three phases of a run, in leader timeouts.
+
+The last phase is repeated until something is committed.
+"""
 HEALED_TIMES = 5
 LATE_TIMES = 24
-"""A late message takes so many times as long: more than `sdbft` assumes, and than others wait."""
+"""Delay factor of late messages; it exceeds the bound of `sdbft` and the others' timeouts."""
 
 GOES_ON, WAITS, STOPS, FORKS = "goes on", "waits", "stops", "forks"
 OUTCOMES = (GOES_ON, WAITS, STOPS, FORKS)
-"""From best to worst: decides during the fault, after it, no more, or two things at one height."""
+"""Outcomes from best to worst: commits during the fault, commits only after it, never commits
+again, or commits two values at one height.
+"""
 
 
 @dataclass(frozen=True, slots=True)
-class Borne:
-    """What a protocol with `MEMBERS` members bears."""
+class FaultTolerance:
+    """Faults that a protocol with `MEMBERS` members tolerates."""
 
     protocol: str
     crashes: int
-    """Most members that may be down, the leader among them, while the others go on."""
+    """Maximum number of crashed members, including the leader, with which the rest stay live."""
     liars: int
-    """Most members, fewer than half, that may tell each half of the others something else without
-    two decisions at one height; afterwards the group must go on."""
+    """Maximum number of members, fewer than half, that can equivocate between two halves of the
+    others without causing a fork or a permanent halt.
+    """
     late: str
-    """One of `OUTCOMES`: the same, with so many liars, while these halves hear each other late."""
+    """One of `OUTCOMES`, for that many equivocators and late messages between the halves."""
     partition: str
-    """One of `OUTCOMES`: three members, the leader among them, do not hear the other four."""
+    """One of `OUTCOMES`, for a partition of the leader and two members from the other four."""
 
 
 class HonestWatch(DecisionWatch):
-    """Compares the decisions of honest members only: what liars execute binds nobody.
+    """Safety checker that compares only the commits of honest members.
 
     Args:
-        liars: their names.
+        liars: names of the Byzantine members, whose commits are ignored.
     """
 
     def __init__(self, liars: Collection[str]) -> None:
@@ -61,38 +66,39 @@ class HonestWatch(DecisionWatch):
         self._liars = liars
 
     def on_decide(self, host: Host, effect: Decide) -> None:
-        """See `DecisionWatch.on_decide`."""
+        """Check a commit unless it comes from a Byzantine member."""
         if host.name not in self._liars:
             super().on_decide(host, effect)
 
 
-def play_faults(protocol: str) -> Borne:
-    """Play each kind of fault."""
-    liars = _most(
-        lambda count, seed: _lied_to(protocol, count, seed) in {GOES_ON, WAITS}, MEMBERS // 2
+def measure_fault_tolerance(protocol: str) -> FaultTolerance:
+    """Simulate each kind of fault."""
+    liars = _max_tolerated(
+        lambda count, seed: _run_equivocation(protocol, count, seed) in {GOES_ON, WAITS},
+        MEMBERS // 2,
     )
-    return Borne(
+    return FaultTolerance(
         protocol,
-        _most(lambda count, seed: _crashed(protocol, count, seed) == GOES_ON),
+        _max_tolerated(lambda count, seed: _run_crash(protocol, count, seed) == GOES_ON),
         liars,
-        _worst(lambda seed: _lied_to(protocol, liars, seed, LATE_TIMES)),
-        _worst(lambda seed: _parted(protocol, seed)),
+        _worst(lambda seed: _run_equivocation(protocol, liars, seed, LATE_TIMES)),
+        _worst(lambda seed: _run_partition(protocol, seed)),
     )
 
 
-def _most(bears: Callable[[int, int], bool], most: int = MEMBERS - 1) -> int:
-    """Return the largest number of faulty members that, as all smaller ones, a group bears."""
-    for count in range(1, most + 1):
-        if not all(bears(count, seed) for seed in range(SEEDS)):
+def _max_tolerated(tolerates: Callable[[int, int], bool], limit: int = MEMBERS - 1) -> int:
+    """Return the largest fault count such that it and all smaller counts are tolerated."""
+    for count in range(1, limit + 1):
+        if not all(tolerates(count, seed) for seed in range(SEEDS)):
             return count - 1
-    return most
+    return limit
 
 
-def _worst(play: Callable[[int], str]) -> str:
-    return max((play(seed) for seed in range(SEEDS)), key=OUTCOMES.index)
+def _worst(simulate: Callable[[int], str]) -> str:
+    return max((simulate(seed) for seed in range(SEEDS)), key=OUTCOMES.index)
 
 
-def _crashed(protocol: str, count: int, seed: int) -> str:
+def _run_crash(protocol: str, count: int, seed: int) -> str:
     def crash(trial: Trial, _: int) -> None:
         for host in _leader_first(trial)[:count]:
             trial.world.crash(host)
@@ -100,7 +106,7 @@ def _crashed(protocol: str, count: int, seed: int) -> str:
     return _outcome(plan_for(protocol, MEMBERS, seed), crash)
 
 
-def _parted(protocol: str, seed: int) -> str:
+def _run_partition(protocol: str, seed: int) -> str:
     def part(trial: Trial, until_us: int) -> None:
         mask = sum(1 << host.index for host in _leader_first(trial)[: MEMBERS // 2])
         now_us = trial.world.now_us
@@ -109,11 +115,11 @@ def _parted(protocol: str, seed: int) -> str:
     return _outcome(plan_for(protocol, MEMBERS, seed), part)
 
 
-def _lied_to(protocol: str, count: int, seed: int, times: int = 1) -> str:
-    """Let members run twice with one key; each copy speaks with one half of the others.
+def _run_equivocation(protocol: str, count: int, seed: int, times: int = 1) -> str:
+    """Run members as twins with one key, each twin connected to one half of the others.
 
-    A leader of a Raft needs no copy: it sends one half other payloads. Messages between the halves
-    take `times` as long as usual.
+    A Raft leader needs no twin: it sends different payloads to one half. Messages between the
+    halves take `times` as long as usual.
     """
     plan = plan_for(protocol, MEMBERS, seed)
     if count and plan.rules is not None:
@@ -121,18 +127,20 @@ def _lied_to(protocol: str, count: int, seed: int, times: int = 1) -> str:
     middle = (count + MEMBERS + 1) // 2
 
     def slow(trial: Trial, until_us: int) -> None:
-        one, other = (1 << middle) - (1 << count), (1 << MEMBERS) - (1 << middle)
+        first_half, second_half = (1 << middle) - (1 << count), (1 << MEMBERS) - (1 << middle)
         world = trial.world
-        links = links_between(world, one, other) + links_between(world, other, one)
+        links = links_between(world, first_half, second_half) + links_between(
+            world, second_half, first_half
+        )
         usual = [link.table for link in links]
 
-        def mend(_: object) -> None:
+        def restore(_: object) -> None:
             for link, table in zip(links, usual, strict=True):
                 link.table = table
 
         for link in links:
             link.table = [times * delay_us for delay_us in link.table]
-        world.at(until_us, mend)
+        world.at(until_us, restore)
 
     return _outcome(two_faced(plan, count, MEMBERS) if count else plan, slow, count)
 
@@ -142,17 +150,17 @@ def _let_first_lead(trial: Trial, until_us: int) -> None:
 
 
 def _lying_leader(name: str, *others: Any) -> Replica:
-    """Return a replica of a Raft; the first member lies to half of the others."""
+    """Return a Raft replica; the first member equivocates to half of the others."""
     replica = RaftReplica(name, *others)
     if name != "n0":
         return replica
     framing: Framing[RaftMessage] = others[3]
-    deceived = [f"n{place}" for place in range(1, MEMBERS // 2 + 1)]
+    deceived = [f"n{index}" for index in range(1, MEMBERS // 2 + 1)]
     return cast(Replica, Liar(replica, equivocate(framing, RaftMessage, deceived, other_payloads)))
 
 
 def _leader_first(trial: Trial) -> list[Host]:
-    """Return all hosts: the leader, then those with most votes."""
+    """Return all hosts, with the leader first and the rest by descending weight."""
     leader, weights = trial.world.leader(), trial.plan.weights
     return sorted(trial.world.hosts, key=lambda host: (host is not leader, -weights[host.name]))
 
@@ -163,11 +171,11 @@ def _outcome(
     liars: int = 0,
     replica: MakeReplica | None = None,
 ) -> str:
-    """Play a calm part, a faulty one and a healed one.
+    """Simulate a fault-free phase, a faulty phase and a recovery phase.
 
     Args:
-        begin: makes the fault begin, given when it is over, in microseconds.
-        liars: how many of the first members lie.
+        begin: injects the fault, given its end time in microseconds.
+        liars: number of Byzantine members, counted from the first.
     """
     trial = Trial(replace(plan, think_us=plan.unit_us // 4), replica=replica)
     world, watch = trial.world, HonestWatch(plan.names[:liars])
@@ -175,19 +183,19 @@ def _outcome(
     healed_us = (CALM_UNITS + FAULTY_UNITS) * plan.unit_us
     known = 0
 
-    def tell(_: object) -> None:
-        """Say to all that requests are overdue when none was decided since the last time."""
+    def signal_overdue(_: object) -> None:
+        """Signal overdue requests to all hosts if nothing was committed since the last call."""
         nonlocal known
         if len(heights) == known:
             for host in list(world.up()):
                 world.step(host, Overdue())
         known = len(heights)
-        world.at(world.now_us + plan.unit_us, tell)
+        world.at(world.now_us + plan.unit_us, signal_overdue)
 
     try:
         trial.start()
         if trial.subject.must_be_told:
-            tell(None)
+            signal_overdue(None)
         world.run(CALM_UNITS * plan.unit_us)
         begin(trial, healed_us)
         world.run(healed_us - FAULTY_UNITS * plan.unit_us // 4)

@@ -1,4 +1,4 @@
-"""What a decision costs while nothing goes wrong: messages, bytes and simulated time."""
+"""Cost of a commit in fault-free operation: messages, bytes and simulated time."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from gridpact.lab.simulator.trial import Trial
 from gridpact.lab.simulator.world import World
 
 DELAY_US = 10_000
-"""Mean time of a message on its way; each takes from half to one and a half times as long."""
+"""Mean message delay; individual delays range from 0.5 to 1.5 times the mean."""
 DISK_US = 1000
-"""Mean time of a write."""
+"""Mean duration of a disk write."""
 CLIENTS = 4
 PAYLOAD_BYTES = 1000
-"""Of a request; each is decided by itself."""
+"""Size of a request; requests are not batched."""
 THINK_US = 1000
 """Mean pause of a client between two requests."""
 WARM_DECISIONS = 2
-"""Not counted: the first leader is being elected."""
+"""Warm-up commits, which are excluded because they include the first election."""
 DECISIONS_MIN, DECISIONS_MAX = 2, 40
-"""That are measured: the most, unless that takes more messages than the next line allows."""
+"""Bounds of the number of measured commits; runs stop early after `MESSAGES_MAX` messages."""
 MESSAGES_MAX = 40_000
 STEP_US = 5000
 LIMIT_US = 60_000_000
@@ -36,43 +36,43 @@ LIMIT_US = 60_000_000
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """A protocol with so many members; times are simulated."""
+    """Cost of a protocol at one group size; times are simulated."""
 
     protocol: str
     members: int
     decisions: int
-    """That were measured."""
+    """Number of measured commits."""
     messages: float
-    """Per decision, between all members."""
+    """Messages per commit, between all members."""
     sent_kb: float
-    """Per decision, between all members."""
+    """Traffic per commit, between all members."""
     latency_ms: float
-    """Median, from the request until the member that took it has executed it."""
+    """Median time from a request until the member that received it has executed it."""
     everywhere_ms: float
     """Median, from the request until all members have executed it."""
     per_s: float
-    """Decisions a second."""
+    """Commits per second."""
     finality: Finality | None
-    """What a decision is worth; None without one."""
+    """Finality guarantee of a commit; None if nothing was committed."""
 
 
 class Recorder:
-    """Notes when decisions are executed, and what was sent until then."""
+    """Records when commits are executed and the traffic up to each."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self.sent_bytes = 0
         self.marks: list[tuple[int, int, int]] = []
-        """(time in microseconds, messages, bytes) at each decision, when the first host has it."""
+        """(time in microseconds, messages, bytes) at the first execution of each commit."""
         self.executed: dict[bytes, list[int]] = {}
         """Times at which hosts executed a payload, in microseconds."""
         self.finality: Finality | None = None
-        world.executed, world.sent = self._executed, self._sent
+        world.executed, world.sent = self._on_execute, self._on_send
 
-    def _sent(self, _at_us: int, _sender: str, _receiver: str, data: bytes) -> None:
+    def _on_send(self, _at_us: int, _sender: str, _receiver: str, data: bytes) -> None:
         self.sent_bytes += len(data)
 
-    def _executed(self, _: Host, effect: Decide) -> None:
+    def _on_execute(self, _: Host, effect: Decide) -> None:
         world = self._world
         times = self.executed.setdefault(effect.payload, [])
         if not times:
@@ -82,9 +82,10 @@ class Recorder:
 
 
 def plan_for(protocol: str, members: int, seed: int) -> Plan:
-    """Return a run without faults: the network and the workload are the same for all protocols.
+    """Return a fault-free plan, with the same network and workload for all protocols.
 
-    Members of weighted Raft have 1, 2 or 3 votes. Flexible Raft decides with a quarter of them.
+    Members of weighted Raft have 1, 2 or 3 votes. Flexible Raft commits with a quarter of the
+    members.
     """
     tables = delays("uniform", DELAY_US, members, Random(f"{seed}/{members}/network"))
     one_way_ms = -(-(slowest_us(tables) + 3 * DISK_US) // 1000)
@@ -94,7 +95,7 @@ def plan_for(protocol: str, members: int, seed: int) -> Plan:
         protocol,
         Profile.HARDENED,
         seed,
-        {f"n{place}": 1 + place % 3 * weighted for place in range(members)},
+        {f"n{index}": 1 + index % 3 * weighted for index in range(members)},
         spare=0,
         rules=rules,
         unit_ms=unit_ms,
@@ -112,7 +113,7 @@ def plan_for(protocol: str, members: int, seed: int) -> Plan:
 
 
 def measure(protocol: str, members: int, seed: int) -> Cost:
-    """Let a group decide some requests, and return what a decision took.
+    """Let a group commit a series of requests, and return the cost per commit.
 
     Raises:
         Violation: a property of the protocol does not hold.
@@ -131,18 +132,19 @@ def measure(protocol: str, members: int, seed: int) -> Cost:
     marks = recorder.marks[WARM_DECISIONS:]
     payloads = set(list(recorder.executed)[WARM_DECISIONS:last])
     while (
-        any(len(recorder.executed[each]) < members for each in payloads) and world.now_us < LIMIT_US
+        any(len(recorder.executed[payload]) < members for payload in payloads)
+        and world.now_us < LIMIT_US
     ):
         world.run(world.now_us + STEP_US)
-    asked = [each for each in trial.clients.operations if each.payload in payloads]
+    requests = [request for request in trial.clients.operations if request.payload in payloads]
     count = len(marks) - 1
     if count < 1:
         return Cost(protocol, members, 0, inf, inf, inf, inf, 0.0, None)
     (first_us, first_messages, first_bytes), (last_us, messages, sent_bytes) = marks[0], marks[-1]
     everywhere = [
-        max(times) - each.began_us if len(times) >= members else inf
-        for each in asked
-        for times in [recorder.executed[each.payload]]
+        max(times) - request.began_us if len(times) >= members else inf
+        for request in requests
+        for times in [recorder.executed[request.payload]]
     ]
     return Cost(
         protocol,
@@ -150,7 +152,7 @@ def measure(protocol: str, members: int, seed: int) -> Cost:
         count,
         messages=(messages - first_messages) / count,
         sent_kb=(sent_bytes - first_bytes) / count / 1000,
-        latency_ms=median(each.ended_us - each.began_us for each in asked) / 1000,
+        latency_ms=median(request.ended_us - request.began_us for request in requests) / 1000,
         everywhere_ms=median(everywhere) / 1000,
         per_s=count * 1_000_000 / max(1, last_us - first_us),
         finality=recorder.finality,

@@ -1,1 +1,1 @@
-"""Carbon traced by providers who see masked data only: [SUN23], section 4.3."""
+"""Carbon tracing outsourced to providers that see only masked data: [SUN23], section 4.3."""

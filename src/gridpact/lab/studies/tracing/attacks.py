@@ -1,6 +1,6 @@
-"""Answers of providers who spare themselves the work, or agree on a wrong one, and who sees it.
+"""Wrong answers from lazy or colluding providers, and the checks that detect them.
 
-The paper names no lies. These are of the kind that it means: a provider that saves costs.
+The paper names no attacks. These fit its threat model of a provider that saves costs.
 
 Source: [SUN23], section 4.3.
 """
@@ -33,38 +33,38 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.problem import Problem
 
 Lie = Callable[["FloatArray"], "FloatArray"]
-"""From the right answer to a masked problem to the one that is given."""
+"""Maps the correct answer to a masked problem to the answer that the provider returns."""
 
 
 @dataclass(frozen=True, slots=True)
-class Passed:
-    """Which checks two answers pass."""
+class CheckResults:
+    """The checks that a pair of answers passes."""
 
     double: bool
-    """The paper's: both are the same."""
+    """The paper's check: both answers are equal."""
     residual: bool
-    """Ours: both solve the equations."""
+    """Our check: both answers satisfy the equations."""
     conserved: bool
-    """Both account for all power."""
+    """Both answers conserve power."""
 
 
-def check_both(problem: Problem, one: FloatArray, other: FloatArray) -> Passed:
+def check_both(problem: Problem, first: FloatArray, second: FloatArray) -> CheckResults:
     """Check the unmasked answers of two providers."""
-    nothing = np.zeros(0)
-    return Passed(
-        same_answer(Answer(one, nothing, nothing), Answer(other, nothing, nothing)),
-        is_right(problem, one, bits(97)) and is_right(problem, other, bits(98)),
-        is_conserved(problem, one) and is_conserved(problem, other),
+    empty = np.zeros(0)
+    return CheckResults(
+        same_answer(Answer(first, empty, empty), Answer(second, empty, empty)),
+        is_right(problem, first, bits(97)) and is_right(problem, second, bits(98)),
+        is_conserved(problem, first) and is_conserved(problem, second),
     )
 
 
 def bits(seed: int) -> Bits:
-    """Return a source of bytes that gives the same ones each time."""
+    """Return a deterministic source of random bytes."""
     return Random(seed).randbytes
 
 
 def honest(masked: FloatArray) -> FloatArray:
-    """Give the right answer."""
+    """Return the correct answer."""
     return masked
 
 
@@ -81,22 +81,22 @@ def single_precision(masked: FloatArray) -> FloatArray:
 
 
 def tenth_more(masked: FloatArray) -> FloatArray:
-    """Give a tenth too much."""
+    """Return values that are 10 % too large."""
     return 1.1 * masked
 
 
 def zeros(masked: FloatArray) -> FloatArray:
-    """Give nothing."""
+    """Return all zeros."""
     return np.zeros_like(masked)
 
 
-def given_back(problem: Problem, mask: Mask, lie: Lie) -> FloatArray:
-    """Return what a provider's answer comes to without its mask."""
+def unmask_answer(problem: Problem, mask: Mask, lie: Lie) -> FloatArray:
+    """Return a provider's answer after unmasking."""
     return unmask_solution(lie(solve_masked(mask_problem(problem, mask))), mask)
 
 
 def without_offset(problem: Problem, seed: int, lie: Lie) -> FloatArray:
-    """Return the same where the mask has no offset, which ours refuse."""
+    """Return the unmasked answer for a mask without an offset, which our masks forbid."""
     mask = sparse_mask(problem, bits(seed))
     right = np.asarray(mask.left @ (problem.right * mask.scale))
     solved = lie(solve_masked(MaskedProblem(mask_problem(problem, mask).matrix, right)))
@@ -105,9 +105,9 @@ def without_offset(problem: Problem, seed: int, lie: Lie) -> FloatArray:
 
 
 def exchanged_shares(problem: Problem) -> FloatArray:
-    """Return an answer of two providers who know the masks: rows and columns still add up.
+    """Return a wrong answer of colluding providers that know the masks.
 
-    They move power between two sources at two nodes.
+    They swap power between two sources at two buses, so that row and column sums still hold.
     """
     x = solve_clear(problem)
     through = np.where(problem.through_mw > 0.0, problem.through_mw, np.inf)
@@ -124,13 +124,14 @@ def exchanged_shares(problem: Problem) -> FloatArray:
     return wrong
 
 
-def told(problem: Problem) -> dict[str, Passed]:
-    """Let two providers, with a mask each, give answers of each kind."""
+def run_attacks(problem: Problem) -> dict[str, CheckResults]:
+    """Check each kind of answer from two providers that have different masks."""
     masks = [sparse_mask(problem, bits(seed)) for seed in (1, 2)]
 
-    def both(first: Lie, second: Lie) -> Passed:
+    def both(first: Lie, second: Lie) -> CheckResults:
         answers = [
-            given_back(problem, mask, lie) for mask, lie in zip(masks, (first, second), strict=True)
+            unmask_answer(problem, mask, lie)
+            for mask, lie in zip(masks, (first, second), strict=True)
         ]
         return check_both(problem, *answers)
 

@@ -26,7 +26,7 @@ from gridpact.energy.carbon.masking import (
 )
 from gridpact.energy.carbon.masking.checks import difference
 from gridpact.lab.studies.page import Claim, Progress, Study, Table
-from gridpact.lab.studies.tracing.attacks import Passed, bits, told
+from gridpact.lab.studies.tracing.attacks import CheckResults, bits, run_attacks
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, SolvedFlow, Trace
@@ -37,7 +37,7 @@ CASE = files("gridpact.lab.studies.tracing") / "four_nodes.json"
 units at 1 and 2, and prints neither loads nor lines in its text."""
 MASKS = {"diagonal": diagonal_mask, "sparse": sparse_mask, "dense": dense_mask}
 SEED = 5
-"""Of the masks."""
+"""Seed of the masks."""
 LEAD = (
     "Section 4.3 of Sun et al. (2023), played again: a provider traces carbon in a system of four "
     "nodes from masked data, and a second one checks it. The paper's numbers are in a table that "
@@ -46,8 +46,8 @@ LEAD = (
 
 
 @dataclass(frozen=True, slots=True)
-class Masked:
-    """What a provider gave, and what it came to."""
+class MaskedResult:
+    """A provider's masked results, and their error after unmasking."""
 
     coal: FloatArray
     """w' of each unit."""
@@ -58,15 +58,15 @@ class Masked:
 
 
 @dataclass(frozen=True, slots=True)
-class Played:
-    """The case in the clear, by each kind of mask, and with providers that lie."""
+class TracingResults:
+    """Results in the clear, under each kind of mask, and with cheating providers."""
 
     real: Trace
     coal_t_per_mwh: FloatArray
-    masked: dict[str, Masked]
-    told: dict[str, Passed]
+    masked: dict[str, MaskedResult]
+    told: dict[str, CheckResults]
     degrees_shown: dict[str, bool]
-    """By mask, whether the provider sees how many neighbours each node has."""
+    """Whether each mask reveals the degree of every bus to the provider."""
 
 
 def four_nodes() -> tuple[SolvedFlow, list[CoalCurve]]:
@@ -77,8 +77,8 @@ def four_nodes() -> tuple[SolvedFlow, list[CoalCurve]]:
     return flow, [CoalCurve(**unit["curve"]) for unit in units]
 
 
-def play() -> Played:
-    """Trace the case in the clear and masked, then let providers lie."""
+def run_case() -> TracingResults:
+    """Trace the case in the clear and under each mask, then with cheating providers."""
     flow, curves = four_nodes()
     power = flow.p_source_mw[0]
     coal, carbon = (
@@ -89,34 +89,36 @@ def play() -> Played:
         )
     )
     real, problem = trace(flow, carbon), problem_of(flow)
-    return Played(
+    return TracingResults(
         real,
         coal,
-        {name: _masked(problem, curves, name, real) for name in MASKS},
-        told(problem),
+        {name: _trace_masked(problem, curves, name, real) for name in MASKS},
+        run_attacks(problem),
         {name: _shows_degrees(problem, name) for name in MASKS},
     )
 
 
-def _masked(problem: Problem, curves: list[CoalCurve], name: str, real: Trace) -> Masked:
-    """Let a provider compute, and compare what comes of it with the real result."""
-    chance = bits(SEED)
-    mask = MASKS[name](problem, chance)
-    given_mw = solve_masked(mask_problem(problem, mask))
-    hidden, curve_mask = mask_curves(curves, problem.source_mw, chance)
+def _trace_masked(
+    problem: Problem, curves: list[CoalCurve], name: str, real: Trace
+) -> MaskedResult:
+    """Let a provider solve the masked problem, and compare its result with the true one."""
+    random_bytes = bits(SEED)
+    mask = MASKS[name](problem, random_bytes)
+    masked_mw = solve_masked(mask_problem(problem, mask))
+    hidden, curve_mask = mask_curves(curves, problem.source_mw, random_bytes)
     coal, carbon = price_masked(hidden)
     rates = carbon_rates(
-        problem, unmask_solution(given_mw, mask), unmask_curves(coal, carbon, curve_mask)[1]
+        problem, unmask_solution(masked_mw, mask), unmask_curves(coal, carbon, curve_mask)[1]
     )
     loads = np.zeros(problem.buses)
     np.add.at(loads, real.flow.network.load_bus, real.load_t_per_h[0])
     ours = np.concatenate([rates.load, rates.branch, rates.loss])
     theirs = np.concatenate([loads, real.branch_t_per_h[0], real.loss_t_per_h[0]])
-    return Masked(coal, carbon, difference(ours, theirs))
+    return MaskedResult(coal, carbon, difference(ours, theirs))
 
 
 def _shows_degrees(problem: Problem, name: str) -> bool:
-    """Whether rows and columns of the masked matrix have as many entries as those of the real."""
+    """Return whether masking preserves the number of non-zeros in the rows and columns."""
 
     def degrees(matrix: FloatArray) -> list[list[int]]:
         return [sorted((matrix != 0.0).sum(axis=axis).tolist()) for axis in (0, 1)]
@@ -126,30 +128,30 @@ def _shows_degrees(problem: Problem, name: str) -> bool:
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Play the case and compare it with the paper."""
-    found = play()
+    """Run the case and compare it with the paper."""
+    results = run_case()
     progress(1, 1)
-    missed = [what for what, passed in found.told.items() if passed.double][1:]
-    real = found.real
+    missed = [attack for attack, passed in results.told.items() if passed.double][1:]
+    real = results.real
     total = float(real.source_t_per_h.sum())
-    shown = [name for name, seen in found.degrees_shown.items() if seen]
+    revealing = [name for name, reveals in results.degrees_shown.items() if reveals]
     return Study(
         "tracing",
         "Carbon traced from masked data",
         LEAD,
-        [_unit_table(found), _flow_table(found), _lie_table(found)],
+        [_unit_table(results), _flow_table(results), _attack_table(results)],
         {
-            "apart": {name: each.apart for name, each in found.masked.items()},
+            "apart": {name: masked.apart for name, masked in results.masked.items()},
             "emitted_t_per_h": total,
             "residual_t_per_h": float(real.residual_t_per_h[0]),
-            "told": found.told,
-            "degrees_shown": found.degrees_shown,
+            "told": results.told,
+            "degrees_shown": results.degrees_shown,
         },
         [
             Claim(
                 "results from masked data are the real ones",
                 "yes",
-                f"apart by at most {max(each.apart for each in found.masked.values()):.0e} "
+                f"apart by at most {max(masked.apart for masked in results.masked.values()):.0e} "
                 "of the largest, in each of three kinds of masks",
                 "none",
             ),
@@ -162,38 +164,38 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             Claim(
                 "two providers that are compared make results correct",
                 "yes",
-                f"{len(found.told) - 1 - len(missed)} of {len(found.told) - 1} kinds of wrong "
+                f"{len(results.told) - 1 - len(missed)} of {len(results.told) - 1} kinds of wrong "
                 "answers are seen",
-                "; ".join(f"missed: {what}" for what in missed),
+                "; ".join(f"missed: {attack}" for attack in missed),
             ),
             Claim(
                 "masks keep the grid's data from the provider",
                 "yes",
-                f"{len(MASKS) - len(shown)} of {len(MASKS)} kinds of masks hide how many "
+                f"{len(MASKS) - len(revealing)} of {len(MASKS)} kinds of masks hide how many "
                 "neighbours each node has",
-                f"not the {', '.join(shown)} one; no mask of real numbers is encryption",
+                f"not the {', '.join(revealing)} one; no mask of real numbers is encryption",
             ),
         ],
     )
 
 
-def _unit_table(found: Played) -> Table:
-    """Return the paper's table 1 for its units: real, virtual, and what is made of it."""
+def _unit_table(results: TracingResults) -> Table:
+    """Return the paper's table 1 for the generating units: real and virtual values."""
     rows = []
-    for number, name in enumerate(found.real.flow.network.source_ids):
-        for what, real, virtual in (
-            ("coal", found.coal_t_per_mwh, [each.coal for each in found.masked.values()]),
+    for number, name in enumerate(results.real.flow.network.source_ids):
+        for quantity, real, virtual in (
+            ("coal", results.coal_t_per_mwh, [entry.coal for entry in results.masked.values()]),
             (
                 "carbon",
-                found.real.source_t_per_mwh[0],
-                [each.carbon for each in found.masked.values()],
+                results.real.source_t_per_mwh[0],
+                [entry.carbon for entry in results.masked.values()],
             ),
         ):
             rows.append(
                 (
-                    f"{name}: {what}, t/MWh",
+                    f"{name}: {quantity}, t/MWh",
                     f"{real[number]:.6f}",
-                    *(f"{each[number]:.6f}" for each in virtual),
+                    *(f"{entry[number]:.6f}" for entry in virtual),
                 )
             )
     return Table(
@@ -204,9 +206,9 @@ def _unit_table(found: Played) -> Table:
     )
 
 
-def _flow_table(found: Played) -> Table:
-    """Return carbon of loads and losses."""
-    real = found.real
+def _flow_table(results: TracingResults) -> Table:
+    """Tabulate the carbon of loads and losses."""
+    real = results.real
     network = real.flow.network
     rows = [
         (f"load at {network.bus_ids[bus]}", f"{mw:.3f}", f"{rho:.6f}", f"{carbon:.3f}")
@@ -232,18 +234,18 @@ def _flow_table(found: Played) -> Table:
     return Table("Who causes the carbon", ("", "MW", "t/MWh", "t/h"), rows)
 
 
-def _lie_table(found: Played) -> Table:
-    """Return who sees which wrong answer."""
+def _attack_table(results: TracingResults) -> Table:
+    """Tabulate which check detects each wrong answer."""
 
-    def said(passed: bool, is_right: bool) -> str:
+    def describe(passed: bool, is_right: bool) -> str:
         return "passes" if passed else "refused" if not is_right else "refused wrongly"
 
     return Table(
         "Wrong answers of two providers",
         ("what they do", "compared", "put into the equations"),
         [
-            (what, said(passed.double, place == 0), said(passed.residual, place == 0))
-            for place, (what, passed) in enumerate(found.told.items())
+            (attack, describe(passed.double, index == 0), describe(passed.residual, index == 0))
+            for index, (attack, passed) in enumerate(results.told.items())
         ],
         "The paper compares two answers. Putting one answer into the equations needs one provider "
         "only, and is ours.",

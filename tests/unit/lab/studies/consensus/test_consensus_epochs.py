@@ -1,4 +1,4 @@
-"""Scores into voting weights: bounded, kept when too uneven, equal when nothing else is safe."""
+"""Voting weights from scores: they are bounded, and unsafe weights never replace the old ones."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_more_crashes_to_survive_leave_less_room_for_weights(faulty: int, heavie
 
 
 def test_weights_that_would_not_tolerate_the_faults_leave_the_old_ones() -> None:
-    """Fifteen of thirty can never crash harmlessly: whatever is proposed, the old weights stay."""
+    """No weights tolerate 15 crashes among 30 members, so the old weights always remain."""
     assert epoch_weights(EQUAL, UNEVEN, 15, Faults.CRASH) == EQUAL
 
 
@@ -43,13 +43,13 @@ def test_four_members_among_whom_one_may_lie_differ_little() -> None:
 
 def test_weights_stay_the_same_within_an_epoch() -> None:
     season, rtts_us = season_of(0), draw_rtts_us(0, WIDE_US)["p01"]
-    by_epoch, seen = ByEpoch(9), []
+    by_epoch, history = ByEpoch(9), []
 
-    def weigh(board: Mapping[str, ScoreParts], taken: dict[str, int], k: int) -> dict[str, int]:
-        seen.append(dict(by_epoch(board, taken, k)))
-        return seen[-1]
+    def weigh(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
+        history.append(dict(by_epoch(board, earned, k)))
+        return history[-1]
 
     weighted_rounds(season, rtts_us, "p01", weigh)
-    changed = [k for k, (held, after) in enumerate(pairwise(seen), 1) if held != after]
-    assert seen[0] == EQUAL
+    changed = [k for k, (before, after) in enumerate(pairwise(history), 1) if before != after]
+    assert history[0] == EQUAL
     assert changed == [30, 60, 90, 120, 150, 180]

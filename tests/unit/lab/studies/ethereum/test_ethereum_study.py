@@ -1,4 +1,4 @@
-"""What the study of the auction on Ethereum says without a virtual machine."""
+"""The parts of the Ethereum study that run without a virtual machine."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.auction.year import year
+from gridpact.lab.studies.auction.year import load_year
 from gridpact.lab.studies.ethereum.day import honest_day
 from gridpact.lab.studies.ethereum.evm_client import SETTING
 from gridpact.lab.studies.ethereum.gas import Gas
-from gridpact.lab.studies.ethereum.study import Compared, LedgerDay, study_of
+from gridpact.lab.studies.ethereum.study import Comparison, LedgerDay, study_of
 
 SUNNY = 160
 """A day of the year."""
@@ -29,11 +29,11 @@ def test_without_the_environment_the_command_says_how_to_get_it(
 
 def test_a_year_is_the_gas_of_all_its_slots() -> None:
     gas = Gas(100, 90, order=50_000, order_of_day=20_000, clearing=2_000_000, settlement=1_000_000)
-    compared = [Compared("trades", "a node", 1_000, 0)]
-    study = study_of(compared, honest_day(year(), SUNNY), [gas], LedgerDay(10.0, 0.5))
+    compared = [Comparison("trades", "a node", 1_000, 0)]
+    study = study_of(compared, honest_day(load_year(), SUNNY), [gas], LedgerDay(10.0, 0.5))
     *_, costs, ledger = study.tables
     hours, quarters = costs.rows
-    # 8,760 x 8,000,000 gas, or 5,000,000 where orders of a day come together.
+    # 8,760 x 8,000,000 gas, or x 5,000,000 if a day's orders share one transaction.
     assert hours[1:] == ("70", "44")
     assert quarters[1:] == ("280", "175")
     assert ledger.rows[0][1:] == ("1.01", "0.18")

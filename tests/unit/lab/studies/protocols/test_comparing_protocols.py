@@ -1,4 +1,4 @@
-"""Protocols are compared by what they do: costs are counted, faults are played."""
+"""The protocol comparison measures costs and simulates faults with real replicas."""
 
 from __future__ import annotations
 
@@ -8,39 +8,45 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.lab.studies.protocols.comparison import compared
-from gridpact.lab.studies.protocols.faults import FORKS, GOES_ON, WAITS, Borne, play_faults
+from gridpact.lab.studies.protocols.comparison import build_report
+from gridpact.lab.studies.protocols.faults import (
+    FORKS,
+    GOES_ON,
+    WAITS,
+    FaultTolerance,
+    measure_fault_tolerance,
+)
 from gridpact.lab.studies.protocols.steady_state import measure
 
 
-def test_costs_are_those_of_the_protocol_and_the_same_again() -> None:
+def test_costs_match_the_protocol_and_are_deterministic() -> None:
     raft, pbft = measure("raft", 4, 1), measure("pbft", 4, 1)
-    # A leader and three followers: at least a request and an answer each, several in one message.
+    # One leader and three followers: a request and a response each, and entries may be batched.
     assert raft.messages < 12
-    # Three proposals, then twice a vote of each of four to three others, without a leader's first.
+    # Three pre-prepares, then two all-to-all rounds of votes; the leader sends no prepare.
     assert 21 <= pbft.messages <= 30
     assert raft.latency_ms < pbft.latency_ms <= pbft.everywhere_ms
     assert measure("pbft", 4, 1) == pbft
 
 
 @pytest.mark.slow
-def test_faults_are_borne_as_far_as_each_protocol_promises() -> None:
-    """Late messages fork only who counts on messages in time."""
-    assert play_faults("raft") == Borne("raft", 3, 0, GOES_ON, GOES_ON)
-    assert play_faults("pbft") == Borne("pbft", 2, 2, GOES_ON, WAITS)
-    assert play_faults("sdbft") == Borne("sdbft", 3, 3, FORKS, GOES_ON)
-    assert play_faults("dpos").partition == FORKS
+def test_each_protocol_tolerates_the_faults_that_it_promises() -> None:
+    """Late messages fork only protocols that assume synchrony."""
+    assert measure_fault_tolerance("raft") == FaultTolerance("raft", 3, 0, GOES_ON, GOES_ON)
+    assert measure_fault_tolerance("pbft") == FaultTolerance("pbft", 2, 2, GOES_ON, WAITS)
+    assert measure_fault_tolerance("sdbft") == FaultTolerance("sdbft", 3, 3, FORKS, GOES_ON)
+    assert measure_fault_tolerance("dpos").partition == FORKS
 
 
 def test_page_and_numbers_have_every_run(tmp_path: Path) -> None:
     costs = [measure("raft", members, 1) for members in (4, 7)]
-    found = compared(costs, [Borne("raft", 3, 0, GOES_ON, WAITS)])
-    html = found.write(tmp_path / "out").read_text(encoding="utf-8")
+    report = build_report(costs, [FaultTolerance("raft", 3, 0, GOES_ON, WAITS)])
+    html = report.write(tmp_path / "out").read_text(encoding="utf-8")
     assert "at once" in html
     assert html.count('id="plot-') == 4
     numbers = json.loads((tmp_path / "out" / "consensus.json").read_text(encoding="utf-8"))
     assert [cost["finality"] for cost in numbers["costs"]] == ["crash", "crash"]
-    for table in found.tables:
+    for table in report.tables:
         assert max(map(len, table.text.splitlines())) <= 80
 
 
