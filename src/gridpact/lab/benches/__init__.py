@@ -1,1 +1,1 @@
-"""Speed, each measured beside a plain way of doing the same."""
+"""Benchmarks, each measured against a simple baseline in the same run."""

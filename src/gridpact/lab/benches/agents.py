@@ -1,7 +1,7 @@
-"""How fast homes plan, carry out and forecast, on the built-in village.
+"""Benchmark of household planning, dispatch and forecasting on the built-in village.
 
-Every home gets the same battery. Plans by linear programme are timed beside the naive way, which
-builds the programme's matrix anew for each home; seconds are those of the machine at hand.
+Every household has the same battery. LP planning is compared with a baseline that rebuilds the
+constraint matrix for each household. Absolute times depend on the machine.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from gridpact.simulation.scenario import builtin_scenario, load_profiles, slot_p
 
 HOMES = 40
 REFERENCE_MICRO_PER_KWH = 150_000
-"""Trade price that homes expect, with a little more in every later slot so that hours differ."""
+"""Expected trade price in the first slot; it rises slightly per slot so that hours differ."""
 BATTERY = Battery(
     capacity_wh=10_000,
     charge_w=5_000,
@@ -43,7 +43,7 @@ BATTERY = Battery(
     self_discharge_ppm_per_hour=40,
 )
 TRAINING_FIRST_DAY = date(2016, 12, 1)
-"""Forecasts are measured on the days from here, learned from the eleven months before."""
+"""First day that is forecast; the eleven months before it are the training data."""
 SEASON_DAYS = 7
 LIMITS = {
     "self_consumption": ("day_s", 1.0),
@@ -52,30 +52,31 @@ LIMITS = {
     "forecast": ("train_s", 20.0),
     "quotes": ("day_s", 0.3),
 }
-"""For each case, a figure and its largest acceptable value at default sizes on an idle machine."""
+"""Metric and upper limit of each case, for default sizes on an idle machine."""
 
 
 def bench_agents(
     homes: int = HOMES, history_days: int = 330, forecast_days: int = 7
 ) -> dict[str, dict[str, float | int]]:
-    """Time plans and slots of one day, and the learning of a forecast.
+    """Time one day of planning and dispatch, and the training of a forecast.
 
     Args:
-        homes: how many, at most 99.
-        history_days: to learn from, at least 14.
+        homes: number of households, at most 99.
+        history_days: days of training data, at least 14.
+
     Returns:
-        per way of planning `plan_ms` (median of a home and day), `day_s` for plans and all slots
-        of all homes; for the linear programme also `ours_s`, `baseline_s` and `ratio` of its plans
-        against building each anew; under `forecast` `train_s` (with the first day), `day_s` and
-        the errors in Wh; under `quotes` `day_s` for all members. Each case also has its entry of
-        `LIMITS` and `within_limit`.
+        For each planning method, `plan_ms` (median per household and day) and `day_s` (planning and
+        dispatch of all households). The LP also has `ours_s`, `baseline_s` and `ratio` against
+        rebuilding the matrix. `forecast` has `train_s` (including the first day), `day_s` and the
+        errors in Wh; `quotes` has `day_s` for all members. Each case also has its entry of `LIMITS`
+        and `within_limit`.
     """
     scenario = builtin_scenario()
     past = load_profiles(scenario)
     figures = {
-        planning.name.lower(): _day(planning, scenario, past, homes) for planning in Planning
+        planning.name.lower(): _time_day(planning, scenario, past, homes) for planning in Planning
     }
-    figures["forecast"] = _forecast(scenario, history_days, forecast_days)
+    figures["forecast"] = _time_forecast(scenario, history_days, forecast_days)
     figures["quotes"] = _time_quotes(scenario, past)
     for case, (name, limit) in LIMITS.items():
         figures[case] |= {f"limit_{name}": limit, "within_limit": figures[case][name] <= limit}
@@ -118,17 +119,17 @@ def _plan_seconds(
     return seconds
 
 
-def _day(
+def _time_day(
     planning: Planning, scenario: Scenario, past: Profiles, homes: int
 ) -> dict[str, float | int]:
-    """Plans and slots of one day, each home with a part of the village's sun."""
+    """Time one day of planning and dispatch, with a share of the village's PV per household."""
     tariffs = [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in past.slots]
     slots = len(past.slots)
     reference = [REFERENCE_MICRO_PER_KWH + 100 * number for number in range(slots)]
     prices = expected_prices(tariffs, reference)
     load = past.load_wh[:homes, past.history :].tolist()
     sun = (past.pv_wh[:, past.history :].sum(axis=0) // 10).tolist()
-    net_wh = [[one - other for one, other in zip(sun, row, strict=True)] for row in load]
+    net_wh = [[pv_wh - load_wh for pv_wh, load_wh in zip(sun, row, strict=True)] for row in load]
     planners = _planners(planning, past, homes)
     seconds = _plan_seconds(planners, past, net_wh, prices)
     started = perf_counter()
@@ -153,8 +154,8 @@ def _day(
     return figures
 
 
-def _forecast(scenario: Scenario, history_days: int, days: int) -> dict[str, float | int]:
-    """Learn the village's habits and forecast some days."""
+def _time_forecast(scenario: Scenario, history_days: int, days: int) -> dict[str, float | int]:
+    """Train on the village's history and measure the forecasts of `days` days."""
     longer = replace(
         scenario,
         first_day=TRAINING_FIRST_DAY,

@@ -1,4 +1,4 @@
-"""How long it takes to issue certificates for a fleet and to retire them, on a durable ledger."""
+"""Benchmark of issuing and retiring certificates for a PV fleet on a durable ledger."""
 
 from __future__ import annotations
 
@@ -56,43 +56,43 @@ from gridpact.simulation.runner.outbox import Outbox, Signed
 
 DEVICES = 100
 MONTH = (7, 31)
-"""Days; the time of one day must not grow with them."""
+"""Run lengths in days; the time per day must not grow with the length."""
 ZONE = "homes"
 SLOTS_PER_DAY = 96
 SUNRISE, SUNSET = 28, 76
-"""Slots between which roofs give something."""
+"""First and last slot of PV generation."""
 
 Figures = dict[str, float | int]
 
 
 def bench_certificates(devices: int = DEVICES, days: Sequence[int] = MONTH) -> dict[str, Figures]:
-    """Issue certificates for quarter-hourly readings of homes with a roof, and retire them.
+    """Issue and retire certificates for the quarter-hourly readings of households with PV.
 
-    Each home's meter reports what it took and gave. The issuer issues day by day, then every member
-    retires what its own use of the same quarter hours leaves room for, in one transaction.
+    Each meter reports import and export. The issuer issues one day at a time. Each member then
+    retires, in one transaction, as much as its own consumption in the same quarter hours allows.
 
     Args:
-        days: lengths, a case each.
+        days: run lengths, one case each.
+
     Returns:
-        per case the seconds to bring the days to `final`, to issue, and to retire, each durable;
-        bytes of state for a member and day; the peak memory of the process so far; and as baseline
-        the time in which SQLite stores a row for each device and slot in one go.
+        For each case, the seconds to finalize the days, to issue and to retire, all durably; the
+        milliseconds per device and day; the peak memory of the process so far; and as baseline the
+        time that SQLite takes to store one row per device and slot in one transaction.
     """
     return {
-        f"{devices} devices x {count} days": asyncio.run(_measured(devices, count))
-        for count in days
+        f"{devices} devices x {count} days": asyncio.run(_measure(devices, count)) for count in days
     }
 
 
 @dataclass(slots=True)
 class _Fleet:
-    """Homes on a ledger, each with a roof."""
+    """Households on a ledger, each with rooftop PV."""
 
     names: list[str]
     outbox: Outbox
 
     def opening(self) -> list[Signed]:
-        """Open the zone and register all roofs."""
+        """Return the transactions that open the zone and register all devices."""
         zone = OpenZone(MARKET, ZONE, ISSUER, SCHEMES["granular"], 0)
         sent = [self.outbox.by_operator(Kind.OPEN_ZONE, zone)]
         for name in self.names:
@@ -103,7 +103,7 @@ class _Fleet:
         return sent
 
     async def trade(self, day: int) -> None:
-        """Bring a day to `final`; nobody orders anything."""
+        """Advance a day to `final`, with readings but no orders."""
         slots = _slots(day)
         tariff = msgspec.structs.replace(TARIFF, billing_day=_name(day))
         priced = SetDayTariff(MARKET, slots[0].start_s, len(slots), SLOT_LENGTH_S, tariff, 0)
@@ -115,7 +115,7 @@ class _Fleet:
                 Kind.READING_BATCH,
                 ReportBatch(MARKET, slots[0].start_s, name, meter_of(name)),
                 BatchPayload(
-                    1, [SlotReading(Quality.MEASURED, *seen) for seen in _seen(home, day)]
+                    1, [SlotReading(Quality.MEASURED, *reading) for reading in _readings(home, day)]
                 ),
             )
             for home, name in enumerate(self.names)
@@ -123,11 +123,13 @@ class _Fleet:
         await self.outbox.move(slots, Phase.METERED, Phase.SETTLED, Phase.FINAL)
 
     async def issue(self, days: int) -> None:
-        """Issue for all roofs, a transaction a day; a barrier lets all of it take effect."""
+        """Issue certificates with one transaction per day, and apply them at a barrier."""
         sent = []
         for day in range(days):
             energy_wh = sum(
-                given for home in range(len(self.names)) for _, given in _seen(home, day)
+                export_wh
+                for home in range(len(self.names))
+                for _, export_wh in _readings(home, day)
             )
             body, payload = IssueCertificates(ZONE, _name(day), 0), IssuePayload([], energy_wh)
             sent.append(self.outbox.by(ISSUER, Kind.ISSUE_CERTIFICATES, body, payload))
@@ -135,7 +137,7 @@ class _Fleet:
         await self.outbox.move(_slots(0), Phase.FINAL)
 
     async def retire(self, days: int) -> None:
-        """Retire all that fits, a transaction a member."""
+        """Retire all eligible certificates, with one transaction per member."""
         picks = [Pick(_name(day), None, []) for day in range(days)]
         payload = RetirePayload(picks, [], None)
         await self.outbox.send_sound(
@@ -144,7 +146,7 @@ class _Fleet:
         )
 
 
-async def _measured(devices: int, days: int) -> Figures:
+async def _measure(devices: int, days: int) -> Figures:
     load = Workload(1, devices)
     issuer = GenesisParty(ISSUER, load.keys.pair(ISSUER)[0], int(Role.ISSUER))
     genesis = msgspec.structs.replace(load.genesis, parties=[*load.genesis.parties, issuer])
@@ -165,7 +167,10 @@ async def _measured(devices: int, days: int) -> Figures:
     ours_s = retired - traded
     return {
         "certificates": sum(
-            given for home in range(devices) for day in range(days) for _, given in _seen(home, day)
+            export_wh
+            for home in range(devices)
+            for day in range(days)
+            for _, export_wh in _readings(home, day)
         ),
         "final_s": traded - started,
         "issue_s": issued - traded,
@@ -179,12 +184,12 @@ async def _measured(devices: int, days: int) -> Figures:
 
 
 def _rows_s(file: Path, devices: int, days: int) -> float:
-    """Return how long SQLite takes to store a certificate as a row for each device and slot."""
+    """Return the seconds that SQLite takes to store one row per device and slot."""
     rows = [
-        (f"home-{home:04}", slot.start_s, given)
+        (f"home-{home:04}", slot.start_s, export_wh)
         for home in range(devices)
         for day in range(days)
-        for slot, (_, given) in zip(_slots(day), _seen(home, day), strict=True)
+        for slot, (_, export_wh) in zip(_slots(day), _readings(home, day), strict=True)
     ]
     started = time.perf_counter()
     with sqlite3.connect(file) as database:
@@ -223,10 +228,10 @@ def _name(day: int) -> str:
     return f"day-{day:03}"
 
 
-def _seen(home: int, day: int) -> list[tuple[int, int]]:
-    """Return what a meter took and gave: clouds pass within quarters of an hour, so often both."""
-    found = []
+def _readings(home: int, day: int) -> list[tuple[int, int]]:
+    """Return (import, export) in Wh for each slot; passing clouds often make both positive."""
+    readings = []
     for slot in range(SLOTS_PER_DAY):
         height = max(0, (slot - SUNRISE) * (SUNSET - slot))
-        found.append((40 + (slot * 7 + home * 13 + day) % 90, height * (home % 5 + 1) // 3))
-    return found
+        readings.append((40 + (slot * 7 + home * 13 + day) % 90, height * (home % 5 + 1) // 3))
+    return readings

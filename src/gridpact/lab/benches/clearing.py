@@ -1,6 +1,6 @@
-"""How fast the auction clears, with the plain loop timed on the same books in the same run.
+"""Benchmark of auction clearing against the reference implementation on the same order books.
 
-The ratio is what travels between machines; seconds are those of the machine at hand.
+The ratio is comparable between machines; absolute times are not.
 """
 
 from __future__ import annotations
@@ -30,26 +30,25 @@ SIZES = (1_000, 10_000, 100_000, 500_000)
 
 FEED_IN_MICRO_PER_KWH = 450_000
 RETAIL_MICRO_PER_KWH = 670_000
-"""Quotes lie between the prices outside the market. Source: [WANG24], section 4.1."""
+"""Quotes lie between the feed-in and retail tariffs. Source: [WANG24], section 4.1."""
 
 
 def random_book(orders_per_side: int, seed: int) -> tuple[Orders, Orders]:
-    """Bids and offers with even quotes between the tariffs, limits a little beyond the quotes.
+    """Return bids and offers with uniform prices between the tariffs and slightly wider limits.
 
-    Ranks are shuffled and times differ, so nothing arrives sorted.
+    Ranks and submission times are random, so that the input is not presorted.
     """
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     sides = []
     for towards_limit in (1, -1):
-        price = chance.integers(FEED_IN_MICRO_PER_KWH, RETAIL_MICRO_PER_KWH, orders_per_side)
+        price = rng.integers(FEED_IN_MICRO_PER_KWH, RETAIL_MICRO_PER_KWH, orders_per_side)
         sides.append(
             Orders(
                 price_micro_per_kwh=price,
-                energy_wh=chance.integers(1, 5_000, orders_per_side),
-                limit_micro_per_kwh=price
-                + towards_limit * chance.integers(30_000, size=len(price)),
-                submitted_ms=chance.integers(900_000, size=orders_per_side),
-                rank=chance.permutation(orders_per_side),
+                energy_wh=rng.integers(1, 5_000, orders_per_side),
+                limit_micro_per_kwh=price + towards_limit * rng.integers(30_000, size=len(price)),
+                submitted_ms=rng.integers(900_000, size=orders_per_side),
+                rank=rng.permutation(orders_per_side),
             )
         )
     bids, offers = sides
@@ -58,16 +57,17 @@ def random_book(orders_per_side: int, seed: int) -> tuple[Orders, Orders]:
 
 @force_path(compiled=True)
 def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int]]:
-    """Time the compiled auction against the plain loop, pro rata, and compare their results.
+    """Time the compiled pro-rata auction against the reference, and compare their results.
 
     Args:
         sizes: orders per side.
+
     Returns:
-        per book `ours_s`, `baseline_s`, `ratio` (times faster), `orders` of both sides, `trades`,
-        the time of every other order-book market by name, `requests_s`, `blocks_s` where slots
-        clear together, and `preferring_s` of the auction where all bidders prefer near and green
-        energy; and under `first_call` the time `ours_s` of the first clearing in this process,
-        which compiles the kernel or loads it from numba's cache. No other time includes that.
+        For each book: `ours_s`, `baseline_s`, `ratio` (speed-up), `orders` of both sides, `trades`,
+        the time of every other order-book market by name, `requests_s`, `blocks_s` for joint
+        clearing of slots, and `preferring_s` for an auction in which all bidders prefer local green
+        energy. `first_call` has `ours_s` of the first clearing in this process, which compiles the
+        kernel or loads it from numba's cache; no other time includes that.
     """
     started = perf_counter()
     match(*random_book(1, seed=0), TieRule.PRO_RATA)
@@ -103,22 +103,22 @@ def bench_clearing(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | 
 
 
 def preferring(bids: Orders, offers: Orders) -> tuple[Orders, Orders]:
-    """Return a book of members in streets of ten, half of whom have a certified plant."""
+    """Add preferences to a book: streets of ten members, half of them with certified plants."""
     sides = {"buyer": bids, "seller": offers}
-    names = {what: [f"{what}-{row}" for row in range(len(side))] for what, side in sides.items()}
+    names = {role: [f"{role}-{row}" for row in range(len(side))] for role, side in sides.items()}
     members = {
         name: SellerChoice(Preference(f"street-{row // 10}", 1, 1), is_green=row % 2 == 0)
         for side in names.values()
         for row, name in enumerate(side)
     }
     buyers, sellers = (
-        replace(side, senders=Senders("", names[what], members)) for what, side in sides.items()
+        replace(side, senders=Senders("", names[role], members)) for role, side in sides.items()
     )
     return buyers, sellers
 
 
 def clear_slot(bids: Orders, offers: Orders, _: TieRule) -> list[int]:
-    """Return what each order trades where slots clear together, in a day of one slot."""
+    """Return each order's filled energy from joint clearing of a day with a single slot."""
     quotes = [
         (side, price, energy_wh)
         for side, orders in ((Side.BID, bids), (Side.OFFER, offers))

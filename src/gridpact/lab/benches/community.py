@@ -1,4 +1,4 @@
-"""What a community in operation costs: meter files, documents each month, an audit at the end."""
+"""Benchmark of running a community: meter imports, monthly invoices and a final audit."""
 
 from __future__ import annotations
 
@@ -19,34 +19,36 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 START = datetime(2025, 1, 1)  # noqa: DTZ001 (as files have it)
-"""The profiles are of 2016, but a year of them has to begin with a month."""
+"""The profiles are from 2016, but a full year of them must start on the first of a month."""
 SENDER = {
     "street": "Hauptplatz 1",
     "town": "Wien",
     "tax_number": "12 345/6789",
     "iban": "AT611904300234573201",
 }
-"""What documents need."""
+"""Sender details that invoices require."""
 SLOT = timedelta(minutes=15)
 
 
 def bench_community(days: int = 31) -> dict[str, Figures]:
-    """Run a community of the homes of the built-in village by its commands, a process for each.
+    """Run the built-in village as a community through the CLI, one process per command.
 
     Args:
-        days: 1..365; a month is closed when all of its days are in.
+        days: 1..365; a month is closed once all of its days are imported.
+
     Returns:
-        processor seconds of each command over all days, with one `import` for a month's files but
-        the last; most that a last one took, as each does where they are imported daily; and what
-        lies on the disk: the files that came in, the ledger, the whole folder.
+        CPU seconds of each command over all days, where one `import` takes all of a month's files
+        except the last; the longest import of such a last file, which represents a daily import;
+        and the disk usage of the input files, the ledger and the whole folder.
     """
-    village = dataclasses.replace(builtin_scenario(), time_zone="+01:00")  # without long days
+    # A fixed offset avoids DST days.
+    village = dataclasses.replace(builtin_scenario(), time_zone="+01:00")
     profiles = load_profiles(through_the_year(village, days))
     net_wh = profiles.load_wh - profiles.pv_wh
     spent: defaultdict[str, float] = defaultdict(float)
     a_day_s = 0.0
-    with tempfile.TemporaryDirectory() as place:
-        here = Path(place)
+    with tempfile.TemporaryDirectory() as temporary:
+        here = Path(temporary)
         folder, files = here / "community", here / "files"
         files.mkdir()
 
@@ -93,8 +95,8 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
     return {f"{len(net_wh)} homes x {days} days": figures}
 
 
-def _point(home: int, way: int) -> str:
-    return f"AT00300000000000000000000{home:07}{way}"
+def _point(home: int, direction: int) -> str:
+    return f"AT00300000000000000000000{home:07}{direction}"
 
 
 def _write_members(path: Path, homes: int) -> None:
@@ -108,14 +110,14 @@ def _write_members(path: Path, homes: int) -> None:
 
 
 def _write_day(path: Path, day: datetime, net_wh: IntArray) -> None:
-    """Write what meters saw on a day: each home either takes energy or gives it."""
-    points = [_point(home, way) for home in range(1, len(net_wh) + 1) for way in (0, 1)]
+    """Write one day of meter readings, in which a household either imports or exports."""
+    points = [_point(home, direction) for home in range(1, len(net_wh) + 1) for direction in (0, 1)]
     with path.open("w", newline="", encoding="utf-8") as file:
         table = csv.writer(file, delimiter=";")
         table.writerow(["time", *points])
         for slot, energies_wh in enumerate(net_wh.T.tolist()):
-            seen = (f"{max(0, side) / 1000:.3f}" for wh in energies_wh for side in (wh, -wh))
-            table.writerow([f"{day + slot * SLOT:%Y-%m-%d %H:%M}", *seen])
+            cells = (f"{max(0, side) / 1000:.3f}" for wh in energies_wh for side in (wh, -wh))
+            table.writerow([f"{day + slot * SLOT:%Y-%m-%d %H:%M}", *cells])
 
 
 def _size_mb(folder: Path) -> float:

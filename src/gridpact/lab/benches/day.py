@@ -26,25 +26,26 @@ from gridpact.simulation.scenario import builtin_scenario
 HOUSEHOLDS = 40
 FIRST_DAY = date(2016, 1, 2)
 MIDSUMMER = date(2016, 7, 1)
-"""The profiles are of 2016, and one day of them is history."""
+"""The profiles cover 2016, and their first day serves as history."""
 DAYS_MAX = 365
 
 Figures = dict[str, float | int]
 
 
 def bench_day(days: int = 1) -> dict[str, Figures]:
-    """Run trading days of the built-in village, power flow and batteries included.
+    """Run trading days of the built-in village, including power flow and batteries.
 
-    One day is the built-in one, with 40 households and with all members. Several days are of 40
-    households around midsummer, a bill each day, readings in day batches as meter operators send
-    them.
+    A single day is the built-in one, run with 40 households and with all members. Longer runs use
+    40 households around midsummer, with daily bills and readings in daily batches, as metering
+    operators send them.
 
     Args:
         days: 1..365.
+
     Returns:
-        per case the seconds of each stage and of a day, transactions and blocks, the peak memory
-        of the process so far in MB after the first day and at the end, and as baseline the time in
-        which one core only checks the signatures. Of one day also the time without a ledger.
+        For each case, the seconds per stage and per day, the numbers of transactions and blocks,
+        the peak memory in MB after the first day and at the end, and as baseline the time that one
+        core needs just to verify the signatures. A single day is also timed without a ledger.
     """
     everyone = builtin_scenario()
     generating_first = sorted(everyone.members, key=lambda member: not member.pv_column)
@@ -52,17 +53,17 @@ def bench_day(days: int = 1) -> dict[str, Figures]:
     cases = (some, everyone) if days == 1 else (through_the_year(some, days),)
     figures = {}
     for scenario in cases:
-        found = _measured(scenario)
+        metrics = _measure(scenario)
         if days == 1:
             began = processor_s()
-            found["in_memory_s"] = _spent_s(run_scenario(scenario, Path(), engine=MEMORY))
-            found["in_memory_processor_s"] = processor_s() - began
-        figures[f"{len(scenario.members)} members x {scenario.days} days"] = found
+            metrics["in_memory_s"] = _spent_s(run_scenario(scenario, Path(), engine=MEMORY))
+            metrics["in_memory_processor_s"] = processor_s() - began
+        figures[f"{len(scenario.members)} members x {scenario.days} days"] = metrics
     return figures
 
 
 def through_the_year(scenario: Scenario, days: int) -> Scenario:
-    """Return a scenario that lasts so many days around midsummer, with a day of history."""
+    """Return a scenario of `days` days around midsummer, with one day of history."""
     account = AccountPolicy(AccountMode.POSTPAID, limit_micro=0, deposit_micro=0)
     members = tuple(
         dataclasses.replace(
@@ -79,7 +80,7 @@ def through_the_year(scenario: Scenario, days: int) -> Scenario:
     )
 
 
-def _measured(scenario: Scenario) -> Figures:
+def _measure(scenario: Scenario) -> Figures:
     rate = verify_rate()
     per_day = 86_400 // scenario.slot_length_s
     after_a_day_mb = 0
@@ -117,12 +118,12 @@ def _spent_s(result: RunResult) -> float:
 
 
 def processor_s() -> float:
-    """Return the processor time of this process and of those it started that have ended."""
+    """Return the CPU time of this process and its terminated children."""
     spent = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(one.ru_utime + one.ru_stime for one in spent)
+    return sum(usage.ru_utime + usage.ru_stime for usage in spent)
 
 
 def peak_memory_mb() -> int:
-    """Return the most memory that this process has had so far."""
+    """Return the peak resident memory of this process."""
     kilobytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     return kilobytes // (2**20 if sys.platform == "darwin" else 2**10)

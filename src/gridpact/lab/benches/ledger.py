@@ -1,4 +1,4 @@
-"""How many signed orders per second become durable in the embedded ledger."""
+"""Throughput benchmark of the embedded ledger, in durable signed orders per second."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from gridpact.node import EmbeddedEngine
 ORDERS = 20_000
 MEMBERS = 250
 BURST = 2_000
-"""Orders sent before the next receipts are awaited, as many clients together would have it."""
+"""Number of orders per burst, which models many concurrent clients."""
 
 
 def bench_ledger() -> dict[str, dict[str, float | int]]:
     """Send signed orders from many members and wait until each is durable.
 
     Returns:
-        orders per second with signatures, execution, state tree and disk; blocks; and as baseline
-        the time in which one core only checks as many signatures. `ratio` is the share of that
-        rate which the ledger reaches.
+        Orders per second, including signature checks, execution, state tree and disk; the number of
+        blocks; and as baseline the time that one core needs just to verify as many signatures.
+        `ratio` is the share of that rate which the ledger reaches.
     """
     before = verify_rate()
     with tempfile.TemporaryDirectory() as folder:
@@ -47,7 +47,7 @@ def bench_ledger() -> dict[str, dict[str, float | int]]:
 
 
 async def _measure(folder: Path) -> tuple[float, float, int]:
-    """Seconds in all, seconds of them executing and storing, and blocks made."""
+    """Return (total seconds, seconds of execution and storage, number of blocks)."""
     workload = Workload(seed=1, members=MEMBERS)
     engine = await EmbeddedEngine.create(folder, workload.genesis)
     try:

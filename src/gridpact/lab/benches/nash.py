@@ -1,7 +1,7 @@
-"""How fast microgrids clear, with other ways to the same optimum timed in the same run.
+"""Benchmark of microgrid clearing against other solvers of the same problem.
 
-The ratio is what travels between machines; seconds are those of the machine at hand. All seconds
-are of wall clock and include building what a solver is given.
+The ratio is comparable between machines; absolute times are not. All times are wall-clock and
+include building the solver's input.
 """
 
 from __future__ import annotations
@@ -27,21 +27,23 @@ from gridpact.markets.microgrid.solver.solve import by_clarabel
 from gridpact.markets.microgrid.solver.sparse import form_of
 
 SIZES = (4, 20, 100, 500)
-"""Microgrids."""
+"""Numbers of microgrids."""
 PERIODS = 24
 AGREE = 1e-6
-"""How near the costs of all solvers are, relative."""
+"""Relative tolerance within which the optimal costs of all solvers must agree."""
 PEER_MAX = 100
-"""Microgrids up to which cvxpy is timed: beyond, it takes tens of seconds."""
+"""Largest size at which cvxpy is timed; above it, cvxpy takes tens of seconds."""
 
 
 def bench_nash(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int | str]]:
     """Time solving and clearing, and compare the joint plan with Clarabel's and cvxpy's.
 
     Args:
-        sizes: microgrids, each of `PERIODS` hours.
+        sizes: numbers of microgrids, each with `PERIODS` hours.
+
     Returns:
-        per size seconds, times slower than ours, relative gaps and largest misses in kWh.
+        For each size, the seconds, the time ratios to our solver, the relative gaps and the largest
+        constraint residuals in kWh.
     """
     figures: dict[str, dict[str, float | int | str]] = {}
     for size in sizes:
@@ -51,7 +53,7 @@ def bench_nash(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int 
         alone_s, apart = best_of(partial(solve_alone, programme))
         ours_s, ours = best_of(partial(solve_together, programme))
         clarabel_s, clarabel = best_of(partial(by_clarabel, programme))
-        _agree(ours.cost, clarabel.cost)
+        _check_costs_agree(ours.cost, clarabel.cost)
         row: dict[str, float | int | str] = {
             "clearing_s": clearing_s,
             "alone_s": alone_s,
@@ -90,10 +92,10 @@ def _by_cvxpy(programme: Programme, cost: float, ours_s: float) -> dict[str, flo
         scaled = float(problem.value)
         return scaled * form.price * form.energy_kwh + float(programme.shortage.sum())
 
-    seconds, found = best_of(solve)
-    _agree(cost, found)
+    seconds, cvxpy_cost = best_of(solve)
+    _check_costs_agree(cost, cvxpy_cost)
     return {"cvxpy_s": seconds, "cvxpy_ratio": seconds / ours_s}
 
 
-def _agree(ours: float, other: float) -> None:
+def _check_costs_agree(ours: float, other: float) -> None:
     invariant(abs(ours - other) <= AGREE * abs(ours), f"costs differ: {ours} and {other}")

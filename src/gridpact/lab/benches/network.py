@@ -1,4 +1,4 @@
-"""Networks of validators on this machine: how many orders per second, and how long one takes."""
+"""Throughput and commit latency benchmarks of validator networks on this machine."""
 
 from __future__ import annotations
 
@@ -26,18 +26,18 @@ BATCH = 500
 VALIDATORS = 4
 REQUESTS = 500
 REPLICAS = 3
-_PER_S = sysconf("SC_CLK_TCK")
-"""Of the numbers in /proc/PID/stat."""
+_TICKS_PER_S = sysconf("SC_CLK_TCK")
+"""Clock ticks per second, the unit of CPU times in /proc/PID/stat."""
 
 Figures = dict[str, dict[str, float | int | str]]
 
 
 def bench_network() -> Figures:
-    """Orders per second that four validators on this host make durable, by engine.
+    """Measure the durable orders per second of four local validators, for each engine.
 
     Returns:
-        orders per second, their ratio to the embedded engine of the same run, and the CPU seconds
-        of the processes by program; `client` is the one that hands in.
+        Orders per second, their ratio to the embedded engine in the same run, and CPU seconds per
+        program; `client` is the submitting process.
     """
     embedded = asyncio.run(_embedded_rate())
     figures: Figures = {"embedded": {"orders_per_s": embedded, "ratio": 1.0}}
@@ -49,11 +49,12 @@ def bench_network() -> Figures:
 
 
 def bench_latency() -> Figures:
-    """Milliseconds from handing in an order to its receipt, one at a time, three replicas.
+    """Measure the commit latency of sequential orders on three replicas, in milliseconds.
 
     Returns:
-        percentiles through the door of the leader and of another validator; beside them PySyncObj,
-        whose client is in the leader's process and whose journal is not synchronised to the disk.
+        Percentiles for submission to the leader and to a follower. For comparison, the same for
+        PySyncObj, whose client runs in the leader's process and whose journal is not synced to
+        disk.
     """
     figures: Figures = {}
     for engine in _engines():
@@ -65,7 +66,7 @@ def bench_latency() -> Figures:
 
 
 def _engines() -> list[str]:
-    """Those that are installed."""
+    """Return the engines that are installed."""
     try:
         find_program()
     except InputError:
@@ -117,7 +118,7 @@ async def _rate(network: Devnet, embedded: float) -> dict[str, float | int | str
 
 
 async def _leader(network: Devnet) -> str:
-    """Whose door to use: the leader's, or the first where nobody leads for long."""
+    """Return the leader, or the first validator if the engine has no stable leader."""
     first = next(iter(network.homes))
     engine = await network.connect(first)
     try:
@@ -136,9 +137,9 @@ async def _latency(network: Devnet, name: str) -> Figures:
         leader = await _leader(network)
         other = next(home for home in network.homes if home != leader)
         figures: Figures = {}
-        for title, door in (("leader's door", leader), ("another's door", other)):
-            await network.until_equal()  # reads of CometBFT are of one ledger, which may lag
-            engine = await network.connect(door)
+        for title, validator in (("leader's door", leader), ("another's door", other)):
+            await network.until_equal()  # CometBFT reads come from one ledger, which may lag.
+            engine = await network.connect(validator)
             workload = await workload_of(network, engine)
             result = await put_load(engine, workload.orders(REQUESTS), clients=1, batch=1)
             await engine.close()
@@ -158,26 +159,26 @@ def _percentiles(took_ms: list[float]) -> dict[str, float | int | str]:
 
 
 def _cpu_s(network: Devnet) -> Mapping[str, float]:
-    """CPU seconds so far of all processes of a network, by program; of this one as `client`."""
+    """Return the CPU seconds of a network's processes by program, and of this one as `client`."""
     sessions = {network.pid(name) for name in network.running}
-    found: defaultdict[str, float] = defaultdict(float)
+    seconds: defaultdict[str, float] = defaultdict(float)
     for path in Path("/proc").glob("[0-9]*/stat"):
         try:
             text = path.read_text()
         except OSError:
-            continue  # ended meanwhile
+            continue  # The process has exited.
         name = text[text.index("(") + 1 : text.rindex(")")]
         fields = text[text.rindex(")") + 2 :].split()
         if int(fields[3]) in sessions:
             program = "cometbft" if name == "cometbft" else "python"
-            found[program] += (int(fields[11]) + int(fields[12])) / _PER_S
+            seconds[program] += (int(fields[11]) + int(fields[12])) / _TICKS_PER_S
         elif path.parent.name == str(getpid()):
-            found["client"] += (int(fields[11]) + int(fields[12])) / _PER_S
-    return found
+            seconds["client"] += (int(fields[11]) + int(fields[12])) / _TICKS_PER_S
+    return seconds
 
 
 def _pysyncobj() -> dict[str, float | int | str]:
-    """Measure the same in PySyncObj, where it is installed."""
+    """Measure the latency of PySyncObj, if it is installed."""
     command = [sys.executable, "-m", "gridpact.lab.benches.pysyncobj_peer", str(REQUESTS)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
     if done.returncode:

@@ -1,7 +1,7 @@
-"""Handing tracing out: what masks, providers and checks cost beside computing it oneself.
+"""Benchmark of outsourced tracing: masking, provider and verification costs against local solving.
 
-The flows are those of `bench tracing`, at noon; each case is one snapshot split by all its
-sources. Times are of the processor, but for the job through processes, which is by the clock.
+The flows are those of `bench tracing` at noon; each case is one snapshot, decomposed by source.
+Times are CPU times, except for the multi-process job, which is wall-clock.
 """
 
 from __future__ import annotations
@@ -52,16 +52,16 @@ SAME = 1e-9
 
 
 def bench_outsourcing(sizes: tuple[int, ...] = SIZES) -> dict[str, dict[str, float | int]]:
-    """Figures by number of buses and family of masks."""
+    """Return the metrics for each number of buses and each family of masks."""
     results: dict[str, dict[str, float | int]] = {}
     for buses in sizes:
         flow, t_per_mwh = feeder(buses).part(NOON, 1)
         problem = problem_of(flow)
-        alone, clear = _oneself(Tracer(flow.network), flow, t_per_mwh, problem)
+        alone, clear = _time_local(Tracer(flow.network), flow, t_per_mwh, problem)
         results[f"{buses} buses, oneself"] = alone
         for name, draw in FAMILIES.items():
             if name != "dense" or buses <= DENSE_BUSES_MAX:
-                figures = _masked(problem, draw, clear)
+                figures = _time_masked(problem, draw, clear)
                 figures["ours_to_shares"] = figures["ours_ms"] / alone["shares_ms"]
                 results[f"{buses} buses, {name} masks"] = figures
     seconds = asyncio.run(_job_s(problem_of(feeder(sizes[0]).part(NOON, 1)[0])))
@@ -70,7 +70,7 @@ def bench_outsourcing(sizes: tuple[int, ...] = SIZES) -> dict[str, dict[str, flo
 
 
 @force_path(compiled=True)
-def _oneself(
+def _time_local(
     tracer: Tracer, flow: SolvedFlow, t_per_mwh: FloatArray, problem: Problem
 ) -> tuple[dict[str, float | int], FloatArray]:
     intensity_ms, _ = processor_ms(lambda: tracer.bus_intensity(flow, t_per_mwh))
@@ -86,7 +86,7 @@ def _oneself(
     return figures, clear
 
 
-def _masked(
+def _time_masked(
     problem: Problem, draw: Callable[[Problem, Bits], Mask], clear: FloatArray
 ) -> dict[str, float | int]:
     draw_ms, mask = processor_ms(lambda: draw(problem, secrets.token_bytes))
@@ -115,7 +115,7 @@ def _masked(
 
 
 async def _job_s(problem: Problem) -> float:
-    """Time the second of two jobs, since processes start in the first."""
+    """Time the second of two jobs, because the first includes starting the processes."""
     providers = {name: Provider(name) for name in ("I", "II")}
     try:
         await outsource(problem, (), providers, Standings(), 0)

@@ -1,6 +1,6 @@
-"""Power flows per second on the built-in grid: a batch, one call per snapshot, and pandapower.
+"""Power-flow benchmark on the built-in grid: batched, per snapshot, and in pandapower.
 
-The ratio is what travels between machines; seconds are those of the machine at hand.
+The ratio is comparable between machines; absolute times are not.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import FloatArray, IntArray, Network, PowerFlow
 
 POWER_FACTOR = 0.93
-"""Of consumers: SimBench's households have 0.395 var for each W."""
+"""Power factor of loads; SimBench households draw 0.395 var per W."""
 YEAR_DAYS = 365
 NAIVE_SNAPSHOTS = 960
-"""Of the year, solved one by one; the time is scaled to the whole."""
+"""Number of snapshots solved individually; their time is extrapolated to all snapshots."""
 PANDAPOWER_SNAPSHOTS = 10
 SAME_PU = 1e-9
 """Largest difference of a voltage between a batch and single calls."""
@@ -51,12 +51,13 @@ def bench_powerflow(
     """Time the built-in day and a year, each against one call per snapshot.
 
     Args:
-        days: length of the year; fewer for a quick look.
-        pandapower_snapshots: how many to time in pandapower, where it is installed; 0 for none.
+        days: length of the year; use fewer for a quick run.
+        pandapower_snapshots: snapshots to time in pandapower, if it is installed; 0 for none.
+
     Returns:
-        per case `snapshots`, `ours_s`, `flows_per_s`, `baseline_s`, `ratio`, with several threads
-        `threads_s`, and of pandapower, where it is installed, `pandapower_s` for as many snapshots
-        and the largest difference of a voltage; under `built-in day` what the grid went through.
+        For each case, `snapshots`, `ours_s`, `flows_per_s`, `baseline_s`, `ratio` and the
+        multi-threaded `threads_s`. If pandapower is installed, also `pandapower_s` for as many
+        snapshots and the largest voltage difference. `built-in day` has the grid's extreme values.
     """
     day = builtin_scenario()
     members = tuple(
@@ -69,9 +70,9 @@ def bench_powerflow(
     model = GridModel(network)
     day_load, year_load = load_of(day, network), load_of(year, network)
     flow = model.flow(*day_load)
-    results = {"built-in day": _figures(flow)}
+    results = {"built-in day": _extremes(flow)}
     for p_w, q_var in (day_load, year_load):
-        figures = _timed(model, p_w, q_var)
+        figures = _time_batch(model, p_w, q_var)
         if pandapower_snapshots and importlib.util.find_spec("pandapower") is not None:
             rows = np.linspace(0, len(flow.converged) - 1, pandapower_snapshots).astype(int)
             theirs = _pandapower(network, flow, *day_load, rows)
@@ -96,7 +97,7 @@ def load_of(scenario: Scenario, network: Network) -> tuple[FloatArray, FloatArra
     )
 
 
-def _figures(flow: PowerFlow) -> dict[str, float | int]:
+def _extremes(flow: PowerFlow) -> dict[str, float | int]:
     """Return extremes of a day: voltages, loadings, losses."""
     highest = int(flow.loading_percent.max(axis=0).argmax())
     import_mw = flow.p_external_mw.sum(axis=1)
@@ -113,8 +114,8 @@ def _figures(flow: PowerFlow) -> dict[str, float | int]:
     }
 
 
-def _timed(model: GridModel, p_w: FloatArray, q_var: FloatArray) -> dict[str, float | int]:
-    """One batch against one call of power-grid-model per snapshot, on a model made before."""
+def _time_batch(model: GridModel, p_w: FloatArray, q_var: FloatArray) -> dict[str, float | int]:
+    """Time one batch against one power-grid-model call per snapshot, on a prebuilt model."""
     count = len(p_w)
     sample = min(count, NAIVE_SNAPSHOTS)
     started = perf_counter()
@@ -170,23 +171,23 @@ def _pandapower(
 
 
 def pandapower_net(network: Network) -> Any:
-    """Build the network in pandapower, with one load of zero at each bus, in the order of buses.
+    """Build the network in pandapower, with one zero load at each bus, in bus order.
 
-    Networks without shunts, with transformers in the T circuit; what the built-in grid has.
+    This covers what the built-in grid needs: no shunts, and the T model for transformers.
     """
     pandapower: Any = importlib.import_module("pandapower")
     net = pandapower.create_empty_network(f_hz=network.frequency_hz)
-    at = {
+    bus_index = {
         bus.bus_id: pandapower.create_bus(net, bus.nominal_kv, in_service=bus.in_service)
         for bus in network.buses
     }
     for bus in network.buses:
-        pandapower.create_load(net, at[bus.bus_id], 0.0)
+        pandapower.create_load(net, bus_index[bus.bus_id], 0.0)
     branches = {
         line.line_id: pandapower.create_line_from_parameters(
             net,
-            at[line.from_bus],
-            at[line.to_bus],
+            bus_index[line.from_bus],
+            bus_index[line.to_bus],
             line.length_km,
             line.r_ohm_per_km,
             line.x_ohm_per_km,
@@ -201,8 +202,8 @@ def pandapower_net(network: Network) -> Any:
     for unit in network.transformers:
         branches[unit.transformer_id] = pandapower.create_transformer_from_parameters(
             net,
-            at[unit.from_bus],
-            at[unit.to_bus],
+            bus_index[unit.from_bus],
+            bus_index[unit.to_bus],
             unit.sn_mva,
             unit.from_kv,
             unit.to_kv,
@@ -220,11 +221,15 @@ def pandapower_net(network: Network) -> Any:
             in_service=unit.in_service,
         )
     for grid in network.external_grids:
-        pandapower.create_ext_grid(net, at[grid.bus], grid.vm_pu, grid.va_degree)
+        pandapower.create_ext_grid(net, bus_index[grid.bus], grid.vm_pu, grid.va_degree)
     kinds = {SwitchKind.BUS: "b", SwitchKind.LINE: "l", SwitchKind.TRANSFORMER: "t"}
     for switch in network.switches:
-        of = at if switch.kind == SwitchKind.BUS else branches
+        elements = bus_index if switch.kind == SwitchKind.BUS else branches
         pandapower.create_switch(
-            net, at[switch.bus], of[switch.element], kinds[switch.kind], closed=switch.closed
+            net,
+            bus_index[switch.bus],
+            elements[switch.element],
+            kinds[switch.kind],
+            closed=switch.closed,
         )
     return net

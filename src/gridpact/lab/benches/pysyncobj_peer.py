@@ -1,7 +1,7 @@
-"""PySyncObj for comparison: three processes, a replicated counter, one call at a time.
+"""PySyncObj baseline: three processes, a replicated counter and one call at a time.
 
-`python -m gridpact.lab.benches.pysyncobj_peer N` prints the milliseconds of N calls that waited for
-their decision. Its journal is written to files, which PySyncObj does not synchronise to the disk.
+`python -m gridpact.lab.benches.pysyncobj_peer N` prints the commit latency of N calls in
+milliseconds. PySyncObj writes its journal to files but does not sync them to disk.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 from gridpact.node.runtime.ports import free_ports
 
 TURN_S = 0.001
-"""PySyncObj looks at its sockets and queues this often at least; its default is 50 ms."""
+"""PySyncObj's polling interval for sockets and queues; its default is 50 ms."""
 LEADER_WAITS_S = 30.0
 
 
@@ -24,7 +24,7 @@ def _counter(own: str, others: list[str], journal: Path) -> Any:
     from pysyncobj import SyncObj, SyncObjConf, replicated
 
     class Counter(SyncObj):  # type: ignore[misc]
-        """Adds up."""
+        """A replicated sum."""
 
         def __init__(self) -> None:
             conf = SyncObjConf(
@@ -52,17 +52,17 @@ def _peer(own: str, others: list[str], journal: Path) -> None:
 
 
 def main(calls: int) -> None:
-    """Run three, call in one of them, print what each call took."""
+    """Start three replicas, call one of them and print the latency of each call."""
     addresses = [f"127.0.0.1:{port}" for port in free_ports("127.0.0.1", 3)]
     with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
         context = get_context("spawn")
         peers = [
             context.Process(
                 target=_peer,
-                args=(own, [a for a in addresses if a != own], Path(folder) / f"{place}"),
+                args=(own, [a for a in addresses if a != own], Path(folder) / f"{index}"),
                 daemon=True,
             )
-            for place, own in enumerate(addresses[1:], start=1)
+            for index, own in enumerate(addresses[1:], start=1)
         ]
         for peer in peers:
             peer.start()

@@ -1,4 +1,4 @@
-"""How many messages per second the simulator carries on one core with every checker on."""
+"""Benchmark of the simulator's messages per second on one core, with all checkers enabled."""
 
 from __future__ import annotations
 
@@ -10,22 +10,25 @@ from gridpact.lab.simulator import PROTOCOLS, Plan, Trial, plan_of
 
 SEEDS = 40
 ROUNDS = 5
-"""The best of so many counts: others share the machine."""
+"""Number of repetitions; the fastest counts, because other processes share the machine."""
 
 
 def bench_simulator() -> dict[str, dict[str, float | int]]:
     """Run seeds of every protocol in this process, with faults, clients and checkers.
 
     Returns:
-        by protocol: messages per second and seeds per minute of processor time; as baseline the
-        same worlds with nobody looking on: `ratio` is the share of their rate that remains.
+        For each protocol, messages per second and seeds per minute of CPU time. The baseline runs
+        the same worlds without checkers, and `ratio` is the share of its rate that remains.
     """
     return {f"{protocol}, {SEEDS} seeds": _measure(protocol) for protocol in PROTOCOLS}
 
 
 def _measure(protocol: str) -> dict[str, float | int]:
     plans = [plan_of(protocol, Profile.HARDENED, seed) for seed in range(SEEDS)]
-    best, bare = (min(run(plans) for _ in range(ROUNDS)) for run in (_watched, _bare))
+    best, bare = (
+        min(run(plans) for _ in range(ROUNDS))
+        for run in (_time_with_checkers, _time_without_checkers)
+    )
     per_message_s, messages, seconds = best
     baseline_s = bare[0] * messages
     return {
@@ -39,8 +42,8 @@ def _measure(protocol: str) -> dict[str, float | int]:
     }
 
 
-def _watched(plans: list[Plan]) -> tuple[float, int, float]:
-    """(seconds a message, messages, seconds) of whole runs."""
+def _time_with_checkers(plans: list[Plan]) -> tuple[float, int, float]:
+    """Time complete runs and return (seconds per message, messages, seconds)."""
     started, messages = process_time(), 0
     for plan in plans:
         outcome = Trial(plan).run()
@@ -50,8 +53,8 @@ def _watched(plans: list[Plan]) -> tuple[float, int, float]:
     return seconds / messages, messages, seconds
 
 
-def _bare(plans: list[Plan]) -> tuple[float, int, float]:
-    """Measure the faulty parts of the runs without checkers."""
+def _time_without_checkers(plans: list[Plan]) -> tuple[float, int, float]:
+    """Time the fault periods of the runs without checkers."""
     started, messages = process_time(), 0
     for plan in plans:
         world = Trial(plan).world

@@ -9,12 +9,12 @@ from typing import TypeVar
 Result = TypeVar("Result")
 
 REPEAT_S = 0.5
-"""About this long each way is repeated; the least time counts. Slow ones run once."""
+"""Total time for which a computation is repeated; slower computations run once."""
 RUNS = 5
 
 
 def best_of(run: Callable[[], Result]) -> tuple[float, Result]:
-    """Return the least time of several runs in seconds, and the last result."""
+    """Return the minimum wall-clock time of several runs in seconds, and the last result."""
     best_s = spent_s = 0.0
     while True:
         started = perf_counter()
@@ -27,7 +27,7 @@ def best_of(run: Callable[[], Result]) -> tuple[float, Result]:
 
 
 def processor_ms(run: Callable[[], Result]) -> tuple[float, Result]:
-    """Return the least processor time of `RUNS` runs in milliseconds, and the result."""
+    """Return the minimum CPU time of `RUNS` runs in milliseconds, and the result."""
     result, times = run(), []
     for _ in range(RUNS):
         started = process_time()

@@ -1,10 +1,9 @@
-"""Carbon tracing of radial 10 kV networks: ours, a sparse LU and a dense solve of the same flows.
+"""Benchmark of carbon tracing on radial 10 kV networks against sparse LU and dense solvers.
 
-The flows are made here and balance exactly: each line loses in proportion to the square of what it
-takes in at one end, and power is added up from the last bus to the feeder's head. Every fifth bus
-has a plant; loads and sun vary by bus and hour, so that some lines turn with every hour of light.
-
-Times are of the processor, not of the clock, as all runs on one core.
+The synthetic flows balance exactly: each line's loss is proportional to the square of the power at
+one end, and power is summed from the last bus to the feeder head. Every fifth bus has a plant. Load
+and irradiance vary by bus and hour, so some flows reverse in every daylight hour. Times are CPU
+times, because everything runs on one core.
 """
 
 from __future__ import annotations
@@ -32,13 +31,15 @@ if TYPE_CHECKING:
 SIZES = (100, 1_000, 10_000)
 YEAR_H = 8_760
 AT_ONCE = 24
-"""Snapshots of a part: a day."""
+"""Number of snapshots per batch: one day."""
 PLANT_EVERY = 5
 REACH = 50
-"""A bus hangs on one of so many before it."""
+"""A bus is connected to one of this many preceding buses."""
 LOSS_PER_MW = 0.25
-"""Over the number of buses: what a line loses of 1 MW it carries, in MW. The longer the feeder, the
-shorter its lines."""
+"""Loss in MW of a line that carries 1 MW, times the number of buses.
+
+It is divided by the number of buses, because a longer feeder has shorter lines.
+"""
 DENSE_BUSES_MAX = 1_000
 SAME = 1e-9
 """Largest difference of an intensity from that of the solvers, in t/MWh."""
@@ -47,7 +48,7 @@ NOON = 12
 
 @dataclass(frozen=True, slots=True)
 class Feeder:
-    """A tree, and what its flows are made from."""
+    """A radial network with the load and PV parameters from which its flows are generated."""
 
     network: FlowNetwork
     parent: IntArray
@@ -56,21 +57,21 @@ class Feeder:
     seed: int
 
     def part(self, first_h: int, hours: int) -> tuple[SolvedFlow, FloatArray]:
-        """Hours of flow, and the intensities of the grid beyond and of the plants."""
-        chance = np.random.default_rng((self.seed, first_h))
+        """Return the flows of some hours, and the intensities of the external grid and plants."""
+        rng = np.random.default_rng((self.seed, first_h))
         hour = np.arange(first_h, first_h + hours)
         sun = np.clip(np.sin(np.pi * (hour % 24 - 6) / 12), 0.0, None)[:, None]
-        load = self.mean_load_mw * chance.uniform(0.3, 1.7, (hours, len(self.parent)))
+        load = self.mean_load_mw * rng.uniform(0.3, 1.7, (hours, len(self.parent)))
         plants = len(self.peak_sun_mw)
-        given = self.peak_sun_mw * sun * chance.uniform(0.2, 1.0, (hours, plants))
+        generation = self.peak_sun_mw * sun * rng.uniform(0.2, 1.0, (hours, plants))
         net = load.copy()
-        net[:, self.network.source_bus[1:]] -= given
+        net[:, self.network.source_bus[1:]] -= generation
         p_from, p_to, head = _flows(net, self.parent)
-        source = np.column_stack([np.clip(head, 0.0, None), given])
+        source = np.column_stack([np.clip(head, 0.0, None), generation])
         load[:, 0] += np.clip(-head, 0.0, None)
         t_per_mwh = np.zeros_like(source)
         t_per_mwh[:, 0] = 0.4 + 0.2 * np.cos(2 * np.pi * hour / 24)
-        t_per_mwh[:, 1:] = chance.uniform(0.0, 0.05, plants)
+        t_per_mwh[:, 1:] = rng.uniform(0.0, 0.05, plants)
         return SolvedFlow(self.network, source, load, p_from, p_to), t_per_mwh
 
     def parts(self, hours: int) -> Iterator[tuple[SolvedFlow, FloatArray]]:
@@ -81,10 +82,10 @@ class Feeder:
 
 def feeder(buses: int, seed: int = 1) -> Feeder:
     """Make a tree of `buses` buses with its external grid at bus 0."""
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     number = np.arange(1, buses)
     parent = np.concatenate(
-        [[0], number - 1 - (chance.random(buses - 1) * np.minimum(number, REACH)).astype(np.int64)]
+        [[0], number - 1 - (rng.random(buses - 1) * np.minimum(number, REACH)).astype(np.int64)]
     )
     plant_bus = np.arange(PLANT_EVERY - 1, buses, PLANT_EVERY)
     bus_ids = tuple(f"bus-{i}" for i in range(buses))
@@ -101,13 +102,13 @@ def feeder(buses: int, seed: int = 1) -> Feeder:
         load_bus=np.arange(buses),
         load_kind=np.full(buses, int(LoadKind.CONSUMPTION)),
     )
-    mean = 10.0 / buses * chance.uniform(0.2, 1.8, buses)
+    mean = 10.0 / buses * rng.uniform(0.2, 1.8, buses)
     return Feeder(network, parent, mean, 40.0 / buses * np.ones(len(plant_bus)), seed)
 
 
 @kernel()
 def _flows(net_mw: FloatArray, parent: IntArray) -> tuple[FloatArray, FloatArray, FloatArray]:
-    """Power into each line at its head and at its end, and what the first bus needs."""
+    """Return the power into each line at both ends, and the demand at the first bus."""
     hours, buses = net_mw.shape
     p_from, p_to = np.empty((hours, buses - 1)), np.empty((hours, buses - 1))
     needed = net_mw.copy()
@@ -127,16 +128,17 @@ def bench_tracing(
     """Time one snapshot at several sizes against solvers, then a year at the largest size.
 
     Args:
-        sizes: buses.
-        year_h: snapshots of the year; fewer for a quick look.
+        sizes: numbers of buses.
+        year_h: snapshots of the year; use fewer for a quick run.
+
     Returns:
-        by size `ours_ms` (intensities of all buses, per snapshot), `checked_ms` (with all checks,
-        and branches), `shares_ms` (all sources), `turned` (lines that turn from hour to hour),
-        the times of the solvers where they are installed, and the largest difference from them;
-        of the year seconds for the intensities and for all, and the memory of two lengths.
+        For each size, `ours_ms` (intensities of all buses, per snapshot), `checked_ms` (with all
+        checks and branches), `shares_ms` (all sources), `turned` (flow reversals per hour), the
+        times of the installed solvers and the largest difference from them. For the year, the
+        seconds for intensities alone and for the full trace, and the memory at two run lengths.
     """
     results = {f"{buses:,} buses": _figures(feeder(buses)) for buses in sizes}
-    short, whole = _apart(sizes[-1], 100), _apart(sizes[-1], year_h)
+    short, whole = _stream_in_subprocess(sizes[-1], 100), _stream_in_subprocess(sizes[-1], year_h)
     results[f"{year_h:,} snapshots of {sizes[-1]:,} buses"] = {
         "ours_s": whole["ours_s"],
         "checked_s": whole["checked_s"],
@@ -151,11 +153,11 @@ def _figures(tree: Feeder) -> dict[str, float | int]:
     flow, t_per_mwh = tree.part(0, AT_ONCE)
     tracer = Tracer(tree.network)
     ours_ms, ours = processor_ms(lambda: tracer.bus_intensity(flow, t_per_mwh))
-    ways = np.sign(flow.p_from_mw)
+    directions = np.sign(flow.p_from_mw)
     figures: dict[str, float | int] = {
         "buses": len(tree.parent),
         "sources": len(tree.network.source_ids),
-        "turned": int(np.count_nonzero(ways[1:] != ways[:-1]) / (AT_ONCE - 1)),
+        "turned": int(np.count_nonzero(directions[1:] != directions[:-1]) / (AT_ONCE - 1)),
         "ours_ms": ours_ms / AT_ONCE,
         "checked_ms": processor_ms(lambda: tracer.trace(flow, t_per_mwh))[0] / AT_ONCE,
         "shares_ms": processor_ms(lambda: list(tracer.shares(flow, NOON)))[0],
@@ -168,7 +170,7 @@ def _figures(tree: Feeder) -> dict[str, float | int]:
 def _by_solvers(
     flow: SolvedFlow, t_per_mwh: FloatArray, ours: FloatArray, ours_ms: float
 ) -> dict[str, float | int]:
-    """Time a sparse LU and, of small networks, a dense solve of the same equations."""
+    """Time a sparse LU and, for small networks, a dense solve of the same equations."""
     from scipy.sparse.linalg import splu
 
     from gridpact.energy.carbon.masking.problem import problem_of
@@ -179,7 +181,7 @@ def _by_solvers(
     intensity = solved[: len(ours)] / problem.through_mw[: len(ours)]
     apart = float(np.nanmax(np.abs(intensity - ours)))
     invariant(apart < SAME, f"differs by {apart} t/MWh")
-    found = {
+    metrics = {
         "sparse_lu_ms": sparse_ms,
         "sparse_lu_ratio": sparse_ms / ours_ms,
         "difference": apart,
@@ -187,12 +189,12 @@ def _by_solvers(
     if len(ours) <= DENSE_BUSES_MAX:
         with _one_thread():
             dense_ms, _ = processor_ms(lambda: np.linalg.solve(problem.matrix.toarray(), carbon))
-        found |= {"dense_ms": dense_ms, "dense_ratio": dense_ms / ours_ms}
-    return found
+        metrics |= {"dense_ms": dense_ms, "dense_ratio": dense_ms / ours_ms}
+    return metrics
 
 
 def _one_thread() -> AbstractContextManager[object]:
-    """Limit a dense solve to one thread where possible: more cost more than they bring."""
+    """Limit a dense solve to one thread if possible, because more threads are slower here."""
     if importlib.util.find_spec("threadpoolctl") is None:
         return nullcontext()
     from threadpoolctl import threadpool_limits
@@ -201,7 +203,7 @@ def _one_thread() -> AbstractContextManager[object]:
     return limits
 
 
-def _apart(buses: int, hours: int) -> dict[str, float]:
+def _stream_in_subprocess(buses: int, hours: int) -> dict[str, float]:
     """Trace a stream of hours in a process of its own, so that its memory can be measured."""
     with multiprocessing.get_context("spawn").Pool(1) as pool:
         return pool.apply(_stream, (buses, hours))

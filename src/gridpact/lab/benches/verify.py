@@ -1,6 +1,6 @@
-"""How fast a clearing certificate is checked, against what PIQP takes to solve the same window.
+"""Benchmark of verifying a clearing certificate against solving the same window with PIQP.
 
-The ratio is what travels between machines; seconds are those of the machine at hand.
+The ratio is comparable between machines; absolute times are not.
 """
 
 from __future__ import annotations
@@ -25,11 +25,13 @@ from gridpact.markets.microgrid.solver import programme_of
 from gridpact.markets.microgrid.solver.model import alone
 
 SIZES = (4, 20, 100)
-"""Microgrids."""
+"""Numbers of microgrids."""
 PERIODS = 24
 REPEATS = 9
-"""Check and solutions take turns so often, and the best time of each counts: who comes more often
-would have more luck on a busy machine."""
+"""Number of alternating runs of verifier and solver; the best time of each counts.
+
+Both run equally often, because more runs would give one a better minimum on a busy machine.
+"""
 
 
 def bench_verify(
@@ -37,24 +39,25 @@ def bench_verify(
 ) -> dict[str, dict[str, float | int]]:
     """Time `verify`, from decoded bids and certificate to verdict, and PIQP's solve.
 
-    A certificate holds the joint plan and every plan without trade, and all of it is checked; what
-    PIQP takes for the plans without trade is stated apart and is not in the ratio.
+    A certificate holds the joint plan and every no-trade plan, and all are verified. PIQP's time
+    for the no-trade plans is reported separately and excluded from the ratio.
 
     Args:
-        sizes: microgrids.
-        periods: of the window.
+        sizes: numbers of microgrids.
+        periods: number of periods in the window.
+
     Returns:
-        per size `ours_s`, `baseline_s` of the joint problem alone, `ratio` (times faster),
-        `alone_s` of PIQP, `certificate_bytes`.
+        For each size, `ours_s`, `baseline_s` (the joint problem only), `ratio` (speed-up), PIQP's
+        `alone_s` and `certificate_bytes`.
     """
     figures: dict[str, dict[str, float | int]] = {}
     for size in sizes:
         terms, bids = random_bids(size, periods, seed=size)
-        found = solve_window(terms, bids)
+        solution = solve_window(terms, bids)
         programme = programme_of(terms, bids)
         separate = alone(programme)
         seconds = [
-            (_checked(found), piqp_seconds(programme), piqp_seconds(separate))
+            (_time_verification(solution), piqp_seconds(programme), piqp_seconds(separate))
             for _ in range(REPEATS)
         ]
         ours_s, baseline_s, alone_s = (min(column) for column in zip(*seconds, strict=True))
@@ -63,16 +66,16 @@ def bench_verify(
             "baseline_s": baseline_s,
             "ratio": baseline_s / ours_s,
             "alone_s": alone_s,
-            "certificate_bytes": len(encode(found.certificate)),
+            "certificate_bytes": len(encode(solution.certificate)),
         }
     return figures
 
 
-def _checked(found: SolvedWindow) -> float:
-    """Seconds of one check."""
-    weights = [1] * len(found.bids)
+def _time_verification(solution: SolvedWindow) -> float:
+    """Return the seconds that one verification takes."""
+    weights = [1] * len(solution.bids)
     started = perf_counter()
-    verdict = verify(found.terms, found.bids, weights, found.certificate, GAP_PPB_DEFAULT)
+    verdict = verify(solution.terms, solution.bids, weights, solution.certificate, GAP_PPB_DEFAULT)
     seconds = perf_counter() - started
     invariant(verdict is ClearingVerdict.ACCEPTED, f"a good certificate: {verdict.name}")
     return seconds

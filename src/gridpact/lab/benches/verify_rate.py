@@ -1,4 +1,4 @@
-"""The yardstick of ledger benchmarks: how many signatures one core checks and does nothing else."""
+"""Baseline of the ledger benchmarks: the signature verification rate of one core."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.node import SimulatedKeys, verify_signature
 
 
 def verify_rate(signatures: int = 5_000) -> float:
-    """Ed25519 checks per second in this thread."""
+    """Return the number of Ed25519 verifications per second in this thread."""
     public_key, signing_key = SimulatedKeys(0).pair("yardstick")
     signed = []
     for number in range(256):

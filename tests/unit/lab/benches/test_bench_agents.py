@@ -1,4 +1,4 @@
-"""The bench of the agents: its figures are there, and building a matrix once is worth it."""
+"""The agent benchmark reports its metrics for every planning method."""
 
 from __future__ import annotations
 

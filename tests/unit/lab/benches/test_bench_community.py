@@ -1,4 +1,4 @@
-"""The bench of a community: its commands run, and say what they cost."""
+"""The community benchmark runs its commands and reports their cost."""
 
 from __future__ import annotations
 

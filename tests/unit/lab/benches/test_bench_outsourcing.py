@@ -7,7 +7,7 @@ from gridpact.lab.benches.outsourcing import bench_outsourcing
 
 @pytest.mark.slow
 def test_figures_of_a_small_network() -> None:
-    """Entries and message sizes are facts; times only have to be there."""
+    """Matrix entries and message sizes are deterministic; times only need to be present."""
     results = bench_outsourcing((40,))
     assert list(results) == [
         "40 buses, oneself",

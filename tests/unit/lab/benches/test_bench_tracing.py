@@ -1,4 +1,4 @@
-"""The bench of tracing: its flows balance and turn, and all ways find the same."""
+"""The tracing benchmark's flows balance and reverse, and all solvers agree."""
 
 from __future__ import annotations
 
