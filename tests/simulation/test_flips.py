@@ -75,7 +75,7 @@ class BaseLedger:
 
     folder: Path
     shorter: Path
-    """The same ledger one block earlier."""
+    """Folder of the same ledger without its last block."""
     root: str
     """Hash of the last record."""
 
@@ -412,7 +412,7 @@ def test_index_that_differs_from_its_table_is_found(
     ],
 )
 def test_changed_schema_is_found(statement: str, copy: Callable[[], Path]) -> None:
-    """A trigger, for instance, would change what the next block stores."""
+    """A trigger, for instance, would alter the rows that the next block stores."""
     folder = copy()
     assert change(folder, statement, [])
     assert audit_errors(folder)

@@ -30,6 +30,8 @@ wrap."""
 NANO_PER_CURRENCY = 10**9
 MICRO_PER_CURRENCY = 10**6
 WH_PER_KWH = 1000
+SECONDS_PER_HOUR = 3_600
+SECONDS_PER_DAY = 86_400
 
 
 def fits_int64(value: int) -> bool:

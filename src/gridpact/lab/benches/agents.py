@@ -16,6 +16,7 @@ import numpy as np
 
 from gridpact.core.model import Profiles, Scenario
 from gridpact.core.model.assets import Battery, Home, Planning, PlanPrices
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
     HomePlanner,
     LearnedForecast,
@@ -166,7 +167,7 @@ def _time_forecast(scenario: Scenario, history_days: int, days: int) -> dict[str
         ),
     )
     past = load_profiles(longer)
-    members, per_day = len(past.load_wh), 86_400 // scenario.slot_length_s
+    members, per_day = len(past.load_wh), SECONDS_PER_DAY // scenario.slot_length_s
     seconds, metered, naive = [], [], []
     learned: dict[float, list[np.ndarray[tuple[int, ...], np.dtype[np.int64]]]] = {}
     forecast = LearnedForecast(past, ZoneInfo(scenario.time_zone), scenario.seed)

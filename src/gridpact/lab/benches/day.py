@@ -18,6 +18,7 @@ from gridpact.core.model import (
     Scenario,
     SlotResult,
 )
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.verify_rate import verify_rate
 from gridpact.node.engine.identity import MEMORY
 from gridpact.simulation.runner import run_scenario
@@ -82,7 +83,7 @@ def through_the_year(scenario: Scenario, days: int) -> Scenario:
 
 def _measure(scenario: Scenario) -> Figures:
     rate = verify_rate()
-    per_day = 86_400 // scenario.slot_length_s
+    per_day = SECONDS_PER_DAY // scenario.slot_length_s
     after_a_day_mb = 0
 
     def watch(done: int, total: int, slot: SlotResult) -> None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from random import Random
 
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.faults.network import FaultNetwork
 from gridpact.lab.faults.proxy import HEALTHY, LinkState
 
@@ -23,7 +24,7 @@ ABSENT_S = 20.0
 """Maximum duration of a long absence."""
 HEADROOM_BYTES = 64 * 2**10
 """Maximum remaining growth of a file on a simulated full disk."""
-CLOCK_JUMP_S = 3 * 86_400
+CLOCK_JUMP_S = 3 * SECONDS_PER_DAY
 """Maximum size of a clock jump, forwards or backwards."""
 
 SILENT = (LinkState(held=True), LinkState(cut=True))

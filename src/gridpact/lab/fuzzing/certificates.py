@@ -150,8 +150,8 @@ def _raise_cost(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
     swaps = ((Column.TURBINE, Column.BUY), (Column.EXPORT, Column.CURTAIL))
 
     def kind(good: SolvedWindow, rng: Random) -> Certificate:
-        parts = unpack_certificate(good.window, good.certificate)
-        plan = parts[name == "alone_plan"].plan
+        joint, alone = unpack_certificate(good.window, good.certificate)
+        plan = alone.plan if name == "alone_plan" else joint.plan
         first, second = rng.choice(swaps)
         at = rng.randrange(plan.shape[1]), rng.randrange(plan.shape[2])
         upper = good.window.upper
@@ -162,7 +162,7 @@ def _raise_cost(name: str) -> Callable[[SolvedWindow, Random], Certificate]:
             moved = max(-1, min(1, moved))
         plan[first][at] -= moved
         plan[second][at] += moved
-        return _replace_plans(good, *parts)
+        return _replace_plans(good, joint, alone)
 
     return kind
 

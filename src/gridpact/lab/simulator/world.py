@@ -320,7 +320,9 @@ class World:
         kind = traps.get(host.trap)
         for index, effect in enumerate(effects):
             if kind is not None and isinstance(effect, kind):
-                self._apply_effects(host, effects[: index + (kind is Send)])
+                # The crash follows the first send, but precedes the first decision.
+                end = index + 1 if kind is Send else index
+                self._apply_effects(host, effects[:end])
                 if host.alive:
                     self.crash(host, self.random.randint(0, 1000))
                 return
