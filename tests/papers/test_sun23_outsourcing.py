@@ -31,7 +31,12 @@ from gridpact.energy.carbon.masking import (
     unmask_curves,
     unmask_solution,
 )
-from gridpact.energy.carbon.masking.checks import RESIDUAL_MAX, SAME, difference, residual
+from gridpact.energy.carbon.masking.checks import (
+    AGREEMENT_TOLERANCE,
+    RESIDUAL_MAX,
+    difference,
+    residual,
+)
 from gridpact.energy.carbon.masking.masks import Mask, MaskedProblem, uniform
 from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
@@ -91,9 +96,9 @@ def test_lies_without_collusion(
     second_answer = unmask_answer(problem, family(problem, bits(2)), second)
     assert check_both(problem, first_answer, second_answer) == expected
     if first is second is honest:
-        assert difference(first_answer, second_answer) < 1e-2 * SAME
+        assert difference(first_answer, second_answer) < 1e-2 * AGREEMENT_TOLERANCE
         assert residual(problem, first_answer, bits(3)) < 0.1 * RESIDUAL_MAX
-        assert difference(first_answer, solve_clear(problem)) < 1e-2 * SAME
+        assert difference(first_answer, solve_clear(problem)) < 1e-2 * AGREEMENT_TOLERANCE
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -108,7 +113,7 @@ def test_single_precision_solvers_are_detected(name: str) -> None:
         solved = np.linalg.solve(matrix, right).astype(np.float64)
         answers.append(unmask_solution(solved, mask))
     assert check_both(problem, *answers) == CAUGHT
-    assert difference(*answers) > 5 * SAME
+    assert difference(*answers) > 5 * AGREEMENT_TOLERANCE
 
 
 @pytest.mark.parametrize("name", CASES)

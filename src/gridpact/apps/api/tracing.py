@@ -17,11 +17,15 @@ from gridpact.energy.carbon.io.flow_series import (
     FlowSeries,
     Intensities,
     checked_interval,
-    completed,
+    fill_intensities,
     technology_factor,
 )
 from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
-from gridpact.energy.carbon.io.solved_flow_reference import Asked, asked_for, load_flow_series
+from gridpact.energy.carbon.io.solved_flow_reference import (
+    ReadOptions,
+    load_flow_series,
+    parse_read_options,
+)
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power, trace_series
 from gridpact.simulation.reports.carbon.tables import frames_of, over_time
 
@@ -168,7 +172,7 @@ def _series(
     meters: str,
     stores: tuple[Store, ...],
 ) -> FlowSeries:
-    asked = asked_for(
+    asked = parse_read_options(
         meters,
         None if injections is None else Path(injections),
         None if at is None else str(at),
@@ -210,7 +214,7 @@ def _factor(name: str, value: Any) -> tuple[float, float]:
 def _in_memory(
     flow: SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | None,
-    asked: Asked,
+    asked: ReadOptions,
     intensities: Intensities,
     stores: tuple[Store, ...],
 ) -> FlowSeries:
@@ -227,7 +231,7 @@ def _in_memory(
     if asked.at_s is not None:
         start = asked.at_s + np.round(3600 * hours * np.arange(shape[0])).astype(np.int64)
     part = FlowToTrace(flow, given, given, start)
-    parts = completed(iter([part]), stores, intensities)
+    parts = fill_intensities(iter([part]), stores, intensities)
     return FlowSeries(flow.network, stores, hours, shape[0] != 1, parts)
 
 

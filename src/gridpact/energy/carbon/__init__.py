@@ -1,6 +1,6 @@
-"""Carbon: who caused what was emitted, traced through solved flows.
+"""Carbon emission flow: attribution of emissions to consumers by tracing solved power flows.
 
-Nouns are in `core.model.carbon`.
+The data types are in `core.model.carbon`.
 """
 
 from gridpact.energy.carbon.allocation import allocate

@@ -1,4 +1,4 @@
-"""From floats to whole micrograms that add up: who takes how much of what was emitted."""
+"""Allocation of traced emissions to loads and losses, in integer micrograms that balance."""
 
 from __future__ import annotations
 
@@ -20,25 +20,27 @@ if TYPE_CHECKING:
 
 UG_PER_T = 1e12
 UNTRACED_MAX = 1e-4
-"""Of all carbon: more than this between what goes in and what comes out is no rounding of a power
-flow, and is not to be spread over loads in silence."""
+"""Maximum mismatch between emitted and traced carbon, as a share of the total.
+
+A larger mismatch is not power flow rounding, and must not be spread silently over the loads.
+"""
 
 
 def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
-    """One snapshot in whole micrograms: what goes in comes out, to the unit.
+    """Allocate one snapshot's emissions in integer micrograms, conserving the total exactly.
 
-    What each source emits is rounded half to even; the sum is split among loads and losses in
-    proportion to their traced carbon, by largest remainder. A branch that gains power brings
-    carbon in by its negative loss, and is rounded as sources are. The power flow's own residual
-    is spread with the split, so a residual of 0 proves the book-keeping and not the physics.
+    Each source's emission is rounded half to even. The sum is split among loads and losses in
+    proportion to their traced carbon, by largest remainder. A branch with a negative loss adds
+    carbon and is rounded like a source. The split also spreads the power flow's own mismatch, so a
+    residual of 0 confirms the accounting, not the physics.
 
     Args:
-        hours: length of the snapshot, > 0.
+        hours: duration of the snapshot, > 0.
 
     Raises:
-        InputError: hours out of range, or a snapshot that is not there.
-        QuantizeError: an emission of 2^53 micrograms or more.
-        TracingError: more than `UNTRACED_MAX` is missing.
+        InputError: `hours` or `snapshot` is out of range.
+        QuantizeError: an emission is 2^53 micrograms or more.
+        TracingError: the untraced share exceeds `UNTRACED_MAX`.
     """
     if not 0.0 < hours < np.inf:
         raise InputError([Problem("hours", f"{hours:g} is not allowed; allowed: above 0")])
@@ -47,23 +49,24 @@ def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
         message = f"{snapshot} is not there; allowed: 0 to {count - 1}"
         raise InputError([Problem("snapshot", message)])
     scale = hours * UG_PER_T
-    emitted = _whole(trace.source_t_per_h[snapshot] * scale, "emitted_ug")
-    taken = _whole(trace.load_t_per_h[snapshot] * scale, "load_ug")
-    lost = _whole(trace.loss_t_per_h[snapshot] * scale, "loss_ug")
+    emitted = _round_ug(trace.source_t_per_h[snapshot] * scale, "emitted_ug")
+    consumed = _round_ug(trace.load_t_per_h[snapshot] * scale, "load_ug")
+    lost = _round_ug(trace.loss_t_per_h[snapshot] * scale, "loss_ug")
     total = sum(emitted) + sum(-loss for loss in lost if loss < 0)
-    weights = [*taken, *(max(loss, 0) for loss in lost)]
+    weights = [*consumed, *(max(loss, 0) for loss in lost)]
     missing = total - sum(weights)
     if abs(missing) > UNTRACED_MAX * max(total, 1) + len(weights):
         raise TracingError(
             f"snapshot {snapshot}: {missing} of {total} ug did not reach a load or loss; "
             f"allowed: {UNTRACED_MAX:g} of all; solve the power flow more exactly"
         )
-    if not any(weights) and total:  # a microgram or two, rounded away on the other side
+    # A total of a few micrograms can remain when every load and loss rounds to zero.
+    if not any(weights) and total:
         weights = [1] * len(weights)
     parts = split_by_largest_remainder(total, weights)
-    loads = parts[: len(taken)]
-    losses = [min(loss, 0) + part for loss, part in zip(lost, parts[len(taken) :], strict=True)]
-    return _booked(trace, emitted, loads, losses)
+    loads = parts[: len(consumed)]
+    losses = [min(loss, 0) + part for loss, part in zip(lost, parts[len(consumed) :], strict=True)]
+    return _build_allocation(trace, emitted, loads, losses)
 
 
 def allot(
@@ -74,20 +77,21 @@ def allot(
     *,
     slack_ug: int,
 ) -> list[int]:
-    """Carbon that is known to the microgram, in the proportions of what was traced.
+    """Split an exact carbon total among consumers in proportion to their traced carbon.
 
-    Who takes no whole Wh takes no carbon. Largest remainders make the parts whole.
+    A consumer with 0 Wh gets no carbon. The parts are made integer by largest remainder.
 
     Args:
-        total_ug: what is to be allotted, >= 0.
-        t_per_h: traced carbon of each who takes, >= 0.
-        energies_wh: of each who takes.
-        hours: length of the snapshot, > 0.
-        slack_ug: what rounding sources to whole Wh may have changed.
+        total_ug: the carbon to split, >= 0.
+        t_per_h: traced carbon flow rate of each consumer, >= 0.
+        energies_wh: energy of each consumer.
+        hours: duration of the snapshot, > 0.
+        slack_ug: extra tolerance for the rounding of source energies to integer Wh.
+
     Raises:
-        TracingError: more than `UNTRACED_MAX` is missing, or nobody takes a Wh.
+        TracingError: the untraced share exceeds `UNTRACED_MAX`, or no consumer has at least 1 Wh.
     """
-    traced = _whole(np.array(t_per_h) * (hours * UG_PER_T), "traced_ug")
+    traced = _round_ug(np.array(t_per_h) * (hours * UG_PER_T), "traced_ug")
     missing = total_ug - sum(traced)
     if abs(missing) > UNTRACED_MAX * max(total_ug, 1) + slack_ug + len(traced):
         raise TracingError(
@@ -104,12 +108,14 @@ def allot(
     return split_by_largest_remainder(total_ug, weights)
 
 
-def _booked(trace: Trace, emitted: list[int], loads: list[int], losses: list[int]) -> Allocation:
-    """Sum emissions and loads by kind."""
-    given, taken = Counter[int](), Counter[int]()
+def _build_allocation(
+    trace: Trace, emitted: list[int], loads: list[int], losses: list[int]
+) -> Allocation:
+    """Build the allocation, with totals by source kind and load kind."""
+    source_totals, load_totals = Counter[int](), Counter[int]()
     for sums, carbon, kinds in (
-        (given, emitted, trace.flow.network.source_kind),
-        (taken, loads, trace.flow.network.load_kind),
+        (source_totals, emitted, trace.flow.network.source_kind),
+        (load_totals, loads, trace.flow.network.load_kind),
     ):
         for ug, kind in zip(carbon, kinds.tolist(), strict=True):
             sums[kind] += ug
@@ -117,18 +123,18 @@ def _booked(trace: Trace, emitted: list[int], loads: list[int], losses: list[int
         emitted_ug=tuple(emitted),
         load_ug=tuple(loads),
         loss_ug=tuple(losses),
-        generated_ug=given[SourceKind.GENERATION],
-        imported_ug=given[SourceKind.IMPORT],
-        consumed_ug=taken[LoadKind.CONSUMPTION],
-        lost_ug=sum(losses) + taken[LoadKind.SHUNT],
-        stored_ug=taken[LoadKind.CHARGING] - given[SourceKind.STORE],
-        exported_ug=taken[LoadKind.EXPORT],
+        generated_ug=source_totals[SourceKind.GENERATION],
+        imported_ug=source_totals[SourceKind.IMPORT],
+        consumed_ug=load_totals[LoadKind.CONSUMPTION],
+        lost_ug=sum(losses) + load_totals[LoadKind.SHUNT],
+        stored_ug=load_totals[LoadKind.CHARGING] - source_totals[SourceKind.STORE],
+        exported_ug=load_totals[LoadKind.EXPORT],
     )
-    invariant(allocation.residual_ug == 0, f"{allocation.residual_ug} ug are nowhere")
+    invariant(allocation.residual_ug == 0, f"{allocation.residual_ug} ug are not allocated")
     return allocation
 
 
-def _whole(values: FloatArray, name: str) -> list[int]:
+def _round_ug(values: FloatArray, name: str) -> list[int]:
     limit = FLOAT_EXACT_MAX
-    whole: list[int] = round_half_even(values, name=name, low=-limit, high=limit).tolist()
-    return whole
+    rounded: list[int] = round_half_even(values, name=name, low=-limit, high=limit).tolist()
+    return rounded

@@ -1,4 +1,4 @@
-"""What is wrong with a flow or with intensities, by snapshot and name."""
+"""Validation of solved flows and carbon intensities, with errors by snapshot and element."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import GridpactError, InputError, Problem
-from gridpact.energy.carbon.kernels import unsound
+from gridpact.energy.carbon.kernels import find_invalid_snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,17 +21,17 @@ if TYPE_CHECKING:
     BoolArray = NDArray[np.bool_]
 
 BALANCE_FLOOR_MW = 1e-7
-"""Of a bus: a tenth of a watt, what solvers to 1e-8 MVA leave of a hundred-bus network."""
+"""Absolute bus mismatch tolerance: 0.1 W, the residual of a 100-bus solution to 1e-8 MVA."""
 BALANCE_RELATIVE = 1e-6
-"""Of all power in and out of a bus: flows written down with seven digits balance so well."""
+"""Mismatch tolerance relative to a bus's gross flow; it admits flows saved with seven digits."""
 T_PER_MWH_MAX = 3.0
-"""Lignite at a fifth of its heating value is about 1.8; more is a wrong unit."""
+"""Maximum intensity; lignite at 20 % efficiency gives about 1.8, so more is a wrong unit."""
 PROBLEMS_MAX = 20
 _NUMBERED = re.compile(r"\Asnapshot (\d+)\b")
 
 
 class TracingError(GridpactError):
-    """The flow cannot be traced: power goes in a ring that no source feeds."""
+    """The flow cannot be traced, for example because it circulates in a loop without a source."""
 
 
 def check_flow(
@@ -40,19 +40,19 @@ def check_flow(
     floor_mw: float = BALANCE_FLOOR_MW,
     relative: float = BALANCE_RELATIVE,
 ) -> None:
-    """Refuse what is no solved flow.
+    """Check that a flow is a valid power flow solution.
 
     Args:
-        floor_mw: what may be missing at a bus in any case.
-        relative: what may be missing at a bus, by all power in and out of it.
+        floor_mw: absolute tolerance of the power mismatch at a bus.
+        relative: additional tolerance, as a share of the bus's inflow plus outflow.
 
     Raises:
-        InputError: wrong shapes, values that are no numbers, sources or loads below zero, a bus
-            that does not balance, a branch that gives power at both ends.
+        InputError: a wrong shape, a non-finite value, a negative source or load, a bus that does
+            not balance, or a branch that delivers power at both ends.
     """
     _check_shapes(flow)
     network = flow.network
-    snapshot, bus, missing = unsound(
+    snapshot, bus, missing = find_invalid_snapshot(
         flow.p_source_mw,
         network.source_bus,
         flow.p_load_mw,
@@ -67,7 +67,7 @@ def check_flow(
     )
     if snapshot < 0:
         return
-    _refuse_values(flow, snapshot, floor_mw)
+    _check_values(flow, snapshot, floor_mw)
     message = (
         f"inflow less outflow is {missing:+.6g} MW; allowed: {floor_mw:g} MW and {relative:g} "
         "of the power through the bus; add the missing load, source or branch"
@@ -75,43 +75,45 @@ def check_flow(
     raise InputError([Problem(f"snapshot {snapshot}: bus {network.bus_ids[bus]}", message)])
 
 
-def _refuse_values(flow: SolvedFlow, snapshot: int, floor_mw: float) -> None:
-    """Refuse the values of a snapshot that are wrong by themselves."""
+def _check_values(flow: SolvedFlow, snapshot: int, floor_mw: float) -> None:
+    """Reject values of a snapshot that are invalid regardless of the power balance."""
     network = flow.network
     for name, ids, values, remedy in (
         ("source", network.source_ids, flow.p_source_mw, "a unit that takes power is a load"),
         ("load", network.load_ids, flow.p_load_mw, "a load that gives power is a source"),
     ):
         bad = ~(values[snapshot] >= 0.0) | np.isinf(values[snapshot])
-        _refuse(bad, name, ids, values, f"MW is not allowed; allowed: >= 0; {remedy}", snapshot)
+        _reject_flagged(
+            bad, name, ids, values, f"MW is not allowed; allowed: >= 0; {remedy}", snapshot
+        )
     ids = network.branch_ids
     for values in (flow.p_from_mw, flow.p_to_mw):
         bad = ~np.isfinite(values[snapshot])
-        _refuse(bad, "branch", ids, values, "is no number; solve the flow first", snapshot)
+        _reject_flagged(bad, "branch", ids, values, "is no number; solve the flow first", snapshot)
     bad = (flow.p_from_mw[snapshot] < -floor_mw) & (flow.p_to_mw[snapshot] < -floor_mw)
     message = "MW flows into its from-bus, and more into its to-bus; correct a sign"
-    _refuse(bad, "branch", ids, -flow.p_from_mw, message, snapshot)
+    _reject_flagged(bad, "branch", ids, -flow.p_from_mw, message, snapshot)
 
 
 def check_intensity(flow: SolvedFlow, t_per_mwh: FloatArray) -> FloatArray:
-    """Intensities of shape (G,) or (T, G) as a contiguous (T, G).
+    """Validate intensities of shape (G,) or (T, G), and return a contiguous (T, G) array.
 
     Raises:
-        InputError: another shape, not a number, below 0 or above `T_PER_MWH_MAX`.
+        InputError: the shape is wrong, or a value is NaN, negative or above `T_PER_MWH_MAX`.
     """
-    given = np.asarray(t_per_mwh, dtype=np.float64)
+    values = np.asarray(t_per_mwh, dtype=np.float64)
     shape = flow.p_source_mw.shape
-    if given.shape not in {shape, shape[1:]}:
-        message = f"has shape {given.shape}; allowed: {shape[1:]} or {shape}; correct it"
+    if values.shape not in {shape, shape[1:]}:
+        message = f"has shape {values.shape}; allowed: {shape[1:]} or {shape}; correct it"
         raise InputError([Problem("t_per_mwh", message)])
-    spread = np.ascontiguousarray(np.broadcast_to(given, shape))
-    bad = ~((spread >= 0.0) & (spread <= T_PER_MWH_MAX)) & (flow.p_source_mw > 0.0)
+    intensities = np.ascontiguousarray(np.broadcast_to(values, shape))
+    bad = ~((intensities >= 0.0) & (intensities <= T_PER_MWH_MAX)) & (flow.p_source_mw > 0.0)
     if bad.any():
         snapshot = int(np.flatnonzero(bad.any(axis=1))[0])
         message = f"t/MWh is not allowed; allowed: 0 to {T_PER_MWH_MAX:g}; 400 g/kWh is 0.4"
         ids = flow.network.source_ids
-        _refuse(bad[snapshot], "source", ids, spread, message, snapshot)
-    return spread
+        _reject_flagged(bad[snapshot], "source", ids, intensities, message, snapshot)
+    return intensities
 
 
 def _check_shapes(flow: SolvedFlow) -> None:
@@ -126,55 +128,55 @@ def _check_shapes(flow: SolvedFlow) -> None:
         if values.shape != (count, len(ids)):
             message = f"has shape {values.shape}; allowed: ({count}, {len(ids)}); correct it"
             problems.append(Problem(name, message))
-    for name, places, ids in (
+    for name, indices, ids in (
         ("source_bus", network.source_bus, network.source_ids),
         ("load_bus", network.load_bus, network.load_ids),
         ("from_bus", network.from_bus, network.branch_ids),
         ("to_bus", network.to_bus, network.branch_ids),
     ):
-        outside = (places < 0) | (places >= len(network.bus_ids))
-        if places.shape != (len(ids),) or outside.any():
+        outside = (indices < 0) | (indices >= len(network.bus_ids))
+        if indices.shape != (len(ids),) or outside.any():
             message = f"names a bus outside 0..{len(network.bus_ids) - 1}, or not one for each"
             problems.append(Problem(name, f"{message} of {len(ids)}; correct it"))
     if problems:
         raise InputError(problems)
 
 
-def _refuse(
+def _reject_flagged(
     bad: BoolArray, name: str, ids: Sequence[str], values: FloatArray, message: str, snapshot: int
 ) -> None:
-    found = np.flatnonzero(bad)[:PROBLEMS_MAX].tolist()
-    if found:
+    indices = np.flatnonzero(bad)[:PROBLEMS_MAX].tolist()
+    if indices:
         raise InputError(
             [
                 Problem(
                     f"snapshot {snapshot}: {name} {ids[i]}", f"{values[snapshot, i]:g} {message}"
                 )
-                for i in found
+                for i in indices
             ]
         )
 
 
-def named(
+def renumber_snapshots(
     error: InputError | TracingError, first: int, start_s: IntArray | None = None
 ) -> InputError | TracingError:
-    """Rename the snapshots in an error: their number in the series, and their start."""
+    """Rewrite an error's snapshot numbers relative to the whole series, adding start times."""
 
-    def renumbered(text: str) -> str:
-        found = _NUMBERED.match(text)
-        if found is None:
+    def renumber(text: str) -> str:
+        match = _NUMBERED.match(text)
+        if match is None:
             return text
-        place = int(found[1])
-        start = "" if start_s is None else f" ({start_text(int(start_s[place]))})"
-        return f"snapshot {first + place}{start}{text[found.end() :]}"
+        index = int(match[1])
+        start = "" if start_s is None else f" ({start_text(int(start_s[index]))})"
+        return f"snapshot {first + index}{start}{text[match.end() :]}"
 
     if isinstance(error, InputError):
-        return InputError([Problem(renumbered(p.where), p.message) for p in error.problems])
-    return TracingError(renumbered(str(error)))
+        return InputError([Problem(renumber(p.where), p.message) for p in error.problems])
+    return TracingError(renumber(str(error)))
 
 
 def start_text(start_s: int) -> str:
-    """Write a time as files have it.
+    """Format a Unix time as ISO 8601 in UTC, as in the input files.
 
     >>> start_text(1_465_423_200)
     '2016-06-08T22:00:00Z'

@@ -1,6 +1,6 @@
-"""What a source emits per unit of energy: coal curves of thermal units, and published factors.
+"""Emission factors: coal consumption curves of thermal units, and published values.
 
-Masses are of CO2, or of CO2 equivalents where a factor says so. t/MWh is the same as kg/kWh.
+Masses are CO2, or CO2 equivalents where stated. 1 t/MWh equals 1 kg/kWh.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray
 
 CO2_PER_CARBON = 44 / 12
-"""Mass of CO2 over that of the carbon in it."""
+"""Molar mass ratio of CO2 to carbon."""
 TJ_PER_MWH = 0.0036
 
 
@@ -31,13 +31,13 @@ class CoalCurve:
     """
 
     a: float
-    """t coal/MWh per MW."""
+    """Quadratic coefficient, in t coal/MWh per MW."""
     b: float
-    """t coal/MWh."""
+    """Linear coefficient, in t coal/MWh."""
     c: float
-    """t coal/h, used up without load."""
+    """No-load consumption, in t coal/h."""
     zeta: float = 1.0
-    """Correction of the curve, > 0."""
+    """Correction factor of the curve, > 0."""
     eta: float = 1.0
     """Carbon content of the coal, 0..1."""
     xi: float = 1.0
@@ -46,10 +46,10 @@ class CoalCurve:
     """Share of the CO2 that is captured, 0..1."""
 
     def __post_init__(self) -> None:
-        """Refuse values out of range, all at once.
+        """Validate all coefficients.
 
         Raises:
-            InputError: naming each.
+            InputError: lists every value that is out of range.
         """
         problems = []
         for field in fields(self):
@@ -62,9 +62,9 @@ class CoalCurve:
             raise InputError(problems)
 
     def coal_t_per_mwh(self, p_mw: FloatArray) -> FloatArray:
-        """Coal per energy at a power; NaN for a unit that is off.
+        """Return the specific coal consumption at a given output; NaN if the unit is offline.
 
-        (20) w = zeta (a P + b + c / P): the fuel rate a P^2 + b P + c, over P.
+        Eq. (20): w = zeta (a P + b + c / P), the fuel rate a P^2 + b P + c divided by P.
         """
         power = np.asarray(p_mw, dtype=np.float64)
         running = power > 0.0
@@ -73,7 +73,7 @@ class CoalCurve:
         return np.where(running, coal, np.nan)
 
     def t_per_mwh(self, p_mw: FloatArray) -> FloatArray:
-        """CO2 per energy at a power; NaN for a unit that is off.
+        """Return the CO2 intensity at a given output; NaN if the unit is offline.
 
         (21) e = 44/12 eta xi (1 - mu) w.
         """
@@ -84,14 +84,14 @@ class CoalCurve:
 
 @dataclass(frozen=True, slots=True)
 class Factor:
-    """A published factor of one technology."""
+    """Published emission factors of one generation technology."""
 
     direct_t_per_mwh: float
-    """What leaves the stack in operation."""
+    """Direct stack emissions during operation."""
     lifecycle_t_per_mwh: float
-    """With building, fuel supply and methane, in CO2 equivalents."""
+    """Life-cycle emissions including construction, fuel supply and methane, in CO2 equivalents."""
     source: str
-    """Key in `docs/sources.md`, with the table."""
+    """Citation key in `docs/sources.md`, with the table number."""
 
 
 _AR5 = "[IPCC14], annex III, table A.III.2, median"
@@ -109,8 +109,11 @@ FACTORS: Mapping[str, Factor] = MappingProxyType(
         "wind-offshore": Factor(0.0, 0.012, _NO_STACK),
     }
 )
-"""By technology. Medians of the literature, not of any one plant: give a plant's own value where it
-is known. Biomass is left out, as its factor is a matter of accounting."""
+"""Emission factors by technology.
+
+They are medians from the literature, so prefer a plant's own value if it is known. Biomass is
+omitted because its factor depends on the accounting convention.
+"""
 
 FUEL_KG_PER_TJ: Mapping[str, float] = MappingProxyType(
     {
@@ -124,15 +127,15 @@ FUEL_KG_PER_TJ: Mapping[str, float] = MappingProxyType(
         "peat": 106_000.0,
     }
 )
-"""CO2 of burning a fuel, by its net heating value. Source: [IPCC06], volume 2, table 2.2."""
+"""Combustion CO2 factors per net calorific value. Source: [IPCC06], volume 2, table 2.2."""
 
 
 def fuel_t_per_mwh(fuel: str, efficiency: float) -> float:
-    """CO2 per electric energy of a plant that burns one fuel.
+    """Return the CO2 intensity of the electricity from a plant that burns one fuel.
 
     Args:
         fuel: a key of `FUEL_KG_PER_TJ`.
-        efficiency: electric, net, by net heating value; above 0 and up to 1.
+        efficiency: net electrical efficiency on the net calorific value, in (0, 1].
 
     Raises:
         InputError: an unknown fuel, or an efficiency out of range.

@@ -1,12 +1,12 @@
-"""Tracing kernels: checks, and the sweep over radial networks; others are in `ordered`.
+"""Kernels for flow validation and radial tracing; `meshed_kernels` handles other networks.
 
-The extended network has a virtual node in each branch, which takes the loss as its load. A virtual
-node has one inflow, the sender's, or none but two: both ends feed the loss and nothing leaves. So
-its mix is the sender's, or that of both ends, and the unknowns that are left are those of the
-buses: eliminating the virtual nodes is exact and halves what a sweep touches.
+The extended network has a virtual node in each branch, whose load is the branch loss. A virtual
+node is fed either by the sending bus alone, or by both ends, in which case it has no outflow. Its
+intensity thus follows directly from the bus intensities. Eliminating the virtual nodes is exact and
+halves the work of a sweep.
 
-A branch end counts as a flow above `DEAD_MW`. numba checks no bounds: `tracing` hands over arrays
-that fit. numba's cache notices changes of this file only.
+Power at a branch end counts as a flow only above `DEAD_MW`. numba does no bounds checks, so
+`tracing` must pass arrays of matching shapes. numba's cache detects changes to this file only.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     UintArray = NDArray[np.uint32]
 
 DEAD_MW = 1e-9
-"""A milliwatt: no meter sees it, and the rounding of a power flow stays below."""
+"""Zero-flow threshold (1 mW): below meter resolution and above power flow rounding."""
 
 
 @kernel()
-def unsound(  # noqa: PLR0913, PLR0917 - arrays, once
+def find_invalid_snapshot(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     source_bus: IntArray,
     p_load: FloatArray,
@@ -43,41 +43,41 @@ def unsound(  # noqa: PLR0913, PLR0917 - arrays, once
     floor_mw: float,
     relative: float,
 ) -> tuple[int, int, float]:
-    """Find the first snapshot that is no solved flow.
+    """Find the first snapshot that is not a valid power flow solution.
 
-    Allowed at a bus are `floor_mw` and `relative` times what flows in and out.
+    A bus's mismatch may be `floor_mw` plus `relative` times the sum of its inflow and outflow.
 
     Returns:
-        (-1, -1, 0); or the snapshot, a bus and its inflow less its outflow in MW; or the snapshot
-        and -1 when a value is negative or no number, or a branch gives power at both ends.
+        (-1, -1, 0) if all are valid; (snapshot, bus, inflow minus outflow in MW) for a mismatch;
+        (snapshot, -1, 0) if a value is negative or NaN, or a branch delivers power at both ends.
     """
     net = np.empty(buses)
     gross = np.empty(buses)
     for t in range(p_from.shape[0]):
         net[:] = 0.0
         gross[:] = 0.0
-        sound = True
+        valid = True
         for g in range(source_bus.size):
             p = p_source[t, g]
-            sound &= p >= 0.0
+            valid &= p >= 0.0
             net[source_bus[g]] += p
             gross[source_bus[g]] += p
         for k in range(load_bus.size):
             p = p_load[t, k]
-            sound &= p >= 0.0
+            valid &= p >= 0.0
             net[load_bus[k]] -= p
             gross[load_bus[k]] += p
         for b in range(from_bus.size):
             a, c = p_from[t, b], p_to[t, b]
-            sound &= a >= -floor_mw or c >= -floor_mw
+            valid &= a >= -floor_mw or c >= -floor_mw
             net[from_bus[b]] -= a
             gross[from_bus[b]] += abs(a)
             net[to_bus[b]] -= c
             gross[to_bus[b]] += abs(c)
-        if not sound:
+        if not valid:
             return t, -1, 0.0
         for i in range(buses):
-            # Written so that NaN, which compares false, is caught; so is infinity less infinity.
+            # The negated comparison also catches NaN, including infinity minus infinity.
             if not abs(net[i]) <= floor_mw + relative * gross[i] or gross[i] == np.inf:
                 return t, i, net[i]
     return -1, -1, 0.0
@@ -92,9 +92,9 @@ def branch_mix(
     to_bus: IntArray,
     result: FloatArray,
 ) -> None:
-    """Intensity in each branch; NaN where nothing enters.
+    """Write each branch's intensity to `result`; NaN where no power enters.
 
-    It is that of the sender, or of both ends by power where both feed the loss.
+    It is the sending bus's intensity, or the power-weighted mean if both ends feed the loss.
     """
     for t in range(p_from.shape[0]):
         for b in range(from_bus.size):
@@ -114,7 +114,7 @@ def branch_mix(
 def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     intensity: FloatArray,
-    source_place: IntArray,
+    source_position: IntArray,
     p_from: FloatArray,
     p_to: FloatArray,
     bus: UintArray,
@@ -124,34 +124,32 @@ def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
     roots: int,
     result: FloatArray,
 ) -> None:
-    """Intensities of a network without rings, whichever way its branches flow.
+    """Compute the bus intensities of a radial network, for any flow directions.
 
-    Places are buses in breadth-first order from the first bus of each island, so a parent stands
-    before its children. First, from
-    the last place to the first, power that flows up: all that a bus sends up came from below.
-    Then, from the first to the last, power that flows down. No order has to be found, and
-    neighbouring places do not wait for each other's divisions.
+    Positions number the buses breadth-first from each island's root, so parents precede children.
+    The backward sweep accumulates power flowing towards the root, which can only come from a bus's
+    own subtree. The forward sweep then adds power flowing away from the root. No topological sort
+    is needed, and divisions at neighbouring positions do not depend on each other.
 
     Args:
-        source_place: shape (G,), place of each source.
-        bus, parent, branch, child_is_from: by place: the bus, the place of the parent, the
-            branch to it, and whether the place is that branch's from-bus.
-        result: shape (T, B), is filled with t/MWh by bus.
+        source_position: shape (G,), position of each source's bus.
+        bus, parent, branch, child_is_from: the fields of `Radial`, indexed by position.
+        result: shape (T, B), filled with the intensity of each bus in t/MWh.
     """
-    # Unsigned positions: for signed ones numba adds what makes -1 the last, which took a third.
-    places, first = np.uint32(bus.size), np.uint32(roots)
-    through, carbon, down = np.empty(places), np.empty(places), np.empty(places)
+    # Unsigned indices avoid numba's negative-index wraparound, which took a third of the time.
+    positions, first = np.uint32(bus.size), np.uint32(roots)
+    through, carbon, down = np.empty(positions), np.empty(positions), np.empty(positions)
     for t in range(p_from.shape[0]):
         through[:] = 0.0
         carbon[:] = 0.0
         row_from, row_to, row = p_from[t], p_to[t], result[t]
-        for g in range(source_place.size):
+        for g in range(source_position.size):
             p = p_source[t, g]
             if p > 0.0:
-                through[source_place[g]] += p
-                carbon[source_place[g]] += p * intensity[t, g]
-        for k in range(first, places):
-            i = np.uint32(places + first - np.uint32(1) - k)
+                through[source_position[g]] += p
+                carbon[source_position[g]] += p * intensity[t, g]
+        for k in range(first, positions):
+            i = np.uint32(positions + first - np.uint32(1) - k)
             a, b = row_from[branch[i]], row_to[branch[i]]
             lower, upper = (a, b) if child_is_from[i] else (b, a)
             down[i] = -lower if (upper > DEAD_MW) & (lower < -DEAD_MW) else 0.0
@@ -161,13 +159,13 @@ def sweep_radial(  # noqa: PLR0913, PLR0917 - arrays, once
         for root in range(first):
             carbon[root] = carbon[root] / through[root] if through[root] > DEAD_MW else np.nan
             row[bus[root]] = carbon[root]
-        for k in range(first, places):
+        for k in range(first, positions):
             i = np.uint32(k)
-            all_mw, mass = through[i], carbon[i]
+            total_mw, mass = through[i], carbon[i]
             if (down[i] > 0.0) & (through[parent[i]] > DEAD_MW):
-                all_mw += down[i]
-                # The parent's carbon is its intensity by now.
+                total_mw += down[i]
+                # At this point the parent's entry in `carbon` already holds its intensity.
                 mass += down[i] * carbon[parent[i]]
-            through[i] = all_mw
-            carbon[i] = mass / all_mw if all_mw > DEAD_MW else np.nan
+            through[i] = total_mw
+            carbon[i] = mass / total_mw if total_mw > DEAD_MW else np.nan
             row[bus[i]] = carbon[i]

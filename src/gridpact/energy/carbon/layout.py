@@ -1,4 +1,4 @@
-"""The shape of a network as the sweeps want it; the same for all its snapshots."""
+"""Index structures of a network's topology for the tracing sweeps, shared by all snapshots."""
 
 from __future__ import annotations
 
@@ -18,48 +18,47 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Incidence:
-    """Branches by bus.
+    """Bus-branch incidence in compressed sparse row form.
 
-    Those with both ends at one bus carry nothing anywhere and are left out: what they lose is at
-    the mix of their bus.
+    Self-loops, with both ends at one bus, transfer no power and are excluded. Their losses have the
+    carbon intensity of that bus.
     """
 
     kept: IntArray | None
-    """Positions of the other branches; None when there are no such branches."""
+    """Indices of the branches that are not self-loops; None if there are no self-loops."""
     from_bus: IntArray
-    """Of those kept."""
+    """From-bus index of each included branch."""
     to_bus: IntArray
     start: IntArray
     """Shape (B + 1,): the branches at bus i are `incident[start[i]:start[i + 1]]`."""
     incident: IntArray
 
     def columns(self, p_mw: FloatArray) -> FloatArray:
-        """Shape (T, kept), the columns of the branches that are kept."""
+        """Select the columns of the included branches, giving shape (T, kept)."""
         chosen = p_mw if self.kept is None else p_mw[:, self.kept]
         return np.ascontiguousarray(chosen)
 
 
 @dataclass(frozen=True, slots=True)
 class Radial:
-    """A network without rings, place by place in breadth-first order."""
+    """A radial network, with its buses numbered by position in breadth-first order."""
 
     place: IntArray
-    """Shape (B,), of each bus."""
+    """Position of each bus, shape (B,)."""
     bus: UintArray
-    """Shape (B,), at each place."""
+    """Bus index at each position, shape (B,)."""
     parent: UintArray
-    """Shape (B,), place that each place hangs on, always an earlier one; 0 for the first of an
-    island."""
+    """Position of each position's parent, shape (B,); always earlier, and 0 for a root."""
     branch: UintArray
-    """Shape (B,), the branch in between, or 0."""
+    """Branch to the parent, shape (B,); 0 for a root."""
     child_is_from: BoolArray
-    """Shape (B,), whether it is the branch's from-bus that stands at the place."""
+    """Whether the bus at each position is the from-bus of that branch, shape (B,)."""
     roots: int
-    """How many islands there are; their first buses stand first."""
+    """Number of islands; their root buses occupy the first positions."""
 
 
-def incidence_of(network: FlowNetwork) -> Incidence:
-    """Branches by bus."""
+def build_incidence(network: FlowNetwork) -> Incidence:
+    """Build the list of incident branches for each bus."""
     loop = network.from_bus == network.to_bus
     kept = np.flatnonzero(~loop) if loop.any() else None
     from_bus = network.from_bus if kept is None else network.from_bus[kept]
@@ -76,43 +75,43 @@ def incidence_of(network: FlowNetwork) -> Incidence:
     )
 
 
-def radial_of(incidence: Incidence) -> Radial | None:
-    """Order a network without rings; None when it has one, parallel branches included."""
+def order_radial(incidence: Incidence) -> Radial | None:
+    """Order a radial network breadth-first; return None if it has a loop or parallel branches."""
     buses = len(incidence.start) - 1
-    place = np.full(buses, -1, dtype=np.int64)
+    position = np.full(buses, -1, dtype=np.int64)
     bus, parent, branch = (np.zeros(buses, dtype=np.int64) for _ in range(3))
     from_side = np.zeros(buses, dtype=np.bool_)
     from_bus, to_bus = incidence.from_bus.tolist(), incidence.to_bus.tolist()
     start, incident = incidence.start.tolist(), incidence.incident.tolist()
-    roots = _first_of_islands(buses, from_bus, to_bus)
-    for found, root in enumerate(roots):
-        place[root], bus[found] = found, root
-    found, done, used = len(roots), 0, 0
-    while done < found:
-        here = int(bus[done])
-        for entry in incident[start[here] : start[here + 1]]:
-            other = to_bus[entry] if from_bus[entry] == here else from_bus[entry]
-            if place[other] < 0:
-                place[other], bus[found], parent[found] = found, other, done
-                branch[found], from_side[found] = entry, from_bus[entry] == other
-                found += 1
+    roots = _island_roots(buses, from_bus, to_bus)
+    for tail, root in enumerate(roots):
+        position[root], bus[tail] = tail, root
+    tail, head, used = len(roots), 0, 0
+    while head < tail:
+        current = int(bus[head])
+        for entry in incident[start[current] : start[current + 1]]:
+            other = to_bus[entry] if from_bus[entry] == current else from_bus[entry]
+            if position[other] < 0:
+                position[other], bus[tail], parent[tail] = tail, other, head
+                branch[tail], from_side[tail] = entry, from_bus[entry] == other
+                tail += 1
                 used += 1
-        done += 1
+        head += 1
     if used < len(from_bus):
         return None
     unsigned = bus.astype(np.uint32), parent.astype(np.uint32), branch.astype(np.uint32)
-    return Radial(place, *unsigned, from_side, len(roots))
+    return Radial(position, *unsigned, from_side, len(roots))
 
 
-def _first_of_islands(buses: int, from_bus: list[int], to_bus: list[int]) -> list[int]:
-    above = list(range(buses))
+def _island_roots(buses: int, from_bus: list[int], to_bus: list[int]) -> list[int]:
+    parent = list(range(buses))
 
-    def top(bus: int) -> int:
-        while above[bus] != bus:
-            above[bus] = above[above[bus]]
-            bus = above[bus]
+    def find_root(bus: int) -> int:
+        while parent[bus] != bus:
+            parent[bus] = parent[parent[bus]]
+            bus = parent[bus]
         return bus
 
-    for one, other in zip(from_bus, to_bus, strict=True):
-        above[top(other)] = top(one)
-    return [bus for bus in range(buses) if above[bus] == bus]
+    for first, second in zip(from_bus, to_bus, strict=True):
+        parent[find_root(second)] = find_root(first)
+    return [bus for bus in range(buses) if parent[bus] == bus]

@@ -1,11 +1,11 @@
-"""Tracing kernels for any network: an order of the buses, and rings solved as blocks.
+"""Tracing kernels for meshed networks: topological order, with loop flows solved as blocks.
 
-Buses are swept so that who feeds stands before who is fed. Where power goes in a ring there is no
-such order; the buses of the ring are one block, whose equations are solved together and exactly.
-The shares of a source are swept like an intensity, but only through what it reaches.
+Buses are swept from upstream to downstream. Circulating power has no such order, so each strongly
+connected component forms a block whose equations are solved together and exactly. A source's shares
+are swept like an intensity, but only through the buses that it reaches.
 
-numba's cache notices changes of this file only, which is why all that calls each other is in it:
-who changes `DEAD_MW` changes this file with it.
+numba's cache detects changes to this file only, so kernels that call each other are all defined
+here. After changing `DEAD_MW`, also change this file to invalidate the cache.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ if TYPE_CHECKING:
     FloatArray = NDArray[np.float64]
 
 CLOSED_RING = -1
-"""Stands for a block of buses that feed each other and that no source reaches."""
+"""Pivot value that marks a loop of buses that no source reaches."""
 
 NOISE_MW = 1e-7
-"""A ring that no source feeds is an error of the flow above it, and below it what a solver left."""
+"""Threshold for a loop flow without a source: above it an error, below it solver noise."""
 
 NEITHER, FORWARD, BACKWARD = 0, 1, 2
-"""Which way power goes through a branch: into its to-bus, into its from-bus, or neither."""
+"""Flow direction in a branch: none, towards the to-bus, or towards the from-bus."""
 
 
-def _way(first_mw: float, second_mw: float) -> int:
-    """Which way power goes, by what enters the branch at both ends."""
+def _flow_direction(first_mw: float, second_mw: float) -> int:
+    """Return the flow direction, given the power entering the branch at each end."""
     if first_mw > DEAD_MW and second_mw < -DEAD_MW:
         return FORWARD
     if second_mw > DEAD_MW and first_mw < -DEAD_MW:
@@ -42,7 +42,7 @@ def _way(first_mw: float, second_mw: float) -> int:
     return NEITHER
 
 
-def sent(
+def branch_outflow(
     branch: int,
     bus: int,
     p_from: FloatArray,
@@ -50,15 +50,15 @@ def sent(
     from_bus: IntArray,
     to_bus: IntArray,
 ) -> tuple[int, float]:
-    """Return the other end of a branch and the power that it takes from this bus, or 0."""
-    way = _way(p_from[branch], p_to[branch])
+    """Return the branch's other end and the power that arrives there from `bus`, or 0."""
+    direction = _flow_direction(p_from[branch], p_to[branch])
     if from_bus[branch] == bus:
-        return to_bus[branch], -p_to[branch] if way == FORWARD else 0.0
-    return from_bus[branch], -p_from[branch] if way == BACKWARD else 0.0
+        return to_bus[branch], -p_to[branch] if direction == FORWARD else 0.0
+    return from_bus[branch], -p_from[branch] if direction == BACKWARD else 0.0
 
 
 @kernel()
-def order_of(
+def sort_buses(
     p_from: FloatArray,
     p_to: FloatArray,
     from_bus: IntArray,
@@ -66,47 +66,48 @@ def order_of(
     start: IntArray,
     incident: IntArray,
 ) -> tuple[IntArray, IntArray]:
-    """Buses so that who feeds stands before who is fed, in blocks that feed each other in rings.
+    """Sort the buses topologically by flow direction, grouping loop flows into blocks.
 
     Args:
         p_from, p_to: shape (L,), one snapshot.
-        start, incident: branches at each bus: `incident[start[i]:start[i + 1]]`.
+        start, incident: the branches at bus i are `incident[start[i]:start[i + 1]]`.
+
     Returns:
-        the buses, and where each block starts, with the number of buses at the end. Without rings
-        every block is one bus.
+        the sorted buses, and the start of each block followed by the number of buses. Without loop
+        flows every block is one bus.
     """
     buses = start.size - 1
-    feeds = np.zeros(buses, np.int64)
+    in_degree = np.zeros(buses, np.int64)
     for b in range(from_bus.size):
-        way = _way(p_from[b], p_to[b])
-        if way == FORWARD:
-            feeds[to_bus[b]] += 1
-        elif way == BACKWARD:
-            feeds[from_bus[b]] += 1
+        direction = _flow_direction(p_from[b], p_to[b])
+        if direction == FORWARD:
+            in_degree[to_bus[b]] += 1
+        elif direction == BACKWARD:
+            in_degree[from_bus[b]] += 1
     order = np.empty(buses, np.int64)
-    found = 0
+    tail = 0
     for i in range(buses):
-        if feeds[i] == 0:
-            order[found] = i
-            found += 1
-    done = 0
-    while done < found:
-        i = order[done]
-        done += 1
+        if in_degree[i] == 0:
+            order[tail] = i
+            tail += 1
+    head = 0
+    while head < tail:
+        i = order[head]
+        head += 1
         for k in range(start[i], start[i + 1]):
             b = incident[k]
-            other, mw = sent(b, i, p_from, p_to, from_bus, to_bus)
+            other, mw = branch_outflow(b, i, p_from, p_to, from_bus, to_bus)
             if mw > 0.0:
-                feeds[other] -= 1
-                if feeds[other] == 0:
-                    order[found] = other
-                    found += 1
-    if found == buses:
+                in_degree[other] -= 1
+                if in_degree[other] == 0:
+                    order[tail] = other
+                    tail += 1
+    if tail == buses:
         return order, np.arange(buses + 1)
-    return _with_rings(p_from, p_to, from_bus, to_bus, start, incident, order, found, feeds)
+    return _sort_components(p_from, p_to, from_bus, to_bus, start, incident, order, tail, in_degree)
 
 
-def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
+def _sort_components(  # noqa: PLR0913, PLR0917 - arrays, once
     p_from: FloatArray,
     p_to: FloatArray,
     from_bus: IntArray,
@@ -114,13 +115,13 @@ def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
     start: IntArray,
     incident: IntArray,
     order: IntArray,
-    found: int,
-    feeds: IntArray,
+    sorted_count: int,
+    in_degree: IntArray,
 ) -> tuple[IntArray, IntArray]:
-    """Order the buses that still wait: strongly connected blocks, each fed by those before.
+    """Order the remaining buses by strongly connected components, upstream first.
 
-    Tarjan's algorithm without recursion. It closes a block after all that it feeds, so blocks come
-    last one first.
+    This is an iterative Tarjan's algorithm. It emits components in reverse topological order, so
+    they are reversed at the end.
     """
     buses = start.size - 1
     index = np.full(buses, -1, np.int64)
@@ -131,7 +132,7 @@ def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
     closed, block = np.empty(buses, np.int64), np.empty(buses, np.int64)
     height, count, blocks, number = 0, 0, 0, 0
     for root in range(buses):
-        if feeds[root] == 0 or index[root] >= 0:
+        if in_degree[root] == 0 or index[root] >= 0:
             continue
         path[0], length = root, 1
         while length > 0:
@@ -146,7 +147,7 @@ def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
             while cursor[i] < start[i + 1]:
                 b = incident[cursor[i]]
                 cursor[i] += 1
-                other, mw = sent(b, i, p_from, p_to, from_bus, to_bus)
+                other, mw = branch_outflow(b, i, p_from, p_to, from_bus, to_bus)
                 if mw == 0.0:
                     continue
                 if index[other] < 0:
@@ -171,15 +172,15 @@ def _with_rings(  # noqa: PLR0913, PLR0917 - arrays, once
                     if other == i:
                         break
                 blocks += 1
-    starts = np.empty(found + blocks + 1, np.int64)
-    starts[:found] = np.arange(found)
-    place = found
+    starts = np.empty(sorted_count + blocks + 1, np.int64)
+    starts[:sorted_count] = np.arange(sorted_count)
+    position = sorted_count
     for k in range(count - 1, -1, -1):
         if k == count - 1 or block[k] != block[k + 1]:
-            starts[found + blocks - 1 - block[k]] = place
-        order[place] = closed[k]
-        place += 1
-    starts[found + blocks] = buses
+            starts[sorted_count + blocks - 1 - block[k]] = position
+        order[position] = closed[k]
+        position += 1
+    starts[sorted_count + blocks] = buses
     return order, starts
 
 
@@ -196,26 +197,27 @@ def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
     incident: IntArray,
     result: FloatArray,
 ) -> tuple[int, int]:
-    """Intensities of any network; an order holds for as long as no branch turns.
+    """Compute the bus intensities of any network, reusing the order until a flow reverses.
 
     Args:
-        start, incident: branches at each bus.
-        result: shape (T, B), is filled with t/MWh.
+        start, incident: the branches at each bus.
+        result: shape (T, B), filled with intensities in t/MWh.
+
     Returns:
-        (-1, -1), or the snapshot and a bus of a ring that no source reaches.
+        (-1, -1), or the snapshot and a bus of a loop that no source reaches.
     """
     buses = start.size - 1
     through, carbon = np.empty(buses), np.empty(buses)
-    turned = np.full(from_bus.size, -1, np.int64)
+    directions = np.full(from_bus.size, -1, np.int64)
     order, blocks = np.empty(0, np.int64), np.empty(0, np.int64)
     for t in range(p_from.shape[0]):
         same = True
         for b in range(from_bus.size):
-            way = _way(p_from[t, b], p_to[t, b])
-            same &= way == turned[b]
-            turned[b] = way
+            direction = _flow_direction(p_from[t, b], p_to[t, b])
+            same &= direction == directions[b]
+            directions[b] = direction
         if not same or t == 0:
-            order, blocks = order_of(p_from[t], p_to[t], from_bus, to_bus, start, incident)
+            order, blocks = sort_buses(p_from[t], p_to[t], from_bus, to_bus, start, incident)
         through[:] = 0.0
         carbon[:] = 0.0
         for g in range(source_bus.size):
@@ -234,8 +236,8 @@ def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
                 solve_ring(factors, pivots, members, carbon)
                 for i in members:
                     carbon[i] *= through[i]
-            for place in range(blocks[k], blocks[k + 1]):
-                i = order[place]
+            for position in range(blocks[k], blocks[k + 1]):
+                i = order[position]
                 if through[i] <= DEAD_MW:
                     result[t, i] = np.nan
                     continue
@@ -243,20 +245,20 @@ def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
                 result[t, i] = rho
                 for entry in range(start[i], start[i + 1]):
                     b = incident[entry]
-                    other, mw = sent(b, i, p_from[t], p_to[t], from_bus, to_bus)
-                    if mw > 0.0 and not _inside(other, order, blocks, k):
+                    other, mw = branch_outflow(b, i, p_from[t], p_to[t], from_bus, to_bus)
+                    if mw > 0.0 and not _is_in_block(other, order, blocks, k):
                         through[other] += mw
                         carbon[other] += mw * rho
     return -1, -1
 
 
-def _inside(bus: int, order: IntArray, blocks: IntArray, k: int) -> bool:
-    """Whether a bus is in block k; blocks are small."""
-    found = False
+def _is_in_block(bus: int, order: IntArray, blocks: IntArray, k: int) -> bool:
+    """Return whether a bus is in block k; a linear scan suffices because blocks are small."""
+    is_member = False
     if blocks[k + 1] - blocks[k] > 1:
-        for place in range(blocks[k], blocks[k + 1]):
-            found |= order[place] == bus
-    return found
+        for position in range(blocks[k], blocks[k + 1]):
+            is_member |= order[position] == bus
+    return is_member
 
 
 @kernel(size=lambda members, *_: members.size**3)  # a dense LU factorisation
@@ -270,34 +272,35 @@ def ring_factors(
     start: IntArray,
     incident: IntArray,
 ) -> tuple[FloatArray, IntArray]:
-    """LU factors of a block of buses that feed each other, and its row exchanges.
+    """Compute the LU factorisation of the equations of one loop-flow block.
 
-    Row i says that what flows through a bus at its intensity is what came from outside the block
-    plus what the others send: P_i rho_i - sum P_ji rho_j = carbon from outside. Rows are diagonally
-    dominant, as what the others send is part of P_i, so exchanges are a precaution.
+    Row i is the carbon balance of bus i: P_i rho_i - sum P_ji rho_j = carbon inflow from outside
+    the block. The rows are diagonally dominant, because the P_ji are part of P_i, so pivoting is
+    only a precaution.
 
     Args:
-        through: power that came from outside the block; becomes all power through its buses.
+        through: on entry the inflow from outside the block; on return the total throughflow.
+
     Returns:
-        the factors, and for each column the row it was exchanged with. When nothing comes from
-        outside, the first is `CLOSED_RING`; but where only noise goes round, nothing does, and
-        nothing flows through the buses.
+        the LU factors and the pivot row of each column. If the block has no inflow, the first pivot
+        is `CLOSED_RING`, unless the circulating power is below `NOISE_MW`; then the throughflow is
+        set to zero.
     """
     size = members.size
     matrix = np.zeros((size, size))
     pivots = np.empty(size, np.int64)
-    place = np.full(start.size - 1, -1, np.int64)
+    position = np.full(start.size - 1, -1, np.int64)
     for i in range(size):
-        place[members[i]] = i
+        position[members[i]] = i
     outside, inside = 0.0, 0.0
     for i in range(size):
         outside += through[members[i]]
     for i in range(size):
         for entry in range(start[members[i]], start[members[i] + 1]):
             b = incident[entry]
-            other, mw = sent(b, members[i], p_from, p_to, from_bus, to_bus)
-            if mw > 0.0 and place[other] >= 0:
-                matrix[place[other], i] -= mw
+            other, mw = branch_outflow(b, members[i], p_from, p_to, from_bus, to_bus)
+            if mw > 0.0 and position[other] >= 0:
+                matrix[position[other], i] -= mw
                 through[other] += mw
                 inside = max(inside, mw)
     if outside <= DEAD_MW and inside > NOISE_MW:
@@ -328,7 +331,7 @@ def ring_factors(
 def solve_ring(
     factors: FloatArray, pivots: IntArray, members: IntArray, values: FloatArray
 ) -> None:
-    """Replace carbon from outside by intensity, at the buses of one block."""
+    """Solve one block in place, replacing its buses' external carbon inflow by their intensity."""
     size = members.size
     work = np.empty(size)
     for i in range(size):
@@ -347,7 +350,7 @@ def solve_ring(
 
 
 @kernel()
-def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
+def prepare_distribution(  # noqa: PLR0913, PLR0917 - arrays, once
     p_source: FloatArray,
     source_bus: IntArray,
     p_from: FloatArray,
@@ -359,12 +362,12 @@ def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
     order: IntArray,
     blocks: IntArray,
 ) -> tuple[FloatArray, IntArray, IntArray, FloatArray, FloatArray, IntArray, int]:
-    """One snapshot's flows made ready for columns.
+    """Prepare one snapshot's flows for `share_columns`.
 
     Returns:
-        power through each bus; where the outflows of each place in the order start, the bus each
-        leads to and its power; the factors and exchanges of all rings, one behind the other; and a
-        bus of a ring that no source reaches, or -1. Outflows within a ring are left out.
+        the throughflow of each bus; the outflows of each position in CSR form (starts, receiving
+        buses and power), excluding those within a block; the concatenated LU factors and pivots of
+        all blocks; and a bus of a loop that no source reaches, or -1.
     """
     buses = start.size - 1
     through = np.zeros(buses)
@@ -377,8 +380,8 @@ def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
         if size > 1:
             squares += size * size
             rows += size
-        for place in range(blocks[k], blocks[k + 1]):
-            block_of[order[place]] = k
+        for position in range(blocks[k], blocks[k + 1]):
+            block_of[order[position]] = k
     factors, pivots = np.empty(squares), np.empty(rows, np.int64)
     out_start = np.zeros(buses + 1, np.int64)
     out_bus = np.empty(from_bus.size, np.int64)
@@ -397,22 +400,22 @@ def distribution(  # noqa: PLR0913, PLR0917 - arrays, once
             pivots[rows : rows + size] = exchanges
             squares += size * size
             rows += size
-        for place in range(blocks[k], blocks[k + 1]):
-            i = order[place]
+        for position in range(blocks[k], blocks[k + 1]):
+            i = order[position]
             for entry in range(start[i], start[i + 1]):
                 b = incident[entry]
-                other, mw = sent(b, i, p_from, p_to, from_bus, to_bus)
+                other, mw = branch_outflow(b, i, p_from, p_to, from_bus, to_bus)
                 if mw > 0.0 and through[i] > DEAD_MW and block_of[other] != k:
                     through[other] += mw
                     out_bus[count], out_mw[count] = other, mw
                     count += 1
-            out_start[place + 1] = count
+            out_start[position + 1] = count
     return through, out_start, out_bus, out_mw, factors, pivots, -1
 
 
 # Each source can reach every bus.
 @kernel(size=lambda sources, _p, _bus, order, *_: sources.size * order.size)
-def columns(  # noqa: PLR0913, PLR0917 - arrays, once
+def share_columns(  # noqa: PLR0913, PLR0917 - arrays, once
     sources: IntArray,
     p_source: FloatArray,
     source_bus: IntArray,
@@ -425,13 +428,14 @@ def columns(  # noqa: PLR0913, PLR0917 - arrays, once
     factors: FloatArray,
     pivots: IntArray,
 ) -> tuple[IntArray, IntArray, FloatArray]:
-    """List the buses that each source reaches, and its power through them.
+    """Compute the buses that each source reaches, and its power through them.
 
     Args:
-        sources: positions of the sources that are asked for.
-        out_start and the rest: from `distribution`.
+        sources: indices of the requested sources.
+        out_start and the rest: results of `prepare_distribution`.
+
     Returns:
-        where each column starts, the buses, the power in MW.
+        a matrix in CSC form: column starts, bus indices and power in MW.
     """
     buses = order.size
     first_block = np.empty(buses, np.int64)
@@ -440,8 +444,8 @@ def columns(  # noqa: PLR0913, PLR0917 - arrays, once
     power = np.zeros(buses)
     marked = np.zeros(buses, np.bool_)
     starts = np.zeros(sources.size + 1, np.int64)
-    found_bus, found_mw, count = np.empty(4 * buses, np.int64), np.empty(4 * buses), 0
-    # Where the factors of each block lie.
+    entry_bus, entry_mw, count = np.empty(4 * buses, np.int64), np.empty(4 * buses), 0
+    # Offsets of each block's LU factors and pivots.
     square, row = np.zeros(blocks.size, np.int64), np.zeros(blocks.size, np.int64)
     for k in range(blocks.size - 1):
         size = blocks[k + 1] - blocks[k]
@@ -449,16 +453,16 @@ def columns(  # noqa: PLR0913, PLR0917 - arrays, once
         row[k + 1] = row[k] + (size if size > 1 else 0)
     for column in range(sources.size):
         p = p_source[sources[column]]
-        home = source_bus[sources[column]]
+        origin = source_bus[sources[column]]
         pending = 0
         if p > 0.0:
-            power[home] = p
-            marked[home] = True
+            power[origin] = p
+            marked[origin] = True
             pending = 1
-        if count + buses > found_bus.size:
-            found_bus = np.concatenate((found_bus, np.empty(found_bus.size, np.int64)))
-            found_mw = np.concatenate((found_mw, np.empty(found_mw.size)))
-        k = first_block[home]
+        if count + buses > entry_bus.size:
+            entry_bus = np.concatenate((entry_bus, np.empty(entry_bus.size, np.int64)))
+            entry_mw = np.concatenate((entry_mw, np.empty(entry_mw.size)))
+        k = first_block[origin]
         while pending > 0:
             size = blocks[k + 1] - blocks[k]
             members = order[blocks[k] : blocks[k + 1]]
@@ -473,15 +477,15 @@ def columns(  # noqa: PLR0913, PLR0917 - arrays, once
                         power[i] *= through[i]
                         marked[i] = True
                     pending += size - touched
-            for place in range(blocks[k], blocks[k + 1]):
-                i = order[place]
+            for position in range(blocks[k], blocks[k + 1]):
+                i = order[position]
                 if not marked[i]:
                     continue
                 marked[i] = False
                 pending -= 1
-                found_bus[count], found_mw[count] = i, power[i]
+                entry_bus[count], entry_mw[count] = i, power[i]
                 count += 1
-                for entry in range(out_start[place], out_start[place + 1]):
+                for entry in range(out_start[position], out_start[position + 1]):
                     other = out_bus[entry]
                     power[other] += power[i] / through[i] * out_mw[entry]
                     pending += not marked[other]
@@ -489,4 +493,4 @@ def columns(  # noqa: PLR0913, PLR0917 - arrays, once
                 power[i] = 0.0
             k += 1
         starts[column + 1] = count
-    return starts, found_bus[:count].copy(), found_mw[:count].copy()
+    return starts, entry_bus[:count].copy(), entry_mw[:count].copy()

@@ -1,4 +1,4 @@
-"""Load and generation behind one meter: two flows of the bus, or one."""
+"""Gross or net treatment of load and generation behind one meter."""
 
 from __future__ import annotations
 
@@ -12,24 +12,23 @@ if TYPE_CHECKING:
 
 
 class MeterPolicy(IntEnum):
-    """What is traced where a meter sees load and generation at once."""
+    """How simultaneous load and generation behind one meter are traced."""
 
     GROSS = 1
-    """Both as they are: what is generated mixes with all that enters the bus, and the load takes
-    from that mix."""
+    """Both are traced: generation mixes with the bus's inflows, and the load takes that mix."""
     NET = 2
-    """The difference alone: what is generated serves its own load first and never meets the bus."""
+    """Only the difference is traced: generation serves the local load before reaching the bus."""
 
 
 def metered(
     load_mw: FloatArray, generated_mw: FloatArray, policy: MeterPolicy
 ) -> tuple[FloatArray, FloatArray]:
-    """Load and source of a meter as they are traced.
+    """Apply a meter policy to the load and generation behind a meter.
 
     Args:
         load_mw: any shape, >= 0, behind the meter.
         generated_mw: the same shape, >= 0, behind the same meter.
-        policy: which of the two readings holds; nothing is netted unless it says so.
+        policy: gross or net; only `MeterPolicy.NET` nets load against generation.
     Returns:
         load and source, of the same shape; their difference is the same under both policies.
 
@@ -39,5 +38,5 @@ def metered(
     """
     if policy == MeterPolicy.GROSS:
         return load_mw, generated_mw
-    own = np.minimum(load_mw, generated_mw)
-    return load_mw - own, generated_mw - own
+    self_consumed = np.minimum(load_mw, generated_mw)
+    return load_mw - self_consumed, generated_mw - self_consumed

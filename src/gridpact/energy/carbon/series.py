@@ -1,7 +1,7 @@
-"""Many snapshots of one network, part by part: memory is that of one part.
+"""Tracing of a time series in batches, so that only one batch is in memory.
 
-Intensities may be intervals; then everything is traced with the lower ones and with the upper
-ones. Stores carry what they hold from part to part, twice over where intensities are intervals.
+If intensities are intervals, each batch is traced once with the lower and once with the upper
+bounds. Storage states carry over between batches, separately for each bound.
 """
 
 from __future__ import annotations
@@ -12,7 +12,12 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.energy.carbon.checks import BALANCE_FLOOR_MW, BALANCE_RELATIVE, TracingError, named
+from gridpact.energy.carbon.checks import (
+    BALANCE_FLOOR_MW,
+    BALANCE_RELATIVE,
+    TracingError,
+    renumber_snapshots,
+)
 from gridpact.energy.carbon.storage import EMPTY_MWH, Store, trace_with_stores
 from gridpact.energy.carbon.tracing import Tracer
 
@@ -28,7 +33,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StoreStates:
-    """What S stores hold after each of T snapshots, and what they give it at."""
+    """Energy, carbon content and discharge intensity of S storage units after T snapshots."""
 
     store_ids: tuple[str, ...]
     energy_mwh: FloatArray
@@ -38,24 +43,24 @@ class StoreStates:
     high_carbon_t: FloatArray
     """Shape (T, S)."""
     low_t_per_mwh: FloatArray
-    """Shape (T, S), of what a store would give next; NaN when it is empty."""
+    """Intensity of the next discharge, shape (T, S); NaN if the unit is empty."""
     high_t_per_mwh: FloatArray
     """Shape (T, S)."""
 
 
 @dataclass(frozen=True, slots=True)
 class TracedPart:
-    """Some snapshots of a series."""
+    """Tracing results for one batch of a series."""
 
     first: int
-    """Number of the first of them in the series."""
+    """Index of the batch's first snapshot in the series."""
     start_s: IntArray | None
-    """Shape (T,), in seconds since 1970 UTC; None when not known."""
+    """Snapshot starts in Unix seconds, shape (T,); None if unknown."""
     low: Trace
     high: Trace
-    """The same as `low` unless a source is known by an interval alone."""
+    """Trace at the upper bounds; it equals `low` unless an intensity is an interval."""
     stores: StoreStates | None
-    """None without stores."""
+    """Storage states; None if there is no storage."""
 
 
 def trace_series(
@@ -67,13 +72,14 @@ def trace_series(
     """Trace a stream of flows of one network.
 
     Args:
-        parts: in the order of time.
-        stores: as they are before the first snapshot; each is a source and a load of the network.
-        hours: length of a snapshot, > 0; only stores need it.
+        parts: the batches, in chronological order.
+        stores: storage states before the first snapshot; each unit is both a source and a load of
+            the network.
+        hours: duration of a snapshot, > 0; used only for storage.
 
     Raises:
-        InputError, TracingError: as `trace` and `trace_with_stores`, with the number of the
-            snapshot in the series and its start.
+        InputError, TracingError: as for `trace` and `trace_with_stores`, with the snapshot's index
+        in the series and its start.
     """
     tracer = Tracer(network)
     low_stores = high_stores = tuple(stores)
@@ -93,7 +99,7 @@ def trace_series(
                     high = trace_with_stores(
                         tracer, part.flow, part.high_t_per_mwh, high_stores, hours
                     )
-                states = _states(low_stores, low.energy_mwh, low.carbon_t, high.carbon_t)
+                states = _build_states(low_stores, low.energy_mwh, low.carbon_t, high.carbon_t)
                 low_stores, high_stores = low.stores, high.stores
                 traces = low.trace, high.trace
             else:
@@ -102,16 +108,16 @@ def trace_series(
                 upper = lower if exact else tracer.trace(part.flow, part.high_t_per_mwh)
                 traces = lower, upper
         except (InputError, TracingError) as error:
-            raise named(error, first, part.start_s) from error
+            raise renumber_snapshots(error, first, part.start_s) from error
         yield TracedPart(first, part.start_s, *traces, states)
         first += len(part.flow.p_source_mw)
 
 
 def gains_power(trace: Trace) -> BoolArray:
-    """Branches that give more than they take, shape (T, L): their loss is negative.
+    """Return a mask, shape (T, L), of the branches with a negative loss.
 
-    Equivalent circuits have such branches. Their loss keeps its sign and its carbon, so that
-    everything still adds up; what is within the tolerance of a bus's balance is rounding.
+    Equivalent circuits can contain such branches. Their loss keeps its sign and its carbon, so the
+    totals still balance. A gain within the bus mismatch tolerance counts as rounding.
     """
     flow = trace.flow
     allowed = BALANCE_FLOOR_MW + BALANCE_RELATIVE * np.abs(flow.p_from_mw)
@@ -119,7 +125,7 @@ def gains_power(trace: Trace) -> BoolArray:
     return gains
 
 
-def _states(
+def _build_states(
     stores: Sequence[Store],
     energy_mwh: FloatArray,
     low_carbon_t: FloatArray,
@@ -128,5 +134,5 @@ def _states(
     efficiency = np.array([store.discharge_efficiency for store in stores])
     usable = np.where(energy_mwh > EMPTY_MWH, efficiency * energy_mwh, np.nan)
     ids = tuple(store.store_id for store in stores)
-    held = low_carbon_t, high_carbon_t
-    return StoreStates(ids, energy_mwh, *held, low_carbon_t / usable, high_carbon_t / usable)
+    carbon_t = low_carbon_t, high_carbon_t
+    return StoreStates(ids, energy_mwh, *carbon_t, low_carbon_t / usable, high_carbon_t / usable)

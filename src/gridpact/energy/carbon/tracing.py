@@ -1,6 +1,6 @@
-"""Tracing carbon from sources through solved flows to loads and losses.
+"""Carbon flow tracing from sources through solved power flows to loads and losses.
 
-Proportional sharing: all that leaves a bus has the mix of all that enters it.
+It uses the proportional sharing principle: every outflow of a bus has the mix of its inflows.
 """
 
 from __future__ import annotations
@@ -13,8 +13,13 @@ from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model.carbon import SourceShares, Trace
 from gridpact.energy.carbon.checks import TracingError, check_flow, check_intensity
 from gridpact.energy.carbon.kernels import branch_mix, sweep_radial
-from gridpact.energy.carbon.layout import incidence_of, radial_of
-from gridpact.energy.carbon.meshed_kernels import columns, distribution, order_of, sweep_ordered
+from gridpact.energy.carbon.layout import build_incidence, order_radial
+from gridpact.energy.carbon.meshed_kernels import (
+    prepare_distribution,
+    share_columns,
+    sort_buses,
+    sweep_ordered,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -22,32 +27,35 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray, SolvedFlow
 
 SOURCES_AT_ONCE = 256
-"""Of shares: a block of columns, so that memory does not grow with the number of sources."""
+"""Number of share columns computed per block, which bounds memory for many sources."""
 
 
 def trace(flow: SolvedFlow, t_per_mwh: FloatArray) -> Trace:
-    """Carbon intensity of every bus and branch, and with it the carbon of loads and losses.
+    """Compute the carbon intensity of every bus and branch, and thus of loads and losses.
 
     Args:
-        flow: T solved snapshots of B buses, L branches, G sources.
-        t_per_mwh: shape (G,) or (T, G), what each source emits.
-    Returns:
-        T snapshots; intensities are NaN where nothing flows.
-    Raises:
-        InputError: the flow does not balance, or values are out of range, by snapshot and name.
-        TracingError: power goes in a ring that no source feeds.
+        flow: T solved snapshots with B buses, L branches and G sources.
+        t_per_mwh: shape (G,) or (T, G), the carbon intensity of each source.
 
-    Source: [SUN23], section 3.1, with the equations of [WANG22]: A_u P = P_G with a virtual node
-    in every branch. Ours: signed losses, branches that both ends feed, rings solved exactly.
+    Returns:
+        T snapshots; intensities are NaN where no power flows.
+
+    Raises:
+        InputError: the flow does not balance or values are out of range, by snapshot and element.
+        TracingError: power circulates in a loop that no source feeds.
+
+    Source: [SUN23], section 3.1, with the equations of [WANG22]: A_u P = P_G with a virtual node in
+    every branch. Ours: signed losses, branches fed from both ends, and exact solution of loop
+    flows.
     """
     return Tracer(flow.network).trace(flow, t_per_mwh)
 
 
 def trace_many(parts: Iterable[tuple[SolvedFlow, FloatArray]]) -> Iterator[Trace]:
-    """Trace a stream of flows of one network part by part; memory is that of one part.
+    """Trace a stream of flows of one network, keeping only one batch in memory.
 
     Raises:
-        InputError, TracingError: as `trace`; another network than before.
+        InputError, TracingError: as for `trace`; also if the network changes between batches.
     """
     tracer: Tracer | None = None
     for flow, t_per_mwh in parts:
@@ -58,14 +66,15 @@ def trace_many(parts: Iterable[tuple[SolvedFlow, FloatArray]]) -> Iterator[Trace
 def trace_bounds(
     flow: SolvedFlow, low_t_per_mwh: FloatArray, high_t_per_mwh: FloatArray
 ) -> tuple[Trace, Trace]:
-    """Between which values everything lies when intensities are known only as intervals.
+    """Return lower and upper bounds of the trace for source intensities given as intervals.
 
-    Every share is at least zero, so each intensity grows with that of every source.
+    All shares are non-negative, so every intensity is monotonic in every source's intensity.
 
     Raises:
-        InputError, TracingError: as `trace`; a lower bound above its upper one.
+        InputError, TracingError: as for `trace`; also if a lower bound exceeds its upper bound.
     """
-    if (np.asarray(low_t_per_mwh) > np.asarray(high_t_per_mwh)).any():  # NaN is a unit off
+    # NaN marks an offline unit and compares false.
+    if (np.asarray(low_t_per_mwh) > np.asarray(high_t_per_mwh)).any():
         message = "is above the upper bound somewhere; exchange them"
         raise InputError([Problem("low_t_per_mwh", message)])
     tracer = Tracer(flow.network)
@@ -73,19 +82,19 @@ def trace_bounds(
 
 
 class Tracer:
-    """A network made ready to trace, again and again."""
+    """A network prepared for repeated tracing."""
 
     def __init__(self, network: FlowNetwork) -> None:
         self.network = network
-        self._incidence = incidence_of(network)
-        self._radial = radial_of(self._incidence)
-        self._source_place = (
+        self._incidence = build_incidence(network)
+        self._radial = order_radial(self._incidence)
+        self._source_position = (
             network.source_bus if self._radial is None else self._radial.place[network.source_bus]
         )
 
     def trace(self, flow: SolvedFlow, t_per_mwh: FloatArray) -> Trace:
-        """As the function `trace`."""
-        self._same_network(flow)
+        """Trace a flow of this network; arguments and errors are those of the function `trace`."""
+        self._check_network(flow)
         check_flow(flow)
         intensity = check_intensity(flow, t_per_mwh)
         bus = self.bus_intensity(flow, intensity)
@@ -95,14 +104,16 @@ class Tracer:
         return Trace(flow, intensity, bus, branch)
 
     def bus_intensity(self, flow: SolvedFlow, t_per_mwh: FloatArray) -> FloatArray:
-        """Intensity of each bus alone, of a flow that is known to be sound.
+        """Compute only the bus intensities of a flow that has already been validated.
 
         Args:
             t_per_mwh: shape (T, G), contiguous.
+
         Returns:
-            shape (T, B), t/MWh, NaN where nothing flows.
+            shape (T, B), in t/MWh; NaN where no power flows.
+
         Raises:
-            TracingError: power goes in a ring that no source feeds.
+            TracingError: power circulates in a loop that no source feeds.
         """
         result = np.empty((len(flow.p_source_mw), len(self.network.bus_ids)))
         incidence, radial = self._incidence, self._radial
@@ -111,7 +122,7 @@ class Tracer:
             sweep_radial(
                 flow.p_source_mw,
                 t_per_mwh,
-                self._source_place,
+                self._source_position,
                 p_from,
                 p_to,
                 radial.bus,
@@ -135,19 +146,19 @@ class Tracer:
             result,
         )
         if snapshot >= 0:
-            raise self._closed_ring(snapshot, bus)
+            raise self._unfed_loop_error(snapshot, bus)
         return result
 
     def shares(self, flow: SolvedFlow, snapshot: int = 0) -> Iterator[SourceShares]:
-        """How much of the power through each bus is from which source, in blocks of sources.
+        """Yield each source's contribution to the throughflow of each bus, in blocks of sources.
 
-        The column of a source over the power through the buses gives its shares; `load` at a bus
-        takes each source by that share.
+        Dividing a source's column by the bus throughflows gives its shares. The load at a bus draws
+        from each source in that proportion.
 
         Raises:
-            InputError, TracingError: as `trace`.
+            InputError, TracingError: as for `trace`.
         """
-        self._same_network(flow)
+        self._check_network(flow)
         check_flow(flow)
         incidence = self._incidence
         p_from = incidence.columns(flow.p_from_mw[snapshot : snapshot + 1])[0]
@@ -155,14 +166,16 @@ class Tracer:
         p_source, source_bus = flow.p_source_mw[snapshot], self.network.source_bus
         ends = incidence.from_bus, incidence.to_bus
         by_bus = incidence.start, incidence.incident
-        order, blocks = order_of(p_from, p_to, *ends, *by_bus)
-        made = distribution(p_source, source_bus, p_from, p_to, *ends, *by_bus, order, blocks)
-        through, out_start, out_bus, out_mw, factors, pivots, closed = made
-        if closed >= 0:
-            raise self._closed_ring(snapshot, closed)
+        order, blocks = sort_buses(p_from, p_to, *ends, *by_bus)
+        prepared = prepare_distribution(
+            p_source, source_bus, p_from, p_to, *ends, *by_bus, order, blocks
+        )
+        through, out_start, out_bus, out_mw, factors, pivots, unfed_bus = prepared
+        if unfed_bus >= 0:
+            raise self._unfed_loop_error(snapshot, unfed_bus)
         for first in range(0, len(p_source), SOURCES_AT_ONCE):
             sources = np.arange(first, min(first + SOURCES_AT_ONCE, len(p_source)))
-            start, bus, p_mw = columns(
+            start, bus, p_mw = share_columns(
                 sources,
                 p_source,
                 source_bus,
@@ -177,7 +190,7 @@ class Tracer:
             )
             yield SourceShares(sources, start, bus, p_mw)
 
-    def _same_network(self, flow: SolvedFlow) -> None:
+    def _check_network(self, flow: SolvedFlow) -> None:
         ours, theirs = self.network, flow.network
         if ours is not theirs and (
             ours.bus_ids != theirs.bus_ids
@@ -189,7 +202,7 @@ class Tracer:
             message = "is of another network than the tracer; make a Tracer for it"
             raise InputError([Problem("flow", message)])
 
-    def _closed_ring(self, snapshot: int, bus: int) -> TracingError:
+    def _unfed_loop_error(self, snapshot: int, bus: int) -> TracingError:
         return TracingError(
             f"snapshot {snapshot}: power goes in a ring through bus {self.network.bus_ids[bus]} "
             "that no source feeds, so it has no origin; correct the flows of its branches"
@@ -197,7 +210,7 @@ class Tracer:
 
 
 def dense_shares(shares: Iterable[SourceShares], sources: int, buses: int) -> FloatArray:
-    """Power of each source through each bus as a full table, for small networks.
+    """Assemble the power from each source through each bus as a dense matrix, for small networks.
 
     Returns:
         shape (B, G), MW: the matrix X of [SUN23].

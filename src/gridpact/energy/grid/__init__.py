@@ -1,6 +1,7 @@
-"""The grid: networks from files, power flow, limits, and which trades the lines can carry.
+"""Distribution grid: network import, power flow, operating limits and curtailment of trades.
 
-Result types are in `core.model.grid`. Solving needs the extra `grid`; reading and checking do not.
+Result types are in `core.model.grid`. Power flow needs the `grid` extra; reading and validating a
+network does not.
 """
 
 from gridpact.energy.grid.collapse import SolveError, explain_collapse, require_converged

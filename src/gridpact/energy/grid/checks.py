@@ -1,4 +1,4 @@
-"""Whether the parts of a network fit together; the values of single rows are checked by `rows`."""
+"""Consistency checks across the elements of a network; `rows` validates individual values."""
 
 from __future__ import annotations
 
@@ -18,17 +18,20 @@ if TYPE_CHECKING:
     from gridpact.energy.grid.rows import Source
 
 IMPEDANCE_MIN_OHM = 1e-6
-"""Smallest series impedance of a line that is one: about 5 mm of cable. Less is a slip or a switch,
-and drowns in rounding: with every second of 300 lines at 1e-7 ohm the solver finds nothing."""
+"""Minimum series impedance of a line, about 5 mm of cable.
+
+A smaller value is a typing error or stands for a switch, and makes the power flow ill-conditioned:
+with every second of 300 lines at 1e-7 ohm, the solver does not converge.
+"""
 NOMINAL_TOLERANCE = 1e-9
-"""Relative difference up to which two nominal voltages are the same number."""
+"""Relative tolerance for treating two nominal voltages as equal."""
 
 
 def check_network(network: Network, source: Source) -> None:
-    """Note everything that does not fit, and stop when there is anything.
+    """Validate a network and report all its problems together.
 
     Raises:
-        InputError: all problems so far, those of the rows included.
+        InputError: all problems collected so far, including those of individual rows.
     """
     _check_ids(network, source)
     buses = {bus.bus_id for bus in network.buses}
@@ -44,7 +47,7 @@ def check_network(network: Network, source: Source) -> None:
     if not any(grid.in_service for grid in network.external_grids):
         source.add(
             source.reference,
-            "has no external grid in service, so nothing holds the voltage; add one",
+            "has no external grid in service, so there is no slack bus; add one",
         )
     source.stop()
     _check_voltages(network, source)
@@ -54,7 +57,7 @@ def check_network(network: Network, source: Source) -> None:
 
 
 def _check_ids(network: Network, source: Source) -> None:
-    """No id twice; lines and transformers share one set of ids, as both are branches."""
+    """Check that ids are unique; lines and transformers share one namespace as branches."""
     kinds: dict[str, Iterable[str]] = {
         "bus": (bus.bus_id for bus in network.buses),
         "branch": (
@@ -76,12 +79,12 @@ def _check_ids(network: Network, source: Source) -> None:
 
 
 def _check_buses_known(network: Network, buses: set[str], source: Source) -> None:
-    named = [
-        *((f"line {line.line_id}", bus) for line in network.lines for bus in _ends(line)),
+    bus_references = [
+        *((f"line {line.line_id}", bus) for line in network.lines for bus in _end_buses(line)),
         *(
             (f"transformer {transformer.transformer_id}", bus)
             for transformer in network.transformers
-            for bus in _ends(transformer)
+            for bus in _end_buses(transformer)
         ),
         *((f"external grid {grid.external_grid_id}", grid.bus) for grid in network.external_grids),
         *((f"switch {switch.switch_id}", switch.bus) for switch in network.switches),
@@ -93,13 +96,13 @@ def _check_buses_known(network: Network, buses: set[str], source: Source) -> Non
         *((f"shunt {shunt.shunt_id}", shunt.bus) for shunt in network.shunts),
         *((f"load {load.load_id}", load.bus) for load in network.loads),
     ]
-    for element, bus in named:
+    for element, bus in bus_references:
         if bus and bus not in buses:
             hint = closest(bus, buses) or "; correct it, or add the bus"
             source.add(f"{source.reference}: {element}", f"bus {bus!r} does not exist{hint}")
 
 
-def _ends(branch: Line | Transformer) -> tuple[str, str]:
+def _end_buses(branch: Line | Transformer) -> tuple[str, str]:
     return branch.from_bus, branch.to_bus
 
 
@@ -107,8 +110,8 @@ def _check_line(line: Line, source: Source) -> None:
     where = f"{source.reference}: line {line.line_id}"
     if line.from_bus == line.to_bus:
         source.add(where, f"begins and ends at bus {line.from_bus}; correct one end, or remove it")
-    each_ohm = np.hypot(line.r_ohm_per_km, line.x_ohm_per_km)
-    impedance_ohm = float(each_ohm * line.length_km / max(1, line.parallel))
+    z_ohm_per_km = np.hypot(line.r_ohm_per_km, line.x_ohm_per_km)
+    impedance_ohm = float(z_ohm_per_km * line.length_km / max(1, line.parallel))
     if line.in_service and 0 <= impedance_ohm < IMPEDANCE_MIN_OHM:
         source.add(
             where,
@@ -139,9 +142,10 @@ def _check_transformer(transformer: Transformer, source: Source) -> None:
 
 def _check_switches(network: Network, buses: set[str], source: Source) -> None:
     ends = {
-        SwitchKind.LINE: {line.line_id: _ends(line) for line in network.lines},
+        SwitchKind.LINE: {line.line_id: _end_buses(line) for line in network.lines},
         SwitchKind.TRANSFORMER: {
-            transformer.transformer_id: _ends(transformer) for transformer in network.transformers
+            transformer.transformer_id: _end_buses(transformer)
+            for transformer in network.transformers
         },
     }
     for switch in network.switches:
@@ -158,33 +162,33 @@ def _check_switches(network: Network, buses: set[str], source: Source) -> None:
             first, second = known[switch.element]
             source.add(
                 where,
-                f"bus {switch.bus} is no end of {kind} {switch.element}; allowed: {first} or "
+                f"bus {switch.bus} is not an end of {kind} {switch.element}; allowed: {first} or "
                 f"{second}; correct it",
             )
 
 
 def _check_voltages(network: Network, source: Source) -> None:
-    """Lines and closed switches join equal nominal voltages only."""
+    """Check that lines and closed switches connect only buses of equal nominal voltage."""
     nominal_kv = {bus.bus_id: bus.nominal_kv for bus in network.buses}
-    joins = [
-        *((f"line {line.line_id}", *_ends(line)) for line in network.lines),
+    connections = [
+        *((f"line {line.line_id}", *_end_buses(line)) for line in network.lines),
         *(
             (f"switch {switch.switch_id}", switch.bus, switch.element)
             for switch in network.switches
             if switch.kind == SwitchKind.BUS and switch.closed
         ),
     ]
-    for element, one, other in joins:
-        if abs(nominal_kv[one] - nominal_kv[other]) > NOMINAL_TOLERANCE * nominal_kv[one]:
+    for element, first, second in connections:
+        if abs(nominal_kv[first] - nominal_kv[second]) > NOMINAL_TOLERANCE * nominal_kv[first]:
             source.add(
                 f"{source.reference}: {element}",
-                f"joins bus {one} of {nominal_kv[one]:g} kV with bus {other} of "
-                f"{nominal_kv[other]:g} kV; only a transformer may; correct a bus or the voltage",
+                f"joins bus {first} of {nominal_kv[first]:g} kV with bus {second} of "
+                f"{nominal_kv[second]:g} kV; only a transformer may; correct a bus or the voltage",
             )
 
 
 def _check_busbars(network: Network, source: Source) -> None:
-    """Refuse closed switches that bypass transformers or join sources that disagree."""
+    """Reject closed switches that bypass a transformer or connect conflicting ideal sources."""
     topology = topology_of(network)
     first = len(network.lines)
     for index, transformer in enumerate(network.transformers, start=first):
@@ -197,22 +201,22 @@ def _check_busbars(network: Network, source: Source) -> None:
     if not topology.supplied.any():
         source.add(
             source.reference,
-            "every external grid is at a bus out of service, so nothing holds the voltage; put "
+            "every external grid is at a bus out of service, so there is no slack bus; put "
             "one of these buses into service",
         )
     position = {bus.bus_id: index for index, bus in enumerate(network.buses)}
-    held: dict[int, tuple[str, float, float]] = {}
+    setpoints: dict[int, tuple[str, float, float]] = {}
     for grid in network.external_grids:
         if not grid.in_service or np.isfinite(grid.short_circuit_mva):
             continue
         busbar = int(topology.busbar[position[grid.bus]])
-        other, *voltage = held.setdefault(
+        other_id, *voltage = setpoints.setdefault(
             busbar, (grid.external_grid_id, grid.vm_pu, grid.va_degree)
         )
         if voltage != [grid.vm_pu, grid.va_degree]:
             source.add(
                 f"{source.reference}: external grid {grid.external_grid_id}",
                 f"holds {grid.vm_pu:g} pu at {grid.va_degree:g} degrees where external grid "
-                f"{other} holds {voltage[0]:g} pu at {voltage[1]:g} degrees; make them equal, or "
-                "give their short-circuit power",
+                f"{other_id} holds {voltage[0]:g} pu at {voltage[1]:g} degrees; make them equal, "
+                "or give their short-circuit power",
             )

@@ -1,4 +1,4 @@
-"""How much of a load the network still carries, and where it gives way."""
+"""Diagnosis of voltage collapse: the loadability limit and the weakest bus."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ WHOLE_PERMILLE = 1000
 
 
 class SolveError(GridpactError):
-    """A power flow found no solution: the voltage collapses, or the iteration does not converge."""
+    """The power flow has no solution, because of voltage collapse or failure to converge."""
 
     def __init__(self, snapshot: int, share_permille: int, bus: str, vm_pu: float) -> None:
         self.snapshot = snapshot
         self.share_permille = share_permille
-        """How much of the snapshot's load and generation still has a solution, 0..999."""
+        """Largest share of the snapshot's load and generation that has a solution, 0..999."""
         self.bus = bus
-        """Where the voltage is lowest at that share; empty when not even zero has a solution."""
+        """Bus with the lowest voltage at that share; empty if even the no-load case fails."""
         self.vm_pu = vm_pu
-        """The voltage there; NaN when not even zero has a solution."""
+        """Voltage at that bus; NaN if even the no-load case fails."""
         if bus:
             reason = (
                 f"the network carries at most {share_permille / 10:.1f} % of its load and "
                 f"generation, with {vm_pu:.3f} pu at bus {bus}; lower the load, or strengthen the "
-                "way to that bus"
+                "lines to that bus"
             )
         else:
             reason = "even without any load; check the network's impedances and external grids"
@@ -43,49 +43,50 @@ class SolveError(GridpactError):
 def explain_collapse(
     model: GridModel, flow: PowerFlow, snapshot: int, following: Sequence[NominalLoad] = ()
 ) -> SolveError:
-    """Find the largest share of a snapshot that has a solution, and its lowest voltage.
+    """Find the largest solvable share of a snapshot's load, and the lowest voltage at that share.
 
-    Load and generation are scaled together, by bisection on whole per mille: ten power flows.
+    Load and generation are scaled together. The bisection over integer per mille values takes ten
+    power flows.
 
     Args:
-        snapshot: position of one that did not converge.
-        following: loads that follow the voltage with which `flow` was solved.
+        snapshot: index of a snapshot that did not converge.
+        following: the voltage-dependent loads with which `flow` was solved.
     """
     invariant(not flow.converged[snapshot], f"snapshot {snapshot} has a solution")
     p_w, q_var = flow.p_load_w[[snapshot]], flow.q_load_var[[snapshot]]
 
-    def flow_at(permille: int) -> PowerFlow:
+    def solve_scaled(permille: int) -> PowerFlow:
         share = permille / WHOLE_PERMILLE
         scaled = [
             replace(load, p_w=load.p_w * share, q_var=load.q_var * share) for load in following
         ]
         return model.flow(p_w * share, q_var * share, scaled)
 
-    carried, beyond = 0, WHOLE_PERMILLE
-    at_carried = flow_at(carried)
-    if not at_carried.converged[0]:
+    solvable, unsolvable = 0, WHOLE_PERMILLE
+    solvable_flow = solve_scaled(solvable)
+    if not solvable_flow.converged[0]:
         return SolveError(snapshot, 0, "", float("nan"))
-    while beyond - carried > 1:
-        middle = (carried + beyond) // 2
-        tried = flow_at(middle)
-        if tried.converged[0]:
-            carried, at_carried = middle, tried
+    while unsolvable - solvable > 1:
+        middle = (solvable + unsolvable) // 2
+        trial = solve_scaled(middle)
+        if trial.converged[0]:
+            solvable, solvable_flow = middle, trial
         else:
-            beyond = middle
-    lowest = int(np.nanargmin(at_carried.vm_pu[0]))
-    vm_pu = float(at_carried.vm_pu[0, lowest])
-    return SolveError(snapshot, carried, flow.bus_ids[lowest], vm_pu)
+            unsolvable = middle
+    lowest = int(np.nanargmin(solvable_flow.vm_pu[0]))
+    vm_pu = float(solvable_flow.vm_pu[0, lowest])
+    return SolveError(snapshot, solvable, flow.bus_ids[lowest], vm_pu)
 
 
 def require_converged(
     model: GridModel, flow: PowerFlow, following: Sequence[NominalLoad] = ()
 ) -> None:
-    """Stop at the first snapshot without a solution, saying where the network gives way.
+    """Raise an error that names the weakest bus of the first snapshot that did not converge.
 
     The arguments are those of `explain_collapse`.
 
     Raises:
-        SolveError: there is one.
+        SolveError: a snapshot has no solution.
     """
     failed = np.flatnonzero(~flow.converged)
     if len(failed):

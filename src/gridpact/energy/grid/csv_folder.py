@@ -1,6 +1,6 @@
-"""Networks as a folder of CSV tables; the columns are listed in `docs/grid.md`.
+"""Reader for networks stored as a folder of CSV tables; `docs/grid.md` lists the columns.
 
-The grid that ships with the package is such a folder.
+The grid that ships with the package uses this format.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 FREQUENCY_HZ = 50.0
-"""Where no external grid says otherwise."""
+"""Default frequency, used if no external grid specifies one."""
 COLUMNS = {
     "buses": "bus vn_kv in_service",
     "lines": "line from_bus to_bus length_km r_ohm_per_km x_ohm_per_km c_nf_per_km g_us_per_km "
@@ -52,10 +52,10 @@ COLUMNS = {
     "generators": "generator bus p_w q_var",
     "shunts": "shunt bus p_w q_var in_service",
 }
-"""What is read from each table."""
+"""Columns that are read from each table."""
 REQUIRED = ("buses", "lines", "external_grids")
 """Tables that a folder must have."""
-PLAIN = {
+DESCRIPTIVE_COLUMNS = {
     "buses": "vm_min_pu vm_max_pu longitude_deg latitude_deg",
     "lines": "cable",
     "transformers": "type",
@@ -63,7 +63,7 @@ PLAIN = {
     "loads": "profile",
     "generators": "profile sn_va",
 }
-"""Columns that tell people something and change no flow; `simbench_name` is one everywhere."""
+"""Descriptive columns that do not affect the power flow; any table may have `simbench_name`."""
 KINDS = {
     "bus": SwitchKind.BUS,
     "line": SwitchKind.LINE,
@@ -76,27 +76,29 @@ TAP_ENDS = {"hv": BranchEnd.FROM, "lv": BranchEnd.TO}
 def load_csv_folder(folder: Path | Traversable, reference: str) -> Network:
     """Read a network from a folder of CSV tables.
 
-    Its files are `buses.csv`, `lines.csv` and so on, UTF-8, a header each. Commas separate values,
-    or semicolons or tabs, and then decimals may have a comma.
+    The files are `buses.csv`, `lines.csv` and so on, in UTF-8 with a header row. The delimiter is a
+    comma, semicolon or tab; the last two also allow a decimal comma.
 
     Raises:
-        InputError: everything that is wrong with the tables, by file and line.
+        InputError: all problems in the tables, by file and line.
     """
     source = Source(reference)
-    tables = {"buses": _read(folder, "buses", source)}
+    tables = {"buses": _read_table(folder, "buses", source)}
     source.buses_complete = not source.problems
-    tables |= {name: _read(folder, name, source) for name in COLUMNS if name != "buses"}
+    tables |= {name: _read_table(folder, name, source) for name in COLUMNS if name != "buses"}
     _note_other_files(folder, source)
     frequencies = {
         row.number("frequency_hz", FREQUENCY_HZ, low=POSITIVE) for row in tables["external_grids"]
     }
     if len(frequencies) > 1:
-        source.add("external_grids.csv", "frequency_hz differs from row to row; make it one")
+        source.add(
+            "external_grids.csv", "frequency_hz differs from row to row; use the same in all rows"
+        )
     loads = [
-        *(_load(row, "load", sign=1) for row in tables["loads"]),
-        *(_load(row, "generator", sign=-1) for row in tables["generators"]),
+        *(_read_load(row, "load", sign=1) for row in tables["loads"]),
+        *(_read_load(row, "generator", sign=-1) for row in tables["generators"]),
     ]
-    buses = tuple(map(_bus, tables["buses"]))
+    buses = tuple(map(_read_bus, tables["buses"]))
     nominal_v = {bus.bus_id: 1000 * bus.nominal_kv for bus in buses}
     network = Network(
         reference=reference,
@@ -106,13 +108,13 @@ def load_csv_folder(folder: Path | Traversable, reference: str) -> Network:
             line_of(row, row.text("line"), row.text("from_bus"), row.text("to_bus"))
             for row in tables["lines"]
         ),
-        transformers=tuple(map(_transformer, tables["transformers"])),
+        transformers=tuple(map(_read_transformer, tables["transformers"])),
         external_grids=tuple(
             external_grid_of(row, row.text("external_grid"), row.text("bus"))
             for row in tables["external_grids"]
         ),
-        switches=tuple(map(_switch, tables["switches"])),
-        shunts=tuple(_shunt(row, nominal_v) for row in tables["shunts"]),
+        switches=tuple(map(_read_switch, tables["switches"])),
+        shunts=tuple(_read_shunt(row, nominal_v) for row in tables["shunts"]),
         loads=tuple(loads),
         unsupported=tuple(source.unsupported),
     )
@@ -120,8 +122,8 @@ def load_csv_folder(folder: Path | Traversable, reference: str) -> Network:
     return network
 
 
-def _read(folder: Path | Traversable, name: str, source: Source) -> list[Row]:
-    """Read the rows of one table; none when it may be absent and is."""
+def _read_table(folder: Path | Traversable, name: str, source: Source) -> list[Row]:
+    """Read the rows of one table; a missing optional table has no rows."""
     file = f"{name}.csv"
     path = folder.joinpath(file)
     if not path.is_file():
@@ -139,12 +141,12 @@ def _read(folder: Path | Traversable, name: str, source: Source) -> list[Row]:
     reader = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter, strict=True)
     rows = []
     try:
-        header = _header(file, name, next(reader, []), source)
-        for written in reader:
+        header = _read_header(file, name, next(reader, []), source)
+        for raw_cells in reader:
             where = f"{file}:{reader.line_num}"
-            cells = written
+            cells = raw_cells
             if delimiter != ",":
-                cells = [_DECIMAL_COMMA.sub(r"\1.\2", cell) for cell in written]
+                cells = [_DECIMAL_COMMA.sub(r"\1.\2", cell) for cell in raw_cells]
             if len(cells) == len(header):
                 rows.append(Row(source, where, dict(zip(header, cells, strict=True))))
             elif cells:
@@ -158,28 +160,28 @@ def _read(folder: Path | Traversable, name: str, source: Source) -> list[Row]:
     return rows
 
 
-def _header(file: str, name: str, cells: list[str], source: Source) -> list[str]:
-    """Return the columns, a misspelt one under its right name so that its rows can be checked."""
-    read = COLUMNS[name].split()
-    plain = {*PLAIN.get(name, "").split(), "simbench_name"}
+def _read_header(file: str, name: str, cells: list[str], source: Source) -> list[str]:
+    """Return the column names, with misspellings corrected so that rows can still be validated."""
+    used = COLUMNS[name].split()
+    descriptive = {*DESCRIPTIVE_COLUMNS.get(name, "").split(), "simbench_name"}
     header = [cell.strip() for cell in cells]
     for column in sorted({column for column in header if header.count(column) > 1}):
         source.add(f"{file}:1", f"column {column!r} occurs twice; remove one")
     for index, column in enumerate(header):
-        if column in read or column in plain:
+        if column in used or column in descriptive:
             continue
-        known = [name for name in read if name not in header]
-        near = next(iter(get_close_matches(column, known, n=1)), "")
-        if near:
-            source.add(f"{file}:1", f"column {column!r} is not known; did you mean {near!r}?")
-            header[index] = near
+        absent = [name for name in used if name not in header]
+        suggestion = next(iter(get_close_matches(column, absent, n=1)), "")
+        if suggestion:
+            source.add(f"{file}:1", f"column {column!r} is not known; did you mean {suggestion!r}?")
+            header[index] = suggestion
         else:
             source.unsupported.append(f"{file}: column {column!r}")
     return header
 
 
 def _note_other_files(folder: Path | Traversable, source: Source) -> None:
-    """Tables of another name are left out, and said to be."""
+    """Report CSV files with unknown names as unsupported."""
     known = {f"{name}.csv" for name in COLUMNS}
     try:
         names = sorted(entry.name for entry in folder.iterdir())
@@ -192,13 +194,13 @@ def _note_other_files(folder: Path | Traversable, source: Source) -> None:
     ]
 
 
-def _bus(row: Row) -> Bus:
+def _read_bus(row: Row) -> Bus:
     name = row.text("bus")
     return Bus(name, name, row.number("vn_kv", low=POSITIVE), row.flag("in_service", default=True))
 
 
 def line_of(row: Row, line_id: str, from_bus: str, to_bus: str) -> Line:
-    """Read the values of a line, whose columns are pandapower's."""
+    """Read a line from a row with pandapower's column names."""
     return Line(
         line_id=line_id,
         from_bus=from_bus,
@@ -216,7 +218,7 @@ def line_of(row: Row, line_id: str, from_bus: str, to_bus: str) -> Line:
     )
 
 
-def _transformer(row: Row) -> Transformer:
+def _read_transformer(row: Row) -> Transformer:
     neutral = row.whole("tap_neutral", 0, low=-1000)
     lowest = row.whole("tap_min", -1000, low=-1000)
     highest = row.whole("tap_max", 1000, low=-1000)
@@ -230,20 +232,20 @@ def _transformer(row: Row) -> Transformer:
 
 @dataclass(frozen=True, slots=True)
 class Tap:
-    """A tap changer, as `Transformer` has it."""
+    """Tap changer settings, with the same meaning as in `Transformer`."""
 
     position: float
     neutral: float
     step_percent: float = 0.0
     step_degree: float = 0.0
     shift_degree: float = 0.0
-    """What an ideal phase shifter adds to the transformer's own."""
+    """Angle that an ideal phase shifter adds to the transformer's own phase shift."""
 
 
 def transformer_of(
     row: Row, transformer_id: str, from_bus: str, to_bus: str, tap: Tap
 ) -> Transformer:
-    """Read the other values of a transformer, whose columns are pandapower's."""
+    """Read a transformer from a row with pandapower's column names."""
     return Transformer(
         transformer_id=transformer_id,
         from_bus=from_bus,
@@ -269,7 +271,7 @@ def transformer_of(
 
 
 def external_grid_of(row: Row, external_grid_id: str, bus: str) -> ExternalGrid:
-    """Read the other values of an external grid; pandapower's tables have no stiffness here."""
+    """Read an external grid; without a short-circuit power, as in pandapower, it is ideal."""
     return ExternalGrid(
         external_grid_id=external_grid_id,
         bus=bus,
@@ -281,7 +283,7 @@ def external_grid_of(row: Row, external_grid_id: str, bus: str) -> ExternalGrid:
     )
 
 
-def _switch(row: Row) -> Switch:
+def _read_switch(row: Row) -> Switch:
     return Switch(
         switch_id=row.text("switch"),
         bus=row.text("bus"),
@@ -291,7 +293,7 @@ def _switch(row: Row) -> Switch:
     )
 
 
-def _load(row: Row, column: str, *, sign: int) -> NominalLoad:
+def _read_load(row: Row, column: str, *, sign: int) -> NominalLoad:
     return NominalLoad(
         row.text(column),
         row.text("bus"),
@@ -300,14 +302,14 @@ def _load(row: Row, column: str, *, sign: int) -> NominalLoad:
     )
 
 
-def _shunt(row: Row, nominal_v: Mapping[str, float]) -> Shunt:
-    """Powers at nominal voltage to an admittance."""
+def _read_shunt(row: Row, nominal_v: Mapping[str, float]) -> Shunt:
+    """Read a shunt, converting its power at nominal voltage to an admittance."""
     bus = row.text("bus")
-    square = nominal_v.get(bus, 1.0) ** 2
+    voltage_squared = nominal_v.get(bus, 1.0) ** 2
     return Shunt(
         row.text("shunt"),
         bus,
-        row.number("p_w", 0) / square,
-        -row.number("q_var", 0) / square,
+        row.number("p_w", 0) / voltage_squared,
+        -row.number("q_var", 0) / voltage_squared,
         row.flag("in_service", default=True),
     )

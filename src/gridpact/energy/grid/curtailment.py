@@ -1,6 +1,6 @@
-"""How much of one slot's trades the lines can carry. The exact rules are in `docs/grid.md`.
+"""Curtailment of one slot's trades to the grid's limits; `docs/grid.md` has the exact rules.
 
-Power flows are floats; what leaves this module is whole watt-hours.
+Power flows use floats, but all energies that this module returns are integer Wh.
 """
 
 from __future__ import annotations
@@ -24,172 +24,194 @@ from gridpact.core.model.grid import (
 )
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.grid.collapse import WHOLE_PERMILLE, explain_collapse
-from gridpact.energy.grid.limits import Bounds, check_limits, exceeded, excess, uniform_bounds
+from gridpact.energy.grid.limits import (
+    Bounds,
+    check_limits,
+    excess,
+    find_violations,
+    uniform_bounds,
+)
 
 if TYPE_CHECKING:
     from gridpact.core.model.grid import BoolArray, FloatArray, IntArray, PowerFlow
     from gridpact.energy.grid.newton_raphson import GridModel
 
-    Holds = Callable[[PowerFlow], BoolArray]
+    FeasibilityCheck = Callable[[PowerFlow], BoolArray]
 
 SLACK_PERCENT = 0.1
 SLACK_PU = 1e-4
-"""How much trades may worsen what is violated without them: below what a meter in the grid tells,
-above what trades far away change through the losses."""
+"""Amount by which trades may worsen a pre-existing violation.
+
+It is below the resolution of grid meters and above the effect that distant trades have through
+losses.
+"""
 PROBE_SHARE = 1e-3
-"""Power by which each trade is varied to see whether it adds to a violation, as a share of all
-traded power: small enough for a slope, large enough to stand out of the solver's rounding."""
-ADDS_SHARE = 0.01
-"""A trade adds to a violation when a Wh of it does at least this share of what a Wh of the worst
-trade does; what is below acts through the losses only."""
+"""Finite-difference step for the sensitivity of a violation to each trade.
+
+It is a share of all traded power: small enough to approximate the derivative, and large enough to
+exceed the solver's rounding error.
+"""
+SENSITIVITY_MIN_SHARE = 0.01
+"""Minimum sensitivity, relative to the largest, at which a trade contributes to a violation.
+
+Trades below this threshold act only through losses.
+"""
 ROUNDS_MAX = 100
-"""After so many cuts all trades give way together; a slot takes a handful."""
+"""Number of rounds after which all trades are curtailed together; a typical slot needs a few."""
 LEVELS = 65
-"""Levels tried at once where giving way completely does not clear a violation."""
+"""Number of levels tried in one batch if full curtailment does not clear a violation."""
 SECONDS_PER_HOUR = 3600
 
 
 @dataclass(slots=True)
 class _Slot:
-    """The trades of one slot on the network, and what is left of them so far."""
+    """Curtailment state of one slot: its trades and their remaining energy."""
 
     model: GridModel
     rule: CurtailmentRule
     seller: IntArray
-    """Shape (T,), positions of buses."""
+    """Bus index of each seller, shape (T,)."""
     buyer: IntArray
-    """Shape (T,)."""
+    """Bus index of each buyer, shape (T,)."""
     order: IntArray
-    """Shape (T,), the trades from the first made to the last."""
+    """Trade indices in chronological order, shape (T,)."""
     baseline_w: FloatArray
-    """Shape (1, B)."""
+    """Active load of each bus without the trades, shape (1, B)."""
     baseline_q_var: FloatArray
-    """Shape (1, B)."""
+    """Reactive load of each bus, shape (1, B)."""
     w_per_wh: float
     energy_wh: IntArray
-    """Shape (T,), as traded."""
+    """Traded energy, shape (T,)."""
     kept_wh: IntArray
-    """Shape (T,), changed by `clear`."""
+    """Energy remaining after curtailment, shape (T,); updated by `clear`."""
     bound_by: list[list[str]]
-    """Per trade the places that took from it, changed by `clear`."""
+    """Ids of the buses and branches that curtailed each trade; updated by `clear`."""
 
     def flow(self, kept_wh: FloatArray | IntArray) -> PowerFlow:
-        """Solve the power flow with these energies of the trades, shape (S, T)."""
+        """Solve the power flow for the given trade energies, shape (S, T)."""
         power_w = np.asarray(kept_wh, dtype=np.float64) * self.w_per_wh
         load_w = np.repeat(self.baseline_w, len(power_w), axis=0)
-        # In the order made, so that the sums do not depend on the order given.
+        # Sum in chronological order, so that rounding does not depend on the input order.
         ends = np.stack([self.seller[self.order], self.buyer[self.order]], axis=1)
-        made_w = power_w[:, self.order]
-        np.add.at(load_w.T, ends, np.stack([-made_w.T, made_w.T], axis=1))
+        ordered_w = power_w[:, self.order]
+        np.add.at(load_w.T, ends, np.stack([-ordered_w.T, ordered_w.T], axis=1))
         return self.model.flow(load_w, np.repeat(self.baseline_q_var, len(power_w), axis=0))
 
     def drop_unsupplied(self) -> None:
-        """Nothing is delivered from or to a bus without supply."""
-        for places in (self.seller, self.buyer):
-            for trade in np.flatnonzero(~self.model.topology.supplied[places]):
+        """Fully curtail trades whose seller or buyer is at a de-energised bus."""
+        for buses in (self.seller, self.buyer):
+            for trade in np.flatnonzero(~self.model.topology.supplied[buses]):
                 self.kept_wh[trade] = 0
-                self.bound_by[trade].append(self.model.network.buses[places[trade]].bus_id)
+                self.bound_by[trade].append(self.model.network.buses[buses[trade]].bus_id)
 
     def clear(self, bounds: Bounds, flow: PowerFlow) -> list[Violation]:
-        """Cut `kept_wh` until nothing is beyond `bounds`, which holds without any trade.
+        """Curtail `kept_wh` until no bound is violated; `bounds` must hold without any trade.
 
         Args:
-            flow: with `kept_wh` as it is.
+            flow: the power flow at the current `kept_wh`.
+
         Returns:
-            the violations in the order in which they were cleared.
+            the violations, in the order in which they were cleared.
         """
         cleared: list[Violation] = []
-        cuts: list[IntArray] = []
-        while beyond := exceeded(flow, bounds):
-            worst = beyond[0]
+        curtailed_groups: list[IntArray] = []
+        while violations := find_violations(flow, bounds):
+            worst = violations[0]
             if worst.kind == LimitKind.COLLAPSE:
-                worst = _located(self.model, flow)
-            moving = self._moving()
-            invariant(len(moving) > 0, f"no trade flows, but: {worst}")
+                worst = _locate_collapse(self.model, flow)
+            flowing = self._flowing_trades()
+            invariant(len(flowing) > 0, f"no trade flows, but: {worst}")
             before = self.kept_wh
             if len(cleared) < ROUNDS_MAX:
-                self.kept_wh = self._cut(self._adding(worst, moving), _keeps(worst))
+                self.kept_wh = self._curtail_group(
+                    self._contributing_trades(worst, flowing), _limit_check(worst)
+                )
             else:
-                self.kept_wh = self._cut(moving, _keeps_all(bounds))
-            cuts.append(np.flatnonzero(self.kept_wh < before))
-            for trade in cuts[-1]:
+                self.kept_wh = self._curtail_group(flowing, _bounds_check(bounds))
+            curtailed_groups.append(np.flatnonzero(self.kept_wh < before))
+            for trade in curtailed_groups[-1]:
                 self.bound_by[trade].append(worst.element)
             cleared.append(worst)
             flow = self.flow(self.kept_wh[np.newaxis])
-        if len(cuts) > 1:
-            for group in cuts:
-                self._restore(group, _keeps_all(bounds))
+        # A later round can relieve an earlier violation, so some energy may fit again.
+        if len(curtailed_groups) > 1:
+            for group in curtailed_groups:
+                self._restore(group, _bounds_check(bounds))
         return cleared
 
-    def _moving(self) -> IntArray:
-        """Positions of the trades that still move power from one busbar to another."""
+    def _flowing_trades(self) -> IntArray:
+        """Return the indices of the trades that still transfer power between different busbars."""
         busbar = self.model.topology.busbar
         return np.flatnonzero((self.kept_wh > 0) & (busbar[self.seller] != busbar[self.buyer]))
 
-    def _adding(self, worst: Violation, moving: IntArray) -> IntArray:
-        """Those of `moving` that load the violated place: a little less of each would ease it."""
+    def _contributing_trades(self, worst: Violation, flowing: IntArray) -> IntArray:
+        """Return the trades among `flowing` whose reduction would relieve the violation."""
         if worst.kind == LimitKind.COLLAPSE:
-            return moving
+            return flowing
         probe_wh = PROBE_SHARE * float(self.kept_wh.sum())
-        tried = np.repeat(self.kept_wh[np.newaxis].astype(np.float64), len(moving) + 1, axis=0)
-        tried[np.arange(len(moving)), moving] -= probe_wh
-        beyond = excess(self.flow(tried), worst)
-        eased = beyond[-1] - beyond[:-1]
-        most = eased.max()
-        return moving[eased >= ADDS_SHARE * most] if most > 0 else moving
+        probes_wh = np.repeat(self.kept_wh[np.newaxis].astype(np.float64), len(flowing) + 1, axis=0)
+        probes_wh[np.arange(len(flowing)), flowing] -= probe_wh
+        overshoot = excess(self.flow(probes_wh), worst)
+        relief = overshoot[-1] - overshoot[:-1]
+        relief_max = relief.max()
+        return flowing[relief >= SENSITIVITY_MIN_SHARE * relief_max] if relief_max > 0 else flowing
 
-    def _cut(self, group: IntArray, holds: Holds) -> IntArray:
-        """Return the energies with the most of `group` with which `holds` holds, under the rule."""
+    def _curtail_group(self, group: IntArray, is_feasible: FeasibilityCheck) -> IntArray:
+        """Curtail `group` as little as `is_feasible` allows, and return all trade energies."""
         if self.rule == CurtailmentRule.PRO_RATA:
             top = WHOLE_PERMILLE
         else:
             top = int(self.kept_wh[group].sum())
 
-        def holding(levels: Sequence[int]) -> BoolArray:
-            return holds(self.flow(np.array([self._at_level(group, level) for level in levels])))
+        def check_levels(levels: Sequence[int]) -> BoolArray:
+            return is_feasible(
+                self.flow(np.array([self._at_level(group, level) for level in levels]))
+            )
 
         low, high = 0, top
-        if not holding([0])[0]:
-            # Giving way completely goes too far: the violation turned to the other side.
+        if not check_levels([0])[0]:
+            # Full curtailment overshoots and reverses the violation, so scan for a feasible level.
             levels = sorted({top * step // LEVELS for step in range(LEVELS)})
-            holding_at = np.flatnonzero(holding(levels))
-            if not len(holding_at):
+            feasible_at = np.flatnonzero(check_levels(levels))
+            if not len(feasible_at):
                 return self._at_level(group, 0)
-            low = levels[holding_at[-1]]
-            high = [*levels, top][holding_at[-1] + 1]
-        return self._at_level(group, _largest(low, high, lambda level: bool(holding([level])[0])))
+            low = levels[feasible_at[-1]]
+            high = [*levels, top][feasible_at[-1] + 1]
+        return self._at_level(
+            group, _bisect_level(low, high, lambda level: bool(check_levels([level])[0]))
+        )
 
-    def _restore(self, group: IntArray, holds: Holds) -> None:
-        """Give back to a cut group what later cuts made room for, under the rule."""
-        cut_wh = self.energy_wh[group] - self.kept_wh[group]
+    def _restore(self, group: IntArray, is_feasible: FeasibilityCheck) -> None:
+        """Restore energy to a curtailed group where later rounds have freed capacity."""
+        curtailed_wh = self.energy_wh[group] - self.kept_wh[group]
         pro_rata = self.rule == CurtailmentRule.PRO_RATA
-        top = WHOLE_PERMILLE if pro_rata else int(cut_wh.sum())
+        top = WHOLE_PERMILLE if pro_rata else int(curtailed_wh.sum())
 
-        def with_back(level: int) -> IntArray:
+        def restore_level(level: int) -> IntArray:
             kept_wh = self.kept_wh.copy()
             if pro_rata:
-                kept_wh[group] += cut_wh * level // WHOLE_PERMILLE
+                kept_wh[group] += curtailed_wh * level // WHOLE_PERMILLE
             else:
-                kept_wh += self._first(self.energy_wh - self.kept_wh, group, level)
+                kept_wh += self._keep_earliest(self.energy_wh - self.kept_wh, group, level)
             return kept_wh
 
-        def holding(level: int) -> bool:
-            return bool(holds(self.flow(with_back(level)[np.newaxis]))[0])
+        def check_level(level: int) -> bool:
+            return bool(is_feasible(self.flow(restore_level(level)[np.newaxis]))[0])
 
-        level = top if holding(top) else _largest(0, top, holding)
-        self.kept_wh = with_back(level)
+        level = top if check_level(top) else _bisect_level(0, top, check_level)
+        self.kept_wh = restore_level(level)
 
     def _at_level(self, group: IntArray, level: int) -> IntArray:
-        """Keep a per mille of each trade of `group`, or the first `level` Wh of all of them."""
+        """Keep `level` per mille of each trade in `group`, or the group's earliest `level` Wh."""
         kept_wh = self.kept_wh.copy()
         if self.rule == CurtailmentRule.PRO_RATA:
             kept_wh[group] = kept_wh[group] * level // WHOLE_PERMILLE
             return kept_wh
-        kept_wh[group] = self._first(kept_wh, group, level)[group]
+        kept_wh[group] = self._keep_earliest(kept_wh, group, level)[group]
         return kept_wh
 
-    def _first(self, energy_wh: IntArray, group: IntArray, level: int) -> IntArray:
-        """Keep the first `level` Wh of `group`, in the order in which trades were made."""
+    def _keep_earliest(self, energy_wh: IntArray, group: IntArray, level: int) -> IntArray:
+        """Return the earliest `level` Wh of `group`, taking trades in chronological order."""
         by_time = self.order[np.isin(self.order, group)]
         end_wh = np.cumsum(energy_wh[by_time])
         start_wh = end_wh - energy_wh[by_time]
@@ -208,34 +230,39 @@ def curtail(
     slot_length_s: int,
     baseline_q_var: FloatArray | IntArray | None = None,
 ) -> Curtailment:
-    """Return how much of each trade the grid carries within its limits, under the rule.
+    """Curtail trades under the given rule until the grid is within its limits.
 
     Args:
-        model: the network, B buses.
-        trades: of one slot; they carry active power at a constant rate.
-        baseline_w: shape (B,), net load of each bus beside the trades, W, + = consumption.
-        rule: whose trades give way.
-        limits: for all buses and branches.
-        slot_length_s: > 0.
-        baseline_q_var: shape (B,), reactive load of each bus, + = inductive; none when left out.
+        model: the network, with B buses.
+        trades: the trades of one slot; each transfers active power at a constant rate.
+        baseline_w: shape (B,), net load of each bus without the trades, in W; positive =
+            consumption.
+        rule: how curtailment is shared among the trades.
+        limits: the limits for all buses and branches.
+        slot_length_s: slot length, > 0.
+        baseline_q_var: shape (B,), reactive load of each bus; positive = inductive. Defaults to
+            zero.
+
     Returns:
-        delivered and curtailed energy of each trade, what was binding, and what is violated
-        without any trade: there, trades are only kept from making it worse.
+        the delivered and curtailed energy of each trade, the binding constraints, and the
+        violations that exist without any trade. Trades are only prevented from worsening these
+        pre-existing violations.
+
     Raises:
-        InputError: unknown buses, negative energies, repeated trade ids, limits that cannot be
-            kept to, a baseline of the wrong shape.
+        InputError: unknown buses, negative energies, duplicate trade ids, invalid limits, or a
+            baseline of the wrong shape.
     """
     check_limits(limits)
-    _check(model, trades, slot_length_s)
+    _validate_trades(model, trades, slot_length_s)
     energy_wh = np.array([trade.energy_wh for trade in trades], dtype=np.int64)
     by_time = sorted(range(len(trades)), key=lambda i: (trades[i].made, trades[i].trade_id))
     slot = _Slot(
         model,
         rule,
-        *_places(model, trades),
+        *_bus_indices(model, trades),
         np.array(by_time, dtype=np.int64),
-        _row(model, baseline_w, "baseline_w"),
-        _row(model, 0.0 if baseline_q_var is None else baseline_q_var, "baseline_q_var"),
+        _as_snapshot(model, baseline_w, "baseline_w"),
+        _as_snapshot(model, 0.0 if baseline_q_var is None else baseline_q_var, "baseline_q_var"),
         SECONDS_PER_HOUR / slot_length_s,
         energy_wh,
         energy_wh.copy(),
@@ -243,12 +270,12 @@ def curtail(
     )
     slot.drop_unsupplied()
     flows = slot.flow(np.stack([np.zeros_like(energy_wh), slot.kept_wh]))
-    alone = flows.snapshot(0)
-    if alone.converged[0]:
-        pre_existing = exceeded(alone, uniform_bounds(alone, limits))
-        binding = slot.clear(_relaxed(alone, limits), flows.snapshot(1))
+    base_case = flows.snapshot(0)
+    if base_case.converged[0]:
+        pre_existing = find_violations(base_case, uniform_bounds(base_case, limits))
+        binding = slot.clear(_relax_limits(base_case, limits), flows.snapshot(1))
     else:
-        pre_existing, binding = (_located(model, alone),), []
+        pre_existing, binding = (_locate_collapse(model, base_case),), []
     return Curtailment(
         tuple(
             DeliverableTrade(
@@ -257,7 +284,7 @@ def curtail(
                 trade.energy_wh - int(kept_wh),
                 tuple(
                     dict.fromkeys(
-                        place for place in bound_by if place and kept_wh < trade.energy_wh
+                        element for element in bound_by if element and kept_wh < trade.energy_wh
                     )
                 ),
             )
@@ -268,18 +295,18 @@ def curtail(
     )
 
 
-def _largest(low: int, high: int, holding: Callable[[int], bool]) -> int:
-    """Find by bisection a level that holds next to one that does not, as `low` and `high` do."""
+def _bisect_level(low: int, high: int, is_feasible: Callable[[int], bool]) -> int:
+    """Bisect between feasible `low` and infeasible `high`; return the feasible boundary level."""
     while high - low > 1:
         middle = (low + high) // 2
-        if holding(middle):
+        if is_feasible(middle):
             low = middle
         else:
             high = middle
     return low
 
 
-def _check(model: GridModel, trades: Sequence[BusTrade], slot_length_s: int) -> None:
+def _validate_trades(model: GridModel, trades: Sequence[BusTrade], slot_length_s: int) -> None:
     problems = []
     if slot_length_s <= 0:
         problems.append(Problem("slot_length_s", f"{slot_length_s}; allowed: above 0; correct it"))
@@ -298,14 +325,14 @@ def _check(model: GridModel, trades: Sequence[BusTrade], slot_length_s: int) -> 
         raise InputError(problems)
 
 
-def _places(model: GridModel, trades: Sequence[BusTrade]) -> tuple[IntArray, IntArray]:
+def _bus_indices(model: GridModel, trades: Sequence[BusTrade]) -> tuple[IntArray, IntArray]:
     sellers = [model.position[trade.seller_bus] for trade in trades]
     buyers = [model.position[trade.buyer_bus] for trade in trades]
     return np.array(sellers, dtype=np.int64), np.array(buyers, dtype=np.int64)
 
 
-def _row(model: GridModel, values: FloatArray | IntArray | float, name: str) -> FloatArray:
-    """One value per bus as one snapshot."""
+def _as_snapshot(model: GridModel, values: FloatArray | IntArray | float, name: str) -> FloatArray:
+    """Convert per-bus values to a single snapshot of shape (1, B)."""
     buses = len(model.network.buses)
     row = np.asarray(values, dtype=np.float64)
     if row.ndim and row.shape != (buses,):
@@ -314,11 +341,11 @@ def _row(model: GridModel, values: FloatArray | IntArray | float, name: str) -> 
     return np.broadcast_to(row, (1, buses))
 
 
-def _relaxed(alone: PowerFlow, limits: GridLimits) -> Bounds:
-    """Move limits to the flow without trades where that is beyond them."""
-    bounds = uniform_bounds(alone, limits)
-    voltage, loading = alone.vm_pu[0], alone.loading_percent[0]
-    with np.errstate(invalid="ignore"):  # NaN keeps its limit
+def _relax_limits(base_case: PowerFlow, limits: GridLimits) -> Bounds:
+    """Relax each limit that the base case violates to the base-case value plus a slack."""
+    bounds = uniform_bounds(base_case, limits)
+    voltage, loading = base_case.vm_pu[0], base_case.loading_percent[0]
+    with np.errstate(invalid="ignore"):  # Where the value is NaN, the limit stays unchanged.
         return Bounds(
             np.where(voltage < bounds.vm_min_pu, voltage - SLACK_PU, bounds.vm_min_pu),
             np.where(voltage > bounds.vm_max_pu, voltage + SLACK_PU, bounds.vm_max_pu),
@@ -330,20 +357,20 @@ def _relaxed(alone: PowerFlow, limits: GridLimits) -> Bounds:
         )
 
 
-def _keeps(violation: Violation) -> Holds:
+def _limit_check(violation: Violation) -> FeasibilityCheck:
     return lambda flow: excess(flow, violation) <= 0
 
 
-def _keeps_all(bounds: Bounds) -> Holds:
-    def holds(flow: PowerFlow) -> BoolArray:
-        kept = np.ones(len(flow.converged), dtype=np.bool_)
-        kept[[violation.snapshot for violation in exceeded(flow, bounds)]] = False
-        return kept
+def _bounds_check(bounds: Bounds) -> FeasibilityCheck:
+    def is_feasible(flow: PowerFlow) -> BoolArray:
+        feasible = np.ones(len(flow.converged), dtype=np.bool_)
+        feasible[[violation.snapshot for violation in find_violations(flow, bounds)]] = False
+        return feasible
 
-    return holds
+    return is_feasible
 
 
-def _located(model: GridModel, flow: PowerFlow) -> Violation:
-    """Describe the collapse of the first snapshot, with the bus where the grid gives way."""
+def _locate_collapse(model: GridModel, flow: PowerFlow) -> Violation:
+    """Return the collapse of the first snapshot as a violation at the weakest bus."""
     bus = explain_collapse(model, flow, 0).bus
     return Violation(LimitKind.COLLAPSE, 0, bus, np.nan, np.nan, np.inf)

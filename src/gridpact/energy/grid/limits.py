@@ -1,4 +1,4 @@
-"""Voltage band and branch loading: what a power flow breaks."""
+"""Violations of voltage limits and branch loading limits in a power flow."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import BoolArray, FloatArray, PowerFlow
 
 BAND_MIN_PU = 0.01
-"""Smallest distance of a voltage limit from 1 pu that severities are measured by."""
-COLLAPSED = float("inf")
+"""Lower bound on the distance between a voltage limit and 1 pu, which normalises severity."""
+COLLAPSE_SEVERITY = float("inf")
 """Severity of a snapshot without a solution."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """Limits by place: for each of B buses and L branches what it must keep to."""
+    """Operating limits for each of B buses and L branches."""
 
     vm_min_pu: FloatArray
     """Shape (B,)."""
@@ -32,10 +32,10 @@ class Bounds:
 
 
 def check_limits(limits: GridLimits) -> None:
-    """Whether limits can be kept to.
+    """Validate the operating limits.
 
     Raises:
-        InputError: a band without width, or a limit that is no positive number.
+        InputError: the voltage band is empty, or a limit is not a positive number.
     """
     problems = []
     if not 0 < limits.vm_min_pu < limits.vm_max_pu < np.inf:
@@ -59,21 +59,21 @@ def check_limits(limits: GridLimits) -> None:
 
 
 def violations(flow: PowerFlow, limits: GridLimits) -> tuple[Violation, ...]:
-    """Everything that breaks a limit, the most severe first.
+    """Return all limit violations, the most severe first.
 
-    Equally severe ones come by snapshot, then loading before voltage, then in the order of the
-    network. Branches whose rating is not known, and buses without supply, break nothing. A snapshot
-    that did not converge is a collapse.
+    Ties are ordered by snapshot, then loading before voltage, then network order. Branches without
+    a known rating and de-energised buses have no violations. A snapshot that did not converge is
+    reported as a collapse.
 
     Raises:
-        InputError: limits that cannot be kept to.
+        InputError: the limits are invalid.
     """
     check_limits(limits)
-    return exceeded(flow, uniform_bounds(flow, limits))
+    return find_violations(flow, uniform_bounds(flow, limits))
 
 
 def uniform_bounds(flow: PowerFlow, limits: GridLimits) -> Bounds:
-    """Set the same limits everywhere."""
+    """Apply the same limits to every bus and branch."""
     buses, branches = len(flow.bus_ids), len(flow.branch_ids)
     return Bounds(
         np.full(buses, limits.vm_min_pu),
@@ -82,8 +82,8 @@ def uniform_bounds(flow: PowerFlow, limits: GridLimits) -> Bounds:
     )
 
 
-def exceeded(flow: PowerFlow, bounds: Bounds) -> tuple[Violation, ...]:
-    """List all values outside `bounds`, in the order that `violations` describes."""
+def find_violations(flow: PowerFlow, bounds: Bounds) -> tuple[Violation, ...]:
+    """Return all violations of `bounds`, in the order that `violations` describes."""
     low_band = np.maximum(np.abs(1 - bounds.vm_min_pu), BAND_MIN_PU)
     high_band = np.maximum(np.abs(bounds.vm_max_pu - 1), BAND_MIN_PU)
     loading = flow.loading_percent / bounds.loading_max_percent - 1
@@ -91,54 +91,63 @@ def exceeded(flow: PowerFlow, bounds: Bounds) -> tuple[Violation, ...]:
     too_high = (flow.vm_pu - bounds.vm_max_pu) / high_band
     loadings, voltages = flow.loading_percent, flow.vm_pu
     loading_max = bounds.loading_max_percent
-    found = [
-        *_found(LimitKind.LOADING, loading, flow.branch_ids, loadings, loading_max),
-        *_found(LimitKind.UNDERVOLTAGE, too_low, flow.bus_ids, voltages, bounds.vm_min_pu),
-        *_found(LimitKind.OVERVOLTAGE, too_high, flow.bus_ids, voltages, bounds.vm_max_pu),
+    unsorted = [
+        *_collect_violations(LimitKind.LOADING, loading, flow.branch_ids, loadings, loading_max),
+        *_collect_violations(
+            LimitKind.UNDERVOLTAGE, too_low, flow.bus_ids, voltages, bounds.vm_min_pu
+        ),
+        *_collect_violations(
+            LimitKind.OVERVOLTAGE, too_high, flow.bus_ids, voltages, bounds.vm_max_pu
+        ),
     ]
-    found += [
-        Violation(LimitKind.COLLAPSE, int(row), "", np.nan, np.nan, COLLAPSED)
+    unsorted += [
+        Violation(LimitKind.COLLAPSE, int(row), "", np.nan, np.nan, COLLAPSE_SEVERITY)
         for row in np.flatnonzero(~flow.converged)
     ]
-    # Sorting is stable, so what is equal here keeps the order of the network.
-    return tuple(sorted(found, key=lambda item: (-item.severity, item.snapshot, item.kind)))
+    # The sort is stable, so ties stay in network order.
+    return tuple(
+        sorted(
+            unsorted,
+            key=lambda violation: (-violation.severity, violation.snapshot, violation.kind),
+        )
+    )
 
 
-def _found(
+def _collect_violations(
     kind: LimitKind,
     severity: FloatArray,
     ids: tuple[str, ...],
     values: FloatArray,
     limits: FloatArray,
 ) -> list[Violation]:
-    with np.errstate(invalid="ignore"):  # NaN is beyond nothing
-        places: BoolArray = severity > 0
+    with np.errstate(invalid="ignore"):  # NaN never counts as a violation.
+        violated: BoolArray = severity > 0
     return [
         Violation(
             kind,
             int(snapshot),
-            ids[place],
-            float(values[snapshot, place]),
-            float(limits[place]),
-            float(severity[snapshot, place]),
+            ids[element],
+            float(values[snapshot, element]),
+            float(limits[element]),
+            float(severity[snapshot, element]),
         )
-        for snapshot, place in np.argwhere(places)
+        for snapshot, element in np.argwhere(violated)
     ]
 
 
 def excess(flow: PowerFlow, violation: Violation) -> FloatArray:
-    """How far each snapshot is beyond the limit of one violation, in its unit; + = beyond.
+    """Return each snapshot's excess over the violated limit, in its unit; positive = violated.
 
     Returns:
-        shape (S,); infinite where there is no solution.
+        shape (S,); infinite for snapshots without a solution.
     """
     if violation.kind == LimitKind.COLLAPSE:
-        beyond = np.where(flow.converged, -1.0, np.inf)
+        overshoot = np.where(flow.converged, -1.0, np.inf)
     elif violation.kind == LimitKind.LOADING:
         branch = flow.branch_ids.index(violation.element)
-        beyond = flow.loading_percent[:, branch] - violation.limit
+        overshoot = flow.loading_percent[:, branch] - violation.limit
     else:
         sign = 1 if violation.kind == LimitKind.OVERVOLTAGE else -1
         bus = flow.bus_ids.index(violation.element)
-        beyond = sign * (flow.vm_pu[:, bus] - violation.limit)
-    return np.where(flow.converged, beyond, np.inf)
+        overshoot = sign * (flow.vm_pu[:, bus] - violation.limit)
+    return np.where(flow.converged, overshoot, np.inf)

@@ -1,4 +1,4 @@
-"""Load of buses: from customers, from a power factor, and as the source of a network states it."""
+"""Bus loads from customer profiles, from a power factor, or from a network's nominal values."""
 
 from __future__ import annotations
 
@@ -19,16 +19,18 @@ if TYPE_CHECKING:
 def load_at_buses(
     network: Network, buses: Sequence[str], load_w: FloatArray | IntArray
 ) -> FloatArray:
-    """Net load of each bus from that of those connected there.
+    """Sum the customers' loads into the net load of each bus.
 
     Args:
-        network: B buses.
-        buses: for each of M customers the id of its bus.
-        load_w: shape (M, S), W or var, + = consumption.
+        network: a network with B buses.
+        buses: the bus id of each of M customers.
+        load_w: shape (M, S), in W or var; positive = consumption.
+
     Returns:
         shape (S, B).
+
     Raises:
-        InputError: customers at buses that the network does not have, or a wrong shape.
+        InputError: a customer's bus is not in the network, or the shape is wrong.
     """
     load = np.asarray(load_w, dtype=np.float64)
     if load.ndim != 2 or len(load) != len(buses):
@@ -47,31 +49,36 @@ def load_at_buses(
             ]
         )
     total = np.zeros((len(position), load.shape[1]))
-    np.add.at(total, [position[bus] for bus in buses], load)  # as a loop adds them, in this order
+    # `add.at` sums in customer order, exactly as a loop would.
+    np.add.at(total, [position[bus] for bus in buses], load)
     return np.ascontiguousarray(total.T)
 
 
 def nominal_load(network: Network) -> tuple[FloatArray, FloatArray, tuple[NominalLoad, ...]]:
-    """Split the loads and plants that the source of the network states, for `GridModel.flow`.
+    """Split the network's nominal loads and generators into the arguments of `GridModel.flow`.
 
     Returns:
-        p in W and q in var of those with constant power, each of shape (1, B) for one snapshot;
-        those that follow the voltage.
+        active power in W and reactive power in var of the constant-power loads, each of shape (1,
+        B), and the voltage-dependent loads.
     """
-    following = tuple(load for load in network.loads if _follows_voltage(load))
-    constant = [load for load in network.loads if not _follows_voltage(load)]
+    voltage_dependent = tuple(load for load in network.loads if _is_voltage_dependent(load))
+    constant = [load for load in network.loads if not _is_voltage_dependent(load)]
     buses = [load.bus for load in constant]
     p_w = np.array([[load.p_w] for load in constant]).reshape(-1, 1)
     q_var = np.array([[load.q_var] for load in constant]).reshape(-1, 1)
-    return load_at_buses(network, buses, p_w), load_at_buses(network, buses, q_var), following
+    return (
+        load_at_buses(network, buses, p_w),
+        load_at_buses(network, buses, q_var),
+        voltage_dependent,
+    )
 
 
-def _follows_voltage(load: NominalLoad) -> bool:
+def _is_voltage_dependent(load: NominalLoad) -> bool:
     return (load.p_shares, load.q_shares) != (CONSTANT_POWER, CONSTANT_POWER)
 
 
 def factor_at(shares: VoltageShares, vm_pu: FloatArray) -> FloatArray:
-    """Power at a voltage over that at nominal voltage.
+    """Return the ZIP load factor: power at `vm_pu` divided by power at nominal voltage.
 
     >>> factor_at(VoltageShares(impedance=0.5, current=0.25), np.array([1, 0.8])).round(6).tolist()
     [1.0, 0.77]
@@ -81,13 +88,13 @@ def factor_at(shares: VoltageShares, vm_pu: FloatArray) -> FloatArray:
 
 
 def lagging_q_var(p_w: FloatArray | IntArray, power_factor: float) -> FloatArray:
-    """Reactive load of consumers with one power factor; what feeds in runs at unity.
+    """Return the reactive load at a lagging power factor; feed-in has unity power factor.
 
     Args:
-        p_w: any shape, + = consumption.
-        power_factor: cosine of the angle, above 0 and up to 1.
+        p_w: active load of any shape; positive = consumption.
+        power_factor: cos phi, in (0, 1].
     Returns:
-        the shape of `p_w`, var, + = inductive.
+        reactive load in var, with the shape of `p_w`; positive = inductive.
     Raises:
         InputError: the power factor is out of range.
 

@@ -1,4 +1,4 @@
-"""Power flow of many snapshots at once, by Newton-Raphson in power-grid-model."""
+"""Batch AC power flow with the Newton-Raphson solver of power-grid-model."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model.grid import PowerFlow
-from gridpact.energy.grid.admittances import branches_of
+from gridpact.energy.grid.admittances import build_branches
 from gridpact.energy.grid.loads import factor_at
-from gridpact.energy.grid.pgm_arrays import solver_of
+from gridpact.energy.grid.pgm_arrays import build_solver
 from gridpact.energy.grid.topology import topology_of
 
 if TYPE_CHECKING:
@@ -27,16 +27,20 @@ if TYPE_CHECKING:
     )
 
 TOLERANCE_PU = 1e-10
-"""Largest change of a voltage in the last step of the iteration; what is left is far smaller, as
-Newton-Raphson squares it."""
+"""Convergence tolerance: the largest voltage change in the last iteration.
+
+The remaining error is far smaller, because Newton-Raphson converges quadratically.
+"""
 ITERATIONS_MAX = 20
-"""A flow that converges takes 3 to 6; near a collapse about 10."""
+"""Iteration limit; convergence takes 3 to 6 iterations, or about 10 near voltage collapse."""
 CHUNK_VALUES = 2**17
-"""Snapshots are solved in groups of about this many bus values: what is needed in between stays in
-the cache, and memory is that of the results."""
+"""Approximate number of bus values per batch of snapshots.
+
+Intermediate arrays of this size fit in the CPU cache, so the results dominate memory use.
+"""
 W_PER_MW = 1e6
 BRANCH_ENDS = ("p_from", "p_to", "q_from", "q_to", "i_from", "i_to")
-"""What is read of the solver's branches."""
+"""Branch attributes that are read from the solver's output."""
 BRANCH_RESULTS = (
     "p_from_mw",
     "p_to_mw",
@@ -45,49 +49,49 @@ BRANCH_RESULTS = (
     "current_a",
     "loading_percent",
 )
-BAD_MAX = 20
-"""Most loads that are no numbers which one error lists."""
+PROBLEMS_MAX = 20
+"""Maximum number of non-finite loads that one error lists."""
 
 
 def with_ideal_sources(network: Network) -> Network:
-    """Let external grids hold their voltage at the bus itself.
+    """Return the network with each external grid as an ideal slack source at its bus.
 
-    That is how pandapower sees them; power-grid-model puts an impedance in between.
+    This is pandapower's model; power-grid-model places a source impedance in between.
     """
     grids = tuple(replace(grid, short_circuit_mva=math.inf) for grid in network.external_grids)
     return replace(network, external_grids=grids)
 
 
 class GridModel:
-    """A network made ready to solve."""
+    """A network prepared for power flow calculations."""
 
     def __init__(self, network: Network) -> None:
         self.network = network
         self.topology = topology_of(network)
-        self._branches = branches_of(network)
-        busbars, number = np.unique(self.topology.busbar, return_inverse=True)
+        self._branches = build_branches(network)
+        busbars, node_index = np.unique(self.topology.busbar, return_inverse=True)
         self._busbar_count = len(busbars)
-        self._number: IntArray = number.astype(np.int64)
-        """Shape (B,): the solver's number of each bus's busbar."""
-        self._sorted_buses = np.argsort(self._number, kind="stable")
+        self._node_index: IntArray = node_index.astype(np.int64)
+        """Solver node index of each bus's busbar, shape (B,)."""
+        self._sorted_buses = np.argsort(self._node_index, kind="stable")
         self._busbar_starts = np.searchsorted(
-            self._number[self._sorted_buses], np.arange(self._busbar_count)
+            self._node_index[self._sorted_buses], np.arange(self._busbar_count)
         )
         closed = self.topology.from_closed & self.topology.to_closed
         busbar = self.topology.busbar
         loop = busbar[self.topology.from_bus] == busbar[self.topology.to_bus]
         self._bypassed = closed & loop
-        """Shape (L,): lines whose ends are joined by switches too; only their shunt is left."""
+        """Mask, shape (L,), of lines bypassed by closed switches; only their shunts remain."""
         self._bus_ids = tuple(bus.bus_id for bus in network.buses)
-        self.position = {name: place for place, name in enumerate(self._bus_ids)}
-        """Of each bus in the network."""
+        self.position = {name: index for index, name in enumerate(self._bus_ids)}
+        """Index of each bus in the network, by id."""
         self.branch_ids = (
             *(line.line_id for line in network.lines),
             *(transformer.transformer_id for transformer in network.transformers),
         )
         self._nominal_v = 1000 * np.array([bus.nominal_kv for bus in network.buses])
-        self.solver: Any = self._solver_with(())
-        """A `PowerGridModel` of power-grid-model, one `sym_load` per busbar."""
+        self.solver: Any = self._build_solver(())
+        """The `PowerGridModel` of power-grid-model, with one `sym_load` per busbar."""
 
     def flow(
         self,
@@ -97,22 +101,26 @@ class GridModel:
         *,
         threads: int = 1,
     ) -> PowerFlow:
-        """Solve snapshots; each by itself, so the result does not depend on the others.
+        """Solve the power flow of each snapshot, independently of the others.
 
         Args:
-            p_w: shape (S, B), net load in W, + = consumption, in the order of the buses.
-            q_var: shape (S, B), reactive load in var, + = inductive; none when left out.
-            following: loads beside those that follow the voltage, the same in every snapshot.
-            threads: how many threads of the solver share the snapshots.
+            p_w: shape (S, B), net load in W in bus order; positive = consumption.
+            q_var: shape (S, B), reactive load in var; positive = inductive. Defaults to zero.
+            following: additional voltage-dependent loads, the same in every snapshot.
+            threads: number of solver threads that share the snapshots.
+
         Returns:
-            S solved snapshots, with a flag for those that did not converge.
+            S snapshots, each with a convergence flag.
+
         Raises:
-            InputError: wrong shapes, or a load that is not finite.
+            InputError: a shape is wrong, or a load is not finite.
         """
         invariant(threads >= 1, f"{threads} threads")
-        p_load = self._load(p_w, "p_w", None)
+        p_load = self._validate_load(p_w, "p_w", None)
         q_load = (
-            np.zeros_like(p_load) if q_var is None else self._load(q_var, "q_var", p_load.shape)
+            np.zeros_like(p_load)
+            if q_var is None
+            else self._validate_load(q_var, "q_var", p_load.shape)
         )
         count = len(p_load)
         solved: dict[str, FloatArray] = {
@@ -125,18 +133,18 @@ class GridModel:
         }
         losses_w = np.empty(count)
         converged = np.zeros(count, dtype=np.bool_)
-        solver = self._solver_with(following) if following else self.solver
+        solver = self._build_solver(following) if following else self.solver
         chunk = max(1, CHUNK_VALUES // len(self.network.buses))
         for first in range(0, count, chunk):
             rows = slice(first, first + chunk)
-            results, good = self._solve(solver, p_load[rows], q_load[rows], threads)
-            converged[rows] = good
+            results, chunk_converged = self._solve(solver, p_load[rows], q_load[rows], threads)
+            converged[rows] = chunk_converged
             losses_w[rows] = results.pop("losses_w")
             for name, values in results.items():
                 solved[name][rows] = values
         for values in (losses_w, *solved.values()):
             values[~converged] = np.nan
-        self._add_following(following, solved["vm_pu"], p_load, q_load)
+        self._add_voltage_dependent_loads(following, solved["vm_pu"], p_load, q_load)
         return PowerFlow(
             bus_ids=self._bus_ids,
             branch_ids=self.branch_ids,
@@ -152,24 +160,24 @@ class GridModel:
             **solved,
         )
 
-    def _load(
+    def _validate_load(
         self, values: FloatArray | IntArray, name: str, shape: tuple[int, ...] | None
     ) -> FloatArray:
-        """Check a load and return it as floats, 0 at buses without supply."""
+        """Validate a load array and return it as floats, with 0 at de-energised buses."""
         load = np.array(values, dtype=np.float64)
         buses = len(self.network.buses)
         if load.ndim != 2 or load.shape[1] != buses or (shape is not None and load.shape != shape):
             allowed = f"(snapshots, {buses})" if shape is None else f"{shape}, as p_w"
             message = f"has shape {np.shape(values)}; allowed: {allowed}; correct it"
             raise InputError([Problem(name, message)])
-        bad = np.argwhere(~np.isfinite(load))
-        if len(bad):
+        non_finite = np.argwhere(~np.isfinite(load))
+        if len(non_finite):
             problems = [
                 Problem(
                     f"{name}: snapshot {snapshot}, bus {self.network.buses[bus].bus_id}",
                     f"{load[snapshot, bus]:g} is not a number; give the load in W or var",
                 )
-                for snapshot, bus in bad[:BAD_MAX]
+                for snapshot, bus in non_finite[:PROBLEMS_MAX]
             ]
             raise InputError(problems)
         load[:, ~self.topology.supplied] = 0.0
@@ -181,19 +189,19 @@ class GridModel:
         ordered = load[:, self._sorted_buses]
         return np.ascontiguousarray(np.add.reduceat(ordered, self._busbar_starts, axis=1))
 
-    def _solver_with(self, following: Sequence[NominalLoad]) -> Any:
-        return solver_of(
-            self.network, self.topology, self._branches, self._number, self._bypassed, following
+    def _build_solver(self, following: Sequence[NominalLoad]) -> Any:
+        return build_solver(
+            self.network, self.topology, self._branches, self._node_index, self._bypassed, following
         )
 
-    def _add_following(
+    def _add_voltage_dependent_loads(
         self,
         following: Sequence[NominalLoad],
         vm_pu: FloatArray,
         p_load: FloatArray,
         q_load: FloatArray,
     ) -> None:
-        """Add loads that follow the voltage to the others, in snapshots with a solution."""
+        """Add the voltage-dependent loads to the load arrays, in snapshots that converged."""
         for load in following:
             bus = self.position[load.bus]
             voltage = vm_pu[:, bus]
@@ -203,7 +211,7 @@ class GridModel:
     def _solve(
         self, solver: Any, p_load: FloatArray, q_load: FloatArray, threads: int
     ) -> tuple[dict[str, FloatArray], BoolArray]:
-        """Results by name, and which snapshots are good; the values of the others mean nothing."""
+        """Return the results by name and a convergence mask; unconverged rows are undefined."""
         output = solver.calculate_power_flow(
             error_tolerance=TOLERANCE_PU,
             max_iterations=ITERATIONS_MAX,
@@ -217,21 +225,21 @@ class GridModel:
             output_component_types=["node", "generic_branch", "source"],
             continue_on_batch_error=True,
         )
-        good = np.ones(len(p_load), dtype=np.bool_)
+        converged = np.ones(len(p_load), dtype=np.bool_)
         if solver.batch_error is not None:
-            good[solver.batch_error.failed_scenarios] = False
-        with np.errstate(all="ignore"):  # rows of failed snapshots hold anything
-            results = self._results(output)
+            converged[solver.batch_error.failed_scenarios] = False
+        with np.errstate(all="ignore"):  # Rows of failed snapshots contain arbitrary values.
+            results = self._convert_results(output)
         supplied = self.topology.supplied
-        good &= np.isfinite(results["vm_pu"][:, supplied]).all(axis=1)
-        return results, good
+        converged &= np.isfinite(results["vm_pu"][:, supplied]).all(axis=1)
+        return results, converged
 
-    def _results(self, output: dict[str, dict[str, FloatArray]]) -> dict[str, FloatArray]:
-        """Convert the solver's numbers to our units, order and shape."""
+    def _convert_results(self, output: dict[str, dict[str, FloatArray]]) -> dict[str, FloatArray]:
+        """Convert the solver's output to the units, order and shapes of `PowerFlow`."""
         supplied = self.topology.supplied
-        voltage = output["node"]["u_pu"][:, self._number]
+        voltage = output["node"]["u_pu"][:, self._node_index]
         voltage[:, ~supplied] = np.nan
-        angle = np.degrees(output["node"]["u_angle"][:, self._number])
+        angle = np.degrees(output["node"]["u_angle"][:, self._node_index])
         angle[:, ~supplied] = np.nan
         count = len(voltage), len(self._bypassed)
         ends = {name: np.zeros(count) for name in BRANCH_ENDS}
@@ -259,7 +267,7 @@ class GridModel:
         }
 
     def _add_bypassed(self, ends: dict[str, FloatArray], voltage: FloatArray) -> None:
-        """Half the shunt of a bypassed line flows into either end."""
+        """Fill in the flows of bypassed lines: each end supplies half of the shunt admittance."""
         lines = np.flatnonzero(self._bypassed)
         bus = self.topology.from_bus[lines]
         volts = np.nan_to_num(voltage[:, bus]) * self._nominal_v[bus]
@@ -270,7 +278,7 @@ class GridModel:
             ends[f"i_{end}"][:, lines] = np.hypot(g_s, b_s) * volts / math.sqrt(3)
 
     def _shunts_w(self, voltage: FloatArray) -> FloatArray:
-        """Active power of all shunts of the network, shape (S,)."""
+        """Return the total active power of the network's shunts, shape (S,)."""
         total = np.zeros(len(voltage))
         for shunt in self.network.shunts:
             bus = self.position[shunt.bus]

@@ -1,4 +1,4 @@
-"""A network in which branches have failed."""
+"""Branch outages for contingency analysis."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 
 
 def with_outages(network: Network, branch_ids: Iterable[str]) -> Network:
-    """Take lines and transformers out of service.
+    """Return the network with the given lines and transformers out of service.
 
-    What they alone connected with an external grid is without supply: see `unsupplied`.
+    Buses that lose their only path to an external grid are de-energised; see `unsupplied`.
 
     Raises:
-        InputError: branches that the network does not have.
+        InputError: a branch is not in the network.
     """
     failed = set(branch_ids)
     known = {line.line_id for line in network.lines}

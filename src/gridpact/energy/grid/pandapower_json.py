@@ -1,8 +1,8 @@
-"""The file that pandapower writes with `to_json`, taken apart without pandapower.
+"""Parser for the files that pandapower's `to_json` writes; it does not need pandapower.
 
-It is a JSON object whose tables are JSON texts again, one per data frame, as pandas writes them
-with `orient="split"`. Early releases 2 write the whole network as such a text as well. Which tables
-become what is the business of `pandapower_tables`.
+The file is a JSON object with one nested JSON string per data frame, written by pandas with
+`orient="split"`. Early 2.x releases also nest the whole network in such a string.
+`pandapower_tables` maps the tables to network elements.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ if TYPE_CHECKING:
     from gridpact.core.model.grid import Network
 
 OLDEST_MAJOR = 2
-"""Version 1 kept other columns, in kW."""
+"""Oldest supported major version; version 1 had different columns, in kW."""
 REMEDY = "save it again with pandapower.to_json(net, file) of pandapower 2 or 3"
 
 
 def load_pandapower_json(text: str, reference: str) -> Network:
-    """Read a network from a file of pandapower 2 or 3.
+    """Read a network from a pandapower 2 or 3 file.
 
     Raises:
-        InputError: everything that is wrong with the file, by table and index.
+        InputError: all problems in the file, by table and index.
     """
-    net = _net(text, reference)
+    net = _parse_net(text, reference)
     frames: Frames = {}
     problems = []
     for name, value in net.items():
@@ -40,7 +40,7 @@ def load_pandapower_json(text: str, reference: str) -> Network:
             problems.append(Problem(f"{reference}: {name}", message))
     hertz = net.get("f_hz", 50.0)
     if isinstance(hertz, bool) or not isinstance(hertz, int | float) or not 0 < hertz < 1000:
-        message = f"{shown(hertz)} is no frequency; allowed: a number from 0 to 1000; correct it"
+        message = f"{shown(hertz)} is not a frequency; allowed: a number from 0 to 1000; correct it"
         problems.append(Problem(f"{reference}: f_hz", message))
     if problems:
         raise InputError(problems)
@@ -48,14 +48,14 @@ def load_pandapower_json(text: str, reference: str) -> Network:
 
 
 def rows_of_frame(frame: object, orient: str = "split") -> list[dict[str, Any]]:
-    """Read the rows of one table by column, each with its `index`.
+    """Return the rows of one table as dictionaries by column name, each including its `index`.
 
     Args:
-        frame: what pandas writes, as text or as the object that the text means.
-        orient: how it was written.
+        frame: a data frame as pandas writes it, as JSON text or already parsed.
+        orient: the `orient` argument with which pandas wrote it.
 
     Raises:
-        ValueError: it is something else.
+        ValueError: `frame` does not have that format.
 
     >>> rows_of_frame('{"columns":["vn_kv"],"index":[7],"data":[[0.4]]}')
     [{'index': 7, 'vn_kv': 0.4}]
@@ -85,8 +85,8 @@ def rows_of_frame(frame: object, orient: str = "split") -> list[dict[str, Any]]:
     raise ValueError(f'orient is {orient!r}; allowed: "split", "index"')
 
 
-def _net(text: str, reference: str) -> dict[str, Any]:
-    """Check what kind of file it is, and return its tables and values."""
+def _parse_net(text: str, reference: str) -> dict[str, Any]:
+    """Check the file's type and version, and return its tables and scalar values."""
     try:
         file = json.loads(text)
         net = file.get("_object") if isinstance(file, dict) else None

@@ -1,7 +1,7 @@
-"""A network in the arrays of power-grid-model, the only place that imports it.
+"""Conversion of a network to power-grid-model's input arrays; no other module imports it.
 
-power-grid-model comes with the extra `grid`. Buses that closed switches join are one of its nodes,
-and every line and transformer is one of its generic branches.
+power-grid-model comes with the `grid` extra. Buses joined by closed switches become one node, and
+every line and transformer becomes a generic branch.
 """
 
 from __future__ import annotations
@@ -22,34 +22,33 @@ if TYPE_CHECKING:
     from gridpact.energy.grid.topology import Topology
 
 IDEAL_VA = 1e20
-"""Short-circuit power that stands for an infinite one: a million MVA through it moves the voltage
-by 1e-8 pu."""
-FIRST_LOAD, FIRST_BRANCH, FIRST_SHUNT, FIRST_SOURCE, FIRST_FOLLOWING = (
+"""Short-circuit power of an ideal source; a million MVA changes its voltage by 1e-8 pu."""
+FIRST_LOAD, FIRST_BRANCH, FIRST_SHUNT, FIRST_SOURCE, FIRST_ZIP_LOAD = (
     number << 26 for number in (1, 2, 3, 4, 5)
 )
-"""The solver wants one set of numbers for everything; busbars start at 0."""
+"""First id of each component type; the solver's ids are global, and busbars start at 0."""
 CONSTANT_POWER, CONSTANT_IMPEDANCE, CONSTANT_CURRENT = 0, 1, 2
-"""How the solver calls the ways in which a load can follow the voltage."""
+"""The solver's codes for the voltage dependence of a load."""
 
 Columns = dict[str, Any]
-"""Of one component: an array, or one value for all."""
+"""Attributes of one component type; each is an array, or one value for all components."""
 
 
-def solver_of(
+def build_solver(
     network: Network,
     topology: Topology,
     branches: Branches,
-    number: IntArray,
+    node_index: IntArray,
     bypassed: BoolArray,
     following: Sequence[NominalLoad] = (),
 ) -> PowerGridModel:
     """Build the solver's model of a network.
 
     Args:
-        network: B buses, L branches.
-        number: shape (B,), number of the busbar that each bus is part of, 0..N-1.
-        bypassed: shape (L,), lines with both ends at one busbar, of which only the shunt is left.
-        following: loads that follow the voltage, the same in every snapshot.
+        network: a network with B buses and L branches.
+        node_index: shape (B,), index of each bus's busbar, 0..N-1.
+        bypassed: shape (L,), lines with both ends on one busbar; only their shunts remain.
+        following: voltage-dependent loads, the same in every snapshot.
 
     Raises:
         InputError: power-grid-model is not installed.
@@ -60,11 +59,11 @@ def solver_of(
         message = f"a power flow needs power-grid-model; {install('grid')}"
         raise InputError([Problem("power-grid-model", message)]) from error
 
-    busbars = int(number.max()) + 1
+    busbars = int(node_index.max()) + 1
     nominal_v = np.empty(busbars + 1)
-    nominal_v[number] = [1000 * bus.nominal_kv for bus in network.buses]
+    nominal_v[node_index] = [1000 * bus.nominal_kv for bus in network.buses]
     nominal_v[busbars] = nominal_v[0]
-    at = {bus.bus_id: int(number[index]) for index, bus in enumerate(network.buses)}
+    node_of = {bus.bus_id: int(node_index[index]) for index, bus in enumerate(network.buses)}
     components: dict[str, Columns] = {
         "node": {"id": np.arange(busbars + 1), "u_rated": nominal_v},
         "sym_load": {
@@ -75,10 +74,12 @@ def solver_of(
             "p_specified": 0.0,
             "q_specified": 0.0,
         },
-        "generic_branch": _branches(topology, branches, number, bypassed),
-        "shunt": _shunts(network, at, branches, number[topology.from_bus], bypassed),
-        "source": _sources(network, at),
-        "sym_gen": _following(following, at),
+        "generic_branch": _branch_columns(topology, branches, node_index, bypassed),
+        "shunt": _shunt_columns(
+            network, node_of, branches, node_index[topology.from_bus], bypassed
+        ),
+        "source": _source_columns(network, node_of),
+        "sym_gen": _zip_load_columns(following, node_of),
     }
     arrays = {}
     for kind, columns in components.items():
@@ -88,46 +89,46 @@ def solver_of(
     return PowerGridModel(arrays)
 
 
-def _branches(
-    topology: Topology, branches: Branches, number: IntArray, bypassed: BoolArray
+def _branch_columns(
+    topology: Topology, branches: Branches, node_index: IntArray, bypassed: BoolArray
 ) -> Columns:
-    """All branches but the bypassed ones.
+    """Return the columns of all branches that are not bypassed.
 
-    A line that leaves a busbar and ends open at the same one gets a spare busbar for its open end,
-    as the solver wants two different ones.
+    The solver needs two distinct nodes per branch. A line that starts at a busbar and has an open
+    end at the same busbar therefore gets a spare node for its open end.
     """
-    spare = int(number.max()) + 1
-    from_bus, to_bus = number[topology.from_bus], number[topology.to_bus]
+    spare = int(node_index.max()) + 1
+    from_bus, to_bus = node_index[topology.from_bus], node_index[topology.to_bus]
     loop = from_bus == to_bus
     to_bus = np.where(loop & ~topology.to_closed, spare, to_bus)
     from_bus = np.where(loop & topology.to_closed & ~topology.from_closed, spare, from_bus)
-    kept = np.flatnonzero(~bypassed)
+    included = np.flatnonzero(~bypassed)
     return {
-        "id": FIRST_BRANCH + kept,
-        "from_node": from_bus[kept],
-        "to_node": to_bus[kept],
-        "from_status": topology.from_closed[kept],
-        "to_status": topology.to_closed[kept],
-        "r1": branches.r_ohm[kept],
-        "x1": branches.x_ohm[kept],
-        "g1": branches.g_s[kept],
-        "b1": branches.b_s[kept],
-        "k": branches.ratio[kept],
-        "theta": branches.shift_radian[kept],
-        "sn": 1.0,  # loadings are ours, so it is not used
+        "id": FIRST_BRANCH + included,
+        "from_node": from_bus[included],
+        "to_node": to_bus[included],
+        "from_status": topology.from_closed[included],
+        "to_status": topology.to_closed[included],
+        "r1": branches.r_ohm[included],
+        "x1": branches.x_ohm[included],
+        "g1": branches.g_s[included],
+        "b1": branches.b_s[included],
+        "k": branches.ratio[included],
+        "theta": branches.shift_radian[included],
+        "sn": 1.0,  # Unused, because `GridModel` computes the loading itself.
     }
 
 
-def _shunts(
+def _shunt_columns(
     network: Network,
-    at: dict[str, int],
+    node_of: dict[str, int],
     branches: Branches,
     from_bus: IntArray,
     bypassed: BoolArray,
 ) -> Columns:
-    """Collect shunts, and lines bypassed by a switch, which act as shunts."""
+    """Return the columns of the shunts, including bypassed lines, which act as shunts."""
     rows = [
-        (at[shunt.bus], shunt.conductance_s, shunt.susceptance_s)
+        (node_of[shunt.bus], shunt.conductance_s, shunt.susceptance_s)
         for shunt in network.shunts
         if shunt.in_service
     ]
@@ -144,10 +145,10 @@ def _shunts(
     }
 
 
-def _following(loads: Sequence[NominalLoad], at: dict[str, int]) -> Columns:
-    """Turn loads that follow the voltage into generators of negative power.
+def _zip_load_columns(loads: Sequence[NominalLoad], node_of: dict[str, int]) -> Columns:
+    """Model voltage-dependent loads as generators with negative power.
 
-    Their own kind of component, so that snapshots can set all of `sym_load` without naming ids.
+    Using a separate component type lets a batch update set all of `sym_load` without listing ids.
     """
     rows = []
     for load in loads:
@@ -157,9 +158,9 @@ def _following(loads: Sequence[NominalLoad], at: dict[str, int]) -> Columns:
             (CONSTANT_IMPEDANCE, p.impedance, q.impedance),
             (CONSTANT_CURRENT, p.current, q.current),
         ):
-            rows.append((at[load.bus], kind, -load.p_w * p_share, -load.q_var * q_share))
+            rows.append((node_of[load.bus], kind, -load.p_w * p_share, -load.q_var * q_share))
     return {
-        "id": FIRST_FOLLOWING + np.arange(len(rows)),
+        "id": FIRST_ZIP_LOAD + np.arange(len(rows)),
         "node": [row[0] for row in rows],
         "status": 1,
         "type": [row[1] for row in rows],
@@ -168,13 +169,13 @@ def _following(loads: Sequence[NominalLoad], at: dict[str, int]) -> Columns:
     }
 
 
-def _sources(network: Network, at: dict[str, int]) -> Columns:
-    alive = {bus.bus_id for bus in network.buses if bus.in_service}
+def _source_columns(network: Network, node_of: dict[str, int]) -> Columns:
+    buses_in_service = {bus.bus_id for bus in network.buses if bus.in_service}
     grids = network.external_grids
     return {
         "id": FIRST_SOURCE + np.arange(len(grids)),
-        "node": [at[grid.bus] for grid in grids],
-        "status": [grid.in_service and grid.bus in alive for grid in grids],
+        "node": [node_of[grid.bus] for grid in grids],
+        "status": [grid.in_service and grid.bus in buses_in_service for grid in grids],
         "u_ref": [grid.vm_pu for grid in grids],
         "u_ref_angle": np.radians([grid.va_degree for grid in grids]),
         "sk": [min(grid.short_circuit_mva * 1e6, IDEAL_VA) for grid in grids],

@@ -1,4 +1,4 @@
-"""Where a network comes from: `simbench:CODE`, `pandapower:FILE`, `pgm:FILE`, `csv:FOLDER`."""
+"""Network references: `simbench:CODE`, `pandapower:FILE`, `pgm:FILE` and `csv:FOLDER`."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ FORMS = {
 
 
 def load_network(reference: str, base: Path) -> Network:
-    """Read the network that a scenario names.
+    """Load the network that a reference names.
 
     Args:
         reference: `simbench:CODE`, `pandapower:FILE`, `pgm:FILE` or `csv:FOLDER`.
-        base: folder that a relative FILE or FOLDER starts from: that of the scenario.
+        base: base folder for a relative FILE or FOLDER, normally the scenario's folder.
 
     Raises:
-        InputError: the reference, or everything that is wrong with what it leads to.
+        InputError: the reference is invalid, or the network has problems; all are listed.
     """
     form, colon, rest = reference.partition(":")
     if not colon or form not in FORMS or not rest.strip():
@@ -47,7 +47,7 @@ def load_network(reference: str, base: Path) -> Network:
         )
         raise InputError([Problem("network.reference", message)])
     if form == "simbench":
-        return _simbench(rest.strip(), reference)
+        return _load_simbench(rest.strip(), reference)
     path = base / rest.strip()
     if form == "csv":
         if not path.is_dir():
@@ -60,8 +60,8 @@ def load_network(reference: str, base: Path) -> Network:
     return load_pgm_json(text, reference)
 
 
-def _simbench(code: str, reference: str) -> Network:
-    """Read the grid of the package, or another one from the `simbench` package."""
+def _load_simbench(code: str, reference: str) -> Network:
+    """Load the built-in grid, or another SimBench grid from the `simbench` package."""
     if code == BUILT_IN:
         folder = resources.files("gridpact").joinpath("data", "lv_rural2")
         return load_csv_folder(folder, reference)
@@ -79,14 +79,14 @@ def _simbench(code: str, reference: str) -> Network:
         message = f"{shown(code)} is not a code of SimBench{hint}"
         raise InputError([Problem(reference, message)])
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # deprecations between simbench and pandas
+        warnings.simplefilter("ignore")  # simbench uses deprecated pandas features.
         net = simbench.get_simbench_net(code)
     frames = {
         name: rows_of_frame(table.to_json(orient="split", double_precision=15, default_handler=str))
         for name, table in net.items()
         if hasattr(table, "columns")
     }
-    # The package leaves the kind of tap changer open, and pandapower 3 then ignores the taps.
+    # simbench does not set the tap changer type, and without it pandapower 3 ignores the taps.
     for transformer in frames.get("trafo", []):
         if transformer.get("tap_changer_type") is None:
             transformer["tap_changer_type"] = "Ratio"

@@ -1,7 +1,7 @@
-"""Rows of network files: every value checked, every problem kept, whatever format they came in.
+"""Validation of the rows of network files, shared by all formats.
 
-A row never stops at a problem: it notes it and returns a value of the right type. What it returned
-counts only when `Source.problems` stays empty.
+A row never raises for a bad value: it records the problem and returns a placeholder of the right
+type. Returned values are valid only if `Source.problems` stays empty.
 """
 
 from __future__ import annotations
@@ -14,74 +14,74 @@ from typing import TypeVar
 from gridpact.core.errors import InputError, Problem, closest, shown
 
 NUMBER_MAX = 1e24
-"""Largest size of any number in a network file, whatever its unit; more is a slip."""
+"""Maximum magnitude of any number in a network file, in any unit; more is a typing error."""
 
 POSITIVE = 1e-9
-"""Smallest number where zero makes no sense, whatever its unit."""
-STAND_IN = 1.0
-"""Instead of a number that is none or out of range: right for every column, and never used."""
+"""Minimum of a value that must be positive, in any unit."""
+PLACEHOLDER = 1.0
+"""Placeholder for a missing or invalid number; it suits every column and is never used."""
 
 Value = TypeVar("Value")
 
 
 @dataclass(slots=True)
 class Source:
-    """One network file or folder, with what was found in it so far."""
+    """A network file or folder, with the problems found in it so far."""
 
     reference: str
-    """What messages and results call the network."""
+    """Name of the network in messages and results."""
     problems: list[Problem] = field(default_factory=list)
     unsupported: list[str] = field(default_factory=list)
-    """What does not change the flow and is left out."""
+    """Skipped content that does not affect the power flow."""
     buses_complete: bool = True
-    """Whether every row with a bus could be read, so that a bus not found does not exist."""
+    """Whether all bus rows were readable; only then is an unknown bus reported as missing."""
 
     def add(self, where: str, message: str) -> None:
-        """Note a problem."""
+        """Record a problem."""
         self.problems.append(Problem(where, message))
 
     def short(self, where: str) -> str:
-        """Name a place without the file, for lists that are about one file."""
+        """Strip the file name from a location, for lists that concern a single file."""
         return where.removeprefix(f"{self.reference}: ")
 
     def stop(self) -> None:
-        """End here when there are problems.
+        """Raise an error if any problem has been recorded.
 
         Raises:
-            InputError: all of them.
+            InputError: all recorded problems.
         """
         if self.problems:
             raise InputError(self.problems)
 
 
 class Row:
-    """One element of a network file; a missing value is None, NaN or empty text."""
+    """One element of a network file; None, NaN and empty text count as missing values."""
 
     def __init__(self, source: Source, where: str, values: Mapping[str, object]) -> None:
         self._source = source
         self._values = values
         self.where = where
-        """File and line, or file and element."""
+        """Location in messages: file and line, or file and element."""
 
     def problem(self, message: str) -> None:
-        """Note a problem with this row."""
+        """Record a problem with this row."""
         self._source.add(self.where, message)
 
     def has(self, column: str) -> bool:
-        """Whether the table has `column`, with or without a value here."""
+        """Return whether the table has `column`, even if this row has no value in it."""
         return column in self._values
 
     def given(self, column: str) -> bool:
-        """Whether the row has a value in `column`."""
+        """Return whether the row has a value in `column`."""
         value = self._values.get(column)
         if isinstance(value, str):
             return bool(value.strip())
         return not (value is None or (isinstance(value, float) and math.isnan(value)))
 
     def text(self, column: str, default: str | None = None) -> str:
-        """Text or a number as text; required without a default."""
+        """Read text, or a number as text; the value is required unless there is a default."""
         if not self.given(column):
-            return self._absent(column, "text", default) or ""
+            return self._use_default(column, "text", default) or ""
         value = self._values[column]
         if isinstance(value, str):
             return value.strip()
@@ -98,20 +98,20 @@ class Row:
         low: float = -NUMBER_MAX,
         high: float = NUMBER_MAX,
     ) -> float:
-        """Read a number from `low` to `high`; required without a default.
+        """Read a number from `low` to `high`; the value is required unless there is a default.
 
-        With an infinite `high` the value may be infinite too: a rating or stiffness without end.
+        If `high` is infinite, the value may be too, as for an unlimited rating or an ideal source.
         """
         allowed = f"a number from {low:g} to {high:g}"
         if not self.given(column):
-            absent = self._absent(column, allowed, default)
-            return STAND_IN if absent is None else absent
-        value = self._float(column, allowed)
+            absent = self._use_default(column, allowed, default)
+            return PLACEHOLDER if absent is None else absent
+        value = self._parse_float(column, allowed)
         if math.isnan(value):
-            return STAND_IN
+            return PLACEHOLDER
         if not low <= value <= high:
             self.problem(f"{column} = {value:g}; allowed: {allowed}; correct it")
-            return STAND_IN
+            return PLACEHOLDER
         return value
 
     def total(self, column: str) -> float:
@@ -122,11 +122,11 @@ class Row:
         return sum(row.number(column) for row in rows)
 
     def whole(self, column: str, default: int | None = None, *, low: int, high: int = 10**9) -> int:
-        """Read a whole number from `low` to `high`; required without a default."""
+        """Read an integer from `low` to `high`; the value is required unless there is a default."""
         allowed = f"a whole number from {low} to {high}"
         if not self.given(column):
-            return self._absent(column, allowed, default) or 0
-        value = self._float(column, allowed)
+            return self._use_default(column, allowed, default) or 0
+        value = self._parse_float(column, allowed)
         if math.isnan(value):
             return low
         if not low <= value <= high or value != int(value):
@@ -135,9 +135,9 @@ class Row:
         return int(value)
 
     def flag(self, column: str, default: bool | None = None) -> bool:
-        """Read true or false, also as 1 and 0; required without a default."""
+        """Read true or false, or 1 or 0; the value is required unless there is a default."""
         if not self.given(column):
-            return bool(self._absent(column, "true or false", default))
+            return bool(self._use_default(column, "true or false", default))
         value = self._values[column]
         word = str(value).strip().lower()
         if word in {"true", "1", "1.0"}:
@@ -148,11 +148,11 @@ class Row:
         return False
 
     def choice(self, column: str, words: Iterable[str], default: str | None = None) -> str:
-        """One of `words`, in any case; required without a default."""
+        """Read one of `words`, ignoring case; the value is required unless there is a default."""
         known = list(words)
         allowed = " | ".join(known)
         if not self.given(column):
-            return self._absent(column, allowed, default) or known[0]
+            return self._use_default(column, allowed, default) or known[0]
         value = self.text(column)
         if value.lower() in known:
             return value.lower()
@@ -160,13 +160,13 @@ class Row:
         self.problem(f"{column} = {shown(value)}; allowed: {allowed}{hint}")
         return known[0]
 
-    def _absent(self, column: str, allowed: str, default: Value | None) -> Value | None:
+    def _use_default(self, column: str, allowed: str, default: Value | None) -> Value | None:
         if default is None:
             self.problem(f"{column} is missing; allowed: {allowed}; add it")
         return default
 
-    def _float(self, column: str, allowed: str) -> float:
-        """Read the value as a float; NaN, with a problem, when it is none."""
+    def _parse_float(self, column: str, allowed: str) -> float:
+        """Parse the value as a float; record a problem and return NaN if it is not a number."""
         value = self._values[column]
         if isinstance(value, int | float) and not isinstance(value, bool):
             try:

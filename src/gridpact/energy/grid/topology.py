@@ -1,4 +1,4 @@
-"""What is connected with what: busbars, open ends, and which buses an external grid supplies."""
+"""Topology processing: busbars, open branch ends, islands and energised buses."""
 
 from __future__ import annotations
 
@@ -13,32 +13,32 @@ from gridpact.core.model.grid import SwitchKind
 if TYPE_CHECKING:
     from gridpact.core.model.grid import BoolArray, IntArray, Line, Network, Transformer
 
-NAMED_MAX = 12
-"""Most ids that one message lists."""
+LISTED_IDS_MAX = 12
+"""Maximum number of ids listed in one message."""
 
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """Connections of a network with B buses and L branches, switches and services applied."""
+    """Connectivity of B buses and L branches, with switch states and service flags applied."""
 
     busbar: IntArray
-    """Shape (B,): position of the first bus that closed switches join with this one."""
+    """Index of the first bus that closed switches join to each bus, shape (B,)."""
     from_bus: IntArray
-    """Shape (L,): lines, then transformers; positions of buses."""
+    """Bus index at the from-end of each branch, lines before transformers, shape (L,)."""
     to_bus: IntArray
-    """Shape (L,)."""
+    """Bus index at the to-end of each branch, shape (L,)."""
     from_closed: BoolArray
-    """Shape (L,): whether the end is connected."""
+    """Whether the from-end is connected, shape (L,)."""
     to_closed: BoolArray
-    """Shape (L,)."""
+    """Whether the to-end is connected, shape (L,)."""
     supplied: BoolArray
-    """Shape (B,): in service, with a path to an external grid in service."""
+    """Whether each bus is in service and has a path to an external grid in service, shape (B,)."""
     island: IntArray
-    """Shape (B,): smallest position of a bus that has a path to this one."""
+    """Smallest bus index in each bus's island, shape (B,)."""
 
 
-class _Sets:
-    """Disjoint sets of 0..count-1; the smallest member stands for its set."""
+class _UnionFind:
+    """Union-find structure over 0..count-1; the smallest member represents its set."""
 
     def __init__(self, count: int) -> None:
         self._parent = list(range(count))
@@ -50,8 +50,8 @@ class _Sets:
             item = parent[item]
         return item
 
-    def join(self, one: int, other: int) -> None:
-        first, second = sorted((self.root(one), self.root(other)))
+    def join(self, item: int, other: int) -> None:
+        first, second = sorted((self.root(item), self.root(other)))
         self._parent[second] = first
 
     def roots(self) -> IntArray:
@@ -59,44 +59,47 @@ class _Sets:
 
 
 def topology_of(network: Network) -> Topology:
-    """Apply all switches and services. Ids must already be known to be right."""
+    """Apply all switch states and service flags; the network's ids must already be validated."""
     position = {bus.bus_id: index for index, bus in enumerate(network.buses)}
-    alive = np.array([bus.in_service for bus in network.buses], dtype=np.bool_)
+    bus_in_service = np.array([bus.in_service for bus in network.buses], dtype=np.bool_)
     branches: list[Line | Transformer] = [*network.lines, *network.transformers]
     from_bus = np.array([position[branch.from_bus] for branch in branches], dtype=np.int64)
     to_bus = np.array([position[branch.to_bus] for branch in branches], dtype=np.int64)
     in_service = np.array([branch.in_service for branch in branches], dtype=np.bool_)
-    from_closed, to_closed = in_service & alive[from_bus], in_service & alive[to_bus]
+    from_closed, to_closed = (
+        in_service & bus_in_service[from_bus],
+        in_service & bus_in_service[to_bus],
+    )
     lines = {line.line_id: index for index, line in enumerate(network.lines)}
     transformers = {
         transformer.transformer_id: len(lines) + index
         for index, transformer in enumerate(network.transformers)
     }
-    joined = _Sets(len(network.buses))
+    components = _UnionFind(len(network.buses))
     for switch in network.switches:
         bus = position[switch.bus]
         if switch.kind == SwitchKind.BUS:
             other = position[switch.element]
-            if switch.closed and alive[bus] and alive[other]:
-                joined.join(bus, other)
+            if switch.closed and bus_in_service[bus] and bus_in_service[other]:
+                components.join(bus, other)
         elif not switch.closed:
             branch = (lines if switch.kind == SwitchKind.LINE else transformers)[switch.element]
             if from_bus[branch] == bus:
                 from_closed[branch] = False
             if to_bus[branch] == bus:
                 to_closed[branch] = False
-    busbar = joined.roots()
+    busbar = components.roots()
     for closed in np.flatnonzero(from_closed & to_closed):
-        joined.join(int(from_bus[closed]), int(to_bus[closed]))
-    island = joined.roots()
+        components.join(int(from_bus[closed]), int(to_bus[closed]))
+    island = components.roots()
     sources = [position[grid.bus] for grid in network.external_grids if grid.in_service]
-    with_source = {int(island[bus]) for bus in sources if alive[bus]}
-    supplied = alive & np.isin(island, sorted(with_source))
+    with_source = {int(island[bus]) for bus in sources if bus_in_service[bus]}
+    supplied = bus_in_service & np.isin(island, sorted(with_source))
     return Topology(busbar, from_bus, to_bus, from_closed, to_closed, supplied, island)
 
 
 def supplied_buses(network: Network) -> frozenset[str]:
-    """Ids of the buses with a path to an external grid: where members can trade."""
+    """Return the ids of the buses with a path to an external grid, where members can trade."""
     supplied = topology_of(network).supplied
     return frozenset(
         bus.bus_id for bus, has_supply in zip(network.buses, supplied, strict=True) if has_supply
@@ -104,30 +107,30 @@ def supplied_buses(network: Network) -> frozenset[str]:
 
 
 def unsupplied(network: Network) -> tuple[Problem, ...]:
-    """One problem for each island without an external grid, with its buses and loads by name.
+    """Return one problem per island without an external grid, naming its buses and loads.
 
-    A run can go on without them: nothing flows there, and whoever is connected there cannot trade.
+    A run can continue despite such islands: no power flows there, and their members cannot trade.
     """
     topology = topology_of(network)
     at_bus: dict[str, list[str]] = {}
     for load in network.loads:
         at_bus.setdefault(load.bus, []).append(load.load_id)
-    found = []
+    problems = []
     for root in np.unique(topology.island[~topology.supplied]):
         buses = [network.buses[index].bus_id for index in np.flatnonzero(topology.island == root)]
         loads = [load for bus in buses for load in at_bus.get(bus, ())]
-        what = "bus" if len(buses) == 1 else "buses"
-        for_loads = f" for {_named(loads)}" if loads else ""
-        found.append(
+        noun = "bus" if len(buses) == 1 else "buses"
+        for_loads = f" for {_format_ids(loads)}" if loads else ""
+        problems.append(
             Problem(
-                f"{network.reference}: {what} {_named(buses)}",
+                f"{network.reference}: {noun} {_format_ids(buses)}",
                 f"no path to an external grid: no supply{for_loads}, and members there cannot "
                 "trade; close a switch, add a line or an external grid",
             )
         )
-    return tuple(found)
+    return tuple(problems)
 
 
-def _named(ids: list[str]) -> str:
-    more = f" and {len(ids) - NAMED_MAX} more" if len(ids) > NAMED_MAX else ""
-    return ", ".join(ids[:NAMED_MAX]) + more
+def _format_ids(ids: list[str]) -> str:
+    more = f" and {len(ids) - LISTED_IDS_MAX} more" if len(ids) > LISTED_IDS_MAX else ""
+    return ", ".join(ids[:LISTED_IDS_MAX]) + more

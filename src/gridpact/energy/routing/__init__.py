@@ -1,7 +1,7 @@
-"""Energy routing: over which branches the energy of each trade goes [WANG24].
+"""Energy routing: assignment of each trade's energy to paths through the grid [WANG24].
 
-Integers only, so that every replica gets the same paths; `solving` proposes better ones, which
-`fault_of` checks.
+Routing uses only integers, so every replica computes the same paths. `solver` proposes paths with
+lower losses, which `fault_of` validates.
 """
 
 from gridpact.energy.routing.greedy import route_greedily

@@ -1,4 +1,4 @@
-"""Trades between buses, from a CSV file: what routing needs to know of a slot."""
+"""Reader for one slot's bus-to-bus trades from a CSV file, as input to routing."""
 
 from __future__ import annotations
 
@@ -20,26 +20,26 @@ COLUMNS = ("trade", "seller_bus", "buyer_bus", "energy_wh")
 
 
 def read_bus_trades(path: Path, buses: Collection[str]) -> list[BusTrade]:
-    """Read the trades of one slot from a table with `COLUMNS`, and perhaps others.
+    """Read one slot's trades from a table that has at least the columns in `COLUMNS`.
 
     Raises:
-        InputError: everything that is wrong with it, by line: columns or values that are missing,
-            numbers out of range or given twice, unknown buses.
+        InputError: all problems, by line: missing columns or values, numbers out of range,
+            duplicate trade numbers and unknown buses.
     """
     source = Source(path.name)
     trades: dict[int, BusTrade] = {}
-    for row in _rows(path, source):
+    for row in _read_rows(path, source):
         number = row.whole("trade", low=0, high=QUANTITY_MAX)
         if number in trades:
-            row.problem(f"trade {number} is there before; give each trade one row and a number")
-        ends = [_bus(row, column, buses) for column in ("seller_bus", "buyer_bus")]
+            row.problem(f"trade {number} occurs twice; give each trade one row and a unique number")
+        ends = [_read_bus(row, column, buses) for column in ("seller_bus", "buyer_bus")]
         energy_wh = row.whole("energy_wh", low=0, high=QUANTITY_MAX)
         trades[number] = BusTrade(str(number), ends[0], ends[1], energy_wh, number)
     source.stop()
     return list(trades.values())
 
 
-def _bus(row: Row, column: str, buses: Collection[str]) -> str:
+def _read_bus(row: Row, column: str, buses: Collection[str]) -> str:
     bus = row.text(column)
     if bus and bus not in buses:
         hint = closest(bus, buses) or "; correct it"
@@ -47,7 +47,7 @@ def _bus(row: Row, column: str, buses: Collection[str]) -> str:
     return bus
 
 
-def _rows(path: Path, source: Source) -> list[Row]:
+def _read_rows(path: Path, source: Source) -> list[Row]:
     table = open_table(path, landmarks=COLUMNS)
     missing = [name for name in COLUMNS if table.place_of(name) < 0]
     if missing:

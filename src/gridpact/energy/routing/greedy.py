@@ -1,4 +1,4 @@
-"""Paths trade by trade: each takes the cheapest way that still has room, then the next one."""
+"""Greedy routing: each trade in turn fills the cheapest paths that have spare capacity."""
 
 from __future__ import annotations
 
@@ -18,70 +18,73 @@ if TYPE_CHECKING:
 def route_greedily(ways: Ways, trades: Iterable[BusTrade], slot_length_s: int) -> Routing:
     """Route the trades of a slot in the order of their numbers.
 
-    What finds no way with room is not delivered. Routing what was delivered once more gives the
-    same paths: a trade that asks for what it got takes the same ways up to the same unit, and
-    leaves the same room to those after it.
+    Energy for which no path has spare capacity is undelivered. Routing the delivered amounts again
+    gives the same paths: each trade uses the same paths for the same amounts, and so leaves the
+    same capacity to later trades.
 
     Args:
-        trades: of one slot; `made` is their number, which is unique.
-        slot_length_s: > 0.
+        trades: the trades of one slot; `made` is each trade's unique number.
+        slot_length_s: slot length, > 0.
 
-    Source: [WANG24], section 4.1, which names a routing algorithm and leaves it open.
+    Source: [WANG24], section 4.1, which mentions a routing algorithm but does not specify it.
     """
-    room_wh = ways.room_wh(slot_length_s)
-    full = frozenset(arc for arc, room in enumerate(room_wh) if not room)
+    residual_wh = ways.room_wh(slot_length_s)
+    saturated = frozenset(arc for arc, capacity_wh in enumerate(residual_wh) if not capacity_wh)
     routed: list[TradePaths] = []
     undelivered: list[Undelivered] = []
-    for trade in sorted(trades, key=lambda each: each.made):
+    for trade in sorted(trades, key=lambda trade: trade.made):
         invariant(not routed or routed[-1].trade < trade.made, f"two trades {trade.made}")
-        parts, left_wh, full = take_ways(ways, trade, room_wh, full)
+        parts, remaining_wh, saturated = route_trade(ways, trade, residual_wh, saturated)
         routed.append(TradePaths(trade.made, parts))
-        if left_wh:
-            undelivered.append(Undelivered(trade.made, left_wh, _binding(ways, trade, full)))
+        if remaining_wh:
+            undelivered.append(
+                Undelivered(trade.made, remaining_wh, _find_bottleneck(ways, trade, saturated))
+            )
     return Routing(PathQueue(routed), tuple(undelivered))
 
 
-def take_ways(
-    ways: Ways, trade: BusTrade, room_wh: list[int], full: frozenset[int]
+def route_trade(
+    ways: Ways, trade: BusTrade, residual_wh: list[int], saturated: frozenset[int]
 ) -> tuple[list[PathPart], int, frozenset[int]]:
-    """Send a trade over one cheapest way after the other, as long as there is room.
+    """Route a trade over successive cheapest paths until it is delivered or none has capacity.
 
     Args:
-        trade: whose energy is to be sent.
-        room_wh: of each arc; what the trade takes is subtracted.
-        full: arcs without room.
+        trade: the trade to route.
+        residual_wh: residual capacity of each arc; it is reduced in place.
+        saturated: arcs without residual capacity.
+
     Returns:
-        its paths, the energy that is left, and the arcs that are full afterwards.
+        the trade's paths, its undelivered energy, and the updated set of saturated arcs.
     """
-    busbars, left_wh = ways.network.busbars, trade.energy_wh
+    busbars, remaining_wh = ways.network.busbars, trade.energy_wh
     parts: list[PathPart] = []
     begin, end = busbars.get(trade.seller_bus), busbars.get(trade.buyer_bus)
     if begin is None or end is None:
-        return parts, left_wh, full
-    while left_wh:
-        way = ways.cheapest(begin, end, full)
-        if way is None:
+        return parts, remaining_wh, saturated
+    while remaining_wh:
+        path = ways.cheapest(begin, end, saturated)
+        if path is None:
             break
-        part_wh = min((room_wh[arc] for arc in way.arcs), default=left_wh)
-        part_wh = min(part_wh, left_wh)
-        for arc in way.arcs:
-            room_wh[arc] -= part_wh
-        parts.append(PathPart(part_wh, ways.branch_ids(way)))
-        left_wh -= part_wh
-        if filled := [arc for arc in way.arcs if not room_wh[arc]]:
-            full |= frozenset(filled)
-    return parts, left_wh, full
+        part_wh = min((residual_wh[arc] for arc in path.arcs), default=remaining_wh)
+        part_wh = min(part_wh, remaining_wh)
+        for arc in path.arcs:
+            residual_wh[arc] -= part_wh
+        parts.append(PathPart(part_wh, ways.branch_ids(path)))
+        remaining_wh -= part_wh
+        if newly_saturated := [arc for arc in path.arcs if not residual_wh[arc]]:
+            saturated |= frozenset(newly_saturated)
+    return parts, remaining_wh, saturated
 
 
-def _binding(ways: Ways, trade: BusTrade, full: frozenset[int]) -> str:
-    """Name what keeps a trade from being delivered."""
+def _find_bottleneck(ways: Ways, trade: BusTrade, saturated: frozenset[int]) -> str:
+    """Return the id of the bus or saturated branch that blocks a trade's delivery."""
     busbars = ways.network.busbars
     for bus in (trade.seller_bus, trade.buyer_bus):
         if bus not in busbars:
             return bus
-    way = ways.cheapest(busbars[trade.seller_bus], busbars[trade.buyer_bus], NOTHING_FULL)
-    if way is None:
+    path = ways.cheapest(busbars[trade.seller_bus], busbars[trade.buyer_bus], NOTHING_FULL)
+    if path is None:
         return trade.buyer_bus
     return next(
-        name for arc, name in zip(way.arcs, ways.branch_ids(way), strict=True) if arc in full
+        name for arc, name in zip(path.arcs, ways.branch_ids(path), strict=True) if arc in saturated
     )

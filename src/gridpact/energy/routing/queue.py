@@ -1,4 +1,4 @@
-"""What a queue of paths comes to: its hash, what each branch carries, and what is lost."""
+"""Hash, branch flows and losses of a queue of routed paths."""
 
 from __future__ import annotations
 
@@ -18,26 +18,27 @@ if TYPE_CHECKING:
 _TAG = b"gridpact/paths/v1"
 SECONDS_PER_HOUR = 3600
 UWH_PER_PPM_MW = 10**6
-"""A ppm for each MW is 10^-12 for each W, so Wh x W x ppm/MW over 10^6 is micro-Wh."""
+"""Divisor from Wh x W x ppm/MW to micro-Wh; 1 ppm per MW is 10^-12 per W."""
 
 
 def queue_hash(queue: PathQueue) -> bytes:
-    """Return the hash by which queues are compared: the same on every machine."""
+    """Return the machine-independent hash by which queues are compared."""
     return tagged_hash(_TAG, encode(queue))
 
 
-def follow(
+def walk_path(
     branches: Mapping[str, RouteBranch], begin: int, path: Sequence[str]
 ) -> list[tuple[str, int]] | None:
-    """Walk along a path.
+    """Walk along a path from the seller's busbar.
 
     Args:
-        branches: of the network, by id.
-        begin: busbar of the seller.
-        path: ids of branches.
+        branches: the network's branches, by id.
+        begin: the seller's busbar.
+        path: branch ids.
+
     Returns:
-        each branch with the busbar that it is left at; None when one does not exist or does not
-        begin where the one before it ends.
+        each branch with the busbar that it leads to; None if a branch does not exist or does not
+        start where the previous one ends.
     """
     steps, busbar = [], begin
     for name in path:
@@ -49,14 +50,14 @@ def follow(
     return steps
 
 
-def carried_wh(
+def branch_flows_wh(
     network: RouteNetwork, trades: Iterable[BusTrade], queue: PathQueue
 ) -> Counter[tuple[str, int]]:
-    """Add up what goes over each branch towards each of its busbars.
+    """Sum the energy on each branch per direction, keyed by branch id and receiving busbar.
 
     Args:
-        trades: whose `made` are the numbers in the queue.
-        queue: without a fault, see `fault_of`.
+        trades: the trades; `made` is their number in the queue.
+        queue: a queue that passes `fault_of`.
     """
     branches = {branch.branch_id: branch for branch in network.branches}
     seller_bus = {trade.made: trade.seller_bus for trade in trades}
@@ -64,7 +65,7 @@ def carried_wh(
     for routed in queue.trades:
         for part in routed.paths:
             begin = network.busbars[seller_bus[routed.trade]]
-            steps = follow(branches, begin, part.branches)
+            steps = walk_path(branches, begin, part.branches)
             invariant(steps is not None, f"trade {routed.trade} has a broken path")
             for step in steps or ():
                 total_wh[step] += part.energy_wh
@@ -74,16 +75,16 @@ def carried_wh(
 def losses_uwh(
     network: RouteNetwork, trades: Iterable[BusTrade], queue: PathQueue, slot_length_s: int
 ) -> int:
-    """Return what the paths lose in a slot, in millionths of a Wh, rounded down.
+    """Return the losses of all paths in a slot, in micro-Wh, rounded down.
 
-    Each direction of a branch loses by the square of what it carries, as if the other had nothing.
+    Each direction of a branch has a loss quadratic in its own flow; counterflows are not netted.
 
     Args:
-        trades: whose `made` are the numbers in the queue.
-        queue: without a fault, see `fault_of`.
-        slot_length_s: > 0.
+        trades: the trades; `made` is their number in the queue.
+        queue: a queue that passes `fault_of`.
+        slot_length_s: slot length, > 0.
     """
     loss = {branch.branch_id: branch.loss_ppm_per_mw for branch in network.branches}
-    carried = carried_wh(network, trades, queue).items()
+    carried = branch_flows_wh(network, trades, queue).items()
     squares = sum(loss[name] * energy_wh**2 for (name, _), energy_wh in carried)
     return floor_divide(squares * SECONDS_PER_HOUR, slot_length_s * UWH_PER_PPM_MW)

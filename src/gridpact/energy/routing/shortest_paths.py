@@ -1,7 +1,7 @@
-"""The cheapest way between two busbars, and how much room branches have in a slot.
+"""Shortest paths between busbars, and arc capacities per slot.
 
-A branch is two arcs, one in each direction, each with the branch's whole capacity: energy that
-flows the other way never helps, as its trade may fail, and never hinders.
+A branch is modelled as two opposite arcs, each with the branch's full capacity. A counterflow
+neither adds capacity, because its trade may fail, nor consumes any.
 """
 
 from __future__ import annotations
@@ -14,123 +14,126 @@ from gridpact.energy.routing.queue import SECONDS_PER_HOUR
 if TYPE_CHECKING:
     from gridpact.core.model.routes import RouteNetwork
 
-WAYS_MAX = 500_000
-"""That are kept, in some 200 MB."""
+CACHED_PATHS_MAX = 500_000
+"""Maximum number of cached paths, about 200 MB."""
 
 NOTHING_FULL: frozenset[int] = frozenset()
 
 
 class Way(NamedTuple):
-    """Arcs that follow each other; ways compare as routing prefers them."""
+    """A path as a sequence of arcs; tuple comparison gives routing's order of preference."""
 
     loss_ppm_per_mw: int
-    """Sum over its branches."""
+    """Sum of the loss coefficients of its branches."""
     length: int
     """Number of branches."""
     arcs: tuple[int, ...]
-    """Twice the position of a branch, and 1 more against its direction. Branches stand in the order
-    of their ids, so arcs compare as ids do."""
+    """Arc numbers: twice the branch index, plus 1 in the reverse direction.
+
+    Branches are sorted by id, so arcs compare in the same order as ids.
+    """
 
 
-HERE = Way(0, 0, ())
-"""The way from a busbar to itself."""
+EMPTY_PATH = Way(0, 0, ())
+"""The path from a busbar to itself."""
 
 
 class Ways:
-    """Finds cheapest ways over one network, and keeps them from slot to slot."""
+    """Shortest-path finder for one network, with a cache that persists across slots."""
 
     def __init__(self, network: RouteNetwork) -> None:
         self.network = network
-        self._from: dict[int, list[tuple[int, int]]] = {}
-        """By busbar: the arcs that leave it, and where they lead."""
-        for place, branch in enumerate(network.branches):
+        self._adjacency: dict[int, list[tuple[int, int]]] = {}
+        """Adjacency list: the outgoing arcs of each busbar, with their end busbars."""
+        for index, branch in enumerate(network.branches):
             for arc, begin, end in (
-                (2 * place, branch.from_busbar, branch.to_busbar),
-                (2 * place + 1, branch.to_busbar, branch.from_busbar),
+                (2 * index, branch.from_busbar, branch.to_busbar),
+                (2 * index + 1, branch.to_busbar, branch.from_busbar),
             ):
-                self._from.setdefault(begin, []).append((arc, end))
+                self._adjacency.setdefault(begin, []).append((arc, end))
         self.has_rings = _has_rings(network)
-        """Whether some busbars have more than one way between them."""
+        """Whether the network is meshed, so that some busbars have several paths between them."""
         self._trees: dict[tuple[int, frozenset[int]], dict[int, Way]] = {}
-        """Cheapest ways by their end, for each begin and set of full arcs."""
-        self._kept = 0
+        """Cached shortest-path trees, keyed by start busbar and set of saturated arcs."""
+        self._cached_count = 0
 
     def room_wh(self, slot_length_s: int) -> list[int]:
-        """Return what each arc can carry in a slot, rounded down to Wh."""
-        rooms = (
+        """Return the capacity of each arc in one slot, rounded down to Wh."""
+        capacities_wh = (
             branch.capacity_w * slot_length_s // SECONDS_PER_HOUR
             for branch in self.network.branches
         )
-        return [room for each in rooms for room in (each, each)]
+        return [arc_wh for branch_wh in capacities_wh for arc_wh in (branch_wh, branch_wh)]
 
     def branch_ids(self, way: Way) -> list[str]:
-        """Return the branches of a way, from its begin."""
+        """Return the branch ids along a path, from its start."""
         return [self.network.branches[arc // 2].branch_id for arc in way.arcs]
 
     def cheapest(self, begin: int, end: int, full: frozenset[int]) -> Way | None:
-        """Return the way with the least loss, then the fewest branches, then the smallest ids.
+        """Return the path with the lowest loss; ties go to fewer branches, then smaller ids.
 
         Args:
-            begin: busbar of the seller.
-            end: busbar of the buyer.
-            full: arcs that cannot be used.
-        Returns:
-            None when there is no way.
-        """
-        way = self._ways_from(begin, NOTHING_FULL).get(end)
-        if way is None or full.isdisjoint(way.arcs):
-            return way  # the cheapest of all is the cheapest of those with room
-        return self._ways_from(begin, full).get(end)
+            begin: the seller's busbar.
+            end: the buyer's busbar.
+            full: saturated arcs, which cannot be used.
 
-    def _ways_from(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
-        """Return the cheapest way to each busbar, kept from the last time if there was one."""
+        Returns:
+            None if there is no path.
+        """
+        way = self._cached_tree(begin, NOTHING_FULL).get(end)
+        if way is None or full.isdisjoint(way.arcs):
+            return way  # An unconstrained optimum that avoids all saturated arcs is still optimal.
+        return self._cached_tree(begin, full).get(end)
+
+    def _cached_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
+        """Return the shortest-path tree from `begin`, using the cache if possible."""
         key = begin, full
         if key not in self._trees:
-            tree = self._tree(begin, full)
-            if self._kept + len(tree) > WAYS_MAX:
+            tree = self._build_tree(begin, full)
+            if self._cached_count + len(tree) > CACHED_PATHS_MAX:
                 self._trees.clear()
-                self._kept = 0
+                self._cached_count = 0
             self._trees[key] = tree
-            self._kept += len(tree)
+            self._cached_count += len(tree)
         return self._trees[key]
 
-    def _tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
-        """Return the cheapest way to each busbar that can be reached: Dijkstra's algorithm.
+    def _build_tree(self, begin: int, full: frozenset[int]) -> dict[int, Way]:
+        """Compute the cheapest path to each reachable busbar with Dijkstra's algorithm.
 
-        Each arc makes a way longer, so the order of ways grows along them even where nothing is
-        lost, and the first way taken from the heap for a busbar is its cheapest.
+        Each arc increases the path length, so the sort key grows strictly even along lossless
+        branches. The first path popped for a busbar is therefore its cheapest.
         """
-        found: dict[int, Way] = {}
+        settled: dict[int, Way] = {}
         heap: list[tuple[int, int, tuple[int, ...], int, int]] = []
-        way, busbar = HERE, begin
+        path, busbar = EMPTY_PATH, begin
         while True:
-            found[busbar] = way
-            for arc, end in self._from.get(busbar, ()):
-                if arc not in full and end not in found:
-                    loss = way.loss_ppm_per_mw + self.network.branches[arc // 2].loss_ppm_per_mw
-                    # Compares as the longer way would, which is built only when it is taken.
-                    heapq.heappush(heap, (loss, way.length + 1, way.arcs, arc, end))
-            while heap and heap[0][-1] in found:
+            settled[busbar] = path
+            for arc, end in self._adjacency.get(busbar, ()):
+                if arc not in full and end not in settled:
+                    loss = path.loss_ppm_per_mw + self.network.branches[arc // 2].loss_ppm_per_mw
+                    # This key sorts like the extended path, which is built only when popped.
+                    heapq.heappush(heap, (loss, path.length + 1, path.arcs, arc, end))
+            while heap and heap[0][-1] in settled:
                 heapq.heappop(heap)
             if not heap:
-                return found
-            loss, length, before, arc, busbar = heapq.heappop(heap)
-            way = Way(loss, length, (*before, arc))
+                return settled
+            loss, length, prefix, arc, busbar = heapq.heappop(heap)
+            path = Way(loss, length, (*prefix, arc))
 
 
 def _has_rings(network: RouteNetwork) -> bool:
-    """Tell whether a branch joins busbars that others join already."""
-    joined: dict[int, int] = {}
+    """Return whether the network has a cycle, using union-find."""
+    parent: dict[int, int] = {}
 
     def root(busbar: int) -> int:
-        while joined.setdefault(busbar, busbar) != busbar:
-            joined[busbar] = joined[joined[busbar]]
-            busbar = joined[busbar]
+        while parent.setdefault(busbar, busbar) != busbar:
+            parent[busbar] = parent[parent[busbar]]
+            busbar = parent[busbar]
         return busbar
 
     for branch in network.branches:
         begin, end = root(branch.from_busbar), root(branch.to_busbar)
         if begin == end:
             return True
-        joined[begin] = end
+        parent[begin] = end
     return False

@@ -1,4 +1,4 @@
-"""Whether a queue of paths can be right, whoever made it: exact, and without searching for ways."""
+"""Exact validation of a queue of paths from any sender, without a path search."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from enum import IntEnum
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from gridpact.energy.routing.queue import SECONDS_PER_HOUR, follow
+from gridpact.energy.routing.queue import SECONDS_PER_HOUR, walk_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -17,34 +17,34 @@ if TYPE_CHECKING:
 
 
 class RoutingFault(IntEnum):
-    """What is wrong with a queue of paths, in the order in which it is looked for."""
+    """Reasons for rejecting a queue of paths, in the order in which they are checked."""
 
     TRADES_WRONG = 1
-    """it does not list each trade of the slot once, by number."""
+    """The queue does not list each trade of the slot exactly once, sorted by number."""
     ENERGY_WRONG = 2
-    """the paths of a trade carry more than the trade, or one carries nothing."""
+    """A trade's paths carry more than its energy, or a path carries none."""
     PATH_BROKEN = 3
-    """branches do not lead from the seller's busbar to the buyer's, or pass a busbar twice."""
+    """A path does not connect the seller's busbar to the buyer's, or visits a busbar twice."""
     ORDER_WRONG = 4
-    """paths of a trade are not in order, or one is there twice."""
+    """A trade's paths are not sorted, or contain a duplicate."""
     BRANCH_OVERLOADED = 5
-    """all paths together put more on a branch than it may carry in one direction."""
+    """The total flow on a branch exceeds its capacity in one direction."""
 
 
 def fault_of(
     network: RouteNetwork, trades: Sequence[BusTrade], queue: PathQueue, slot_length_s: int
 ) -> RoutingFault | None:
-    """Check the paths of a slot.
+    """Validate the paths of a slot.
 
-    What enters a path leaves it at its end, as it is one chain of branches: that is conservation
-    at every busbar.
+    Each path is a single chain of branches, so energy is conserved at every busbar by construction.
 
     Args:
-        trades: of the slot, in any order; `made` is their number.
-        queue: from anybody.
-        slot_length_s: > 0.
+        trades: the slot's trades, in any order; `made` is their number.
+        queue: the paths, which need not be trusted.
+        slot_length_s: slot length, > 0.
+
     Returns:
-        the first fault; None when the queue is sound.
+        the first fault, or None if the queue is valid.
     """
     by_number = {trade.made: trade for trade in trades}
     if [routed.trade for routed in queue.trades] != sorted(by_number):
@@ -63,7 +63,7 @@ def fault_of(
             for step in steps:
                 total_wh[step] += part.energy_wh
         order = [rank(branches, part) for part in routed.paths]
-        if any(one >= other for one, other in pairwise(order)):
+        if any(earlier >= later for earlier, later in pairwise(order)):
             return RoutingFault.ORDER_WRONG
     for (name, _), energy_wh in total_wh.items():
         if energy_wh * SECONDS_PER_HOUR > branches[name].capacity_w * slot_length_s:
@@ -79,14 +79,14 @@ def _steps(
     end = network.busbars.get(trade.buyer_bus)
     if begin is None or end is None:
         return None
-    steps = follow(branches, begin, part.branches)
+    steps = walk_path(branches, begin, part.branches)
     if steps is None:
         return None
-    passed = [begin, *(busbar for _, busbar in steps)]
-    return steps if passed[-1] == end and len(set(passed)) == len(passed) else None
+    visited = [begin, *(busbar for _, busbar in steps)]
+    return steps if visited[-1] == end and len(set(visited)) == len(visited) else None
 
 
 def rank(branches: Mapping[str, RouteBranch], part: PathPart) -> tuple[int, int, list[str]]:
-    """Return by what the paths of a trade are ordered: loss, length, ids."""
+    """Return the sort key of a trade's paths: loss, length, then branch ids."""
     loss = sum(branches[name].loss_ppm_per_mw for name in part.branches)
     return loss, len(part.branches), part.branches

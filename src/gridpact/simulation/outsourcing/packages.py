@@ -23,7 +23,7 @@ from nacl.bindings import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowNetwork, SolvedFlow
 from gridpact.core.model.grid import Network
-from gridpact.energy.carbon.io.solved_flow_grid import solve_stated
+from gridpact.energy.carbon.io.solved_flow_grid import solve_nominal
 
 PLACES = {
     "buses": "bus_id",
@@ -118,7 +118,7 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
 
     def solve(self) -> tuple[SolvedFlow, list[float]]:
         """Solve the power flow; returns it with the intensity of each source, t/MWh."""
-        flow = solve_stated(self.network)
+        flow = solve_nominal(self.network)
         return flow, [self.t_per_mwh[name] for name in flow.network.source_ids]
 
 

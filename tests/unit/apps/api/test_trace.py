@@ -185,7 +185,10 @@ def test_a_page(tmp_path: Path) -> None:
         ({"hours": -1.0}, "hours: -1 is not allowed; allowed: above 0"),
         ({"injections": "x.csv"}, "injections: is for networks"),
         ({"t_per_mwh": [0.4, 0.5]}, r"t_per_mwh: has shape \(2,\); allowed: \(1,\) or \(2, 1\)"),
-        ({"t_per_mwh": {"g": "sun"}}, r"t_per_mwh\['g'\]: 'sun' is no number and no technology"),
+        (
+            {"t_per_mwh": {"g": "sun"}},
+            r"t_per_mwh\['g'\]: 'sun' is neither a number nor a technology",
+        ),
         ({"t_per_mwh": {"g": 400}}, r"t_per_mwh\['g'\]: 400..400 is not allowed"),
         ({"t_per_mwh": {"g": (0.5, 0.4)}}, r"t_per_mwh\['g'\]: 0.5..0.4 is not allowed"),
         ({"t_per_mwh": {"h": 0.4}}, "factor h: names no source here"),

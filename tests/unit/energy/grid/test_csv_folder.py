@@ -139,7 +139,7 @@ def test_byte_order_mark_and_windows_lines(folder: Path) -> None:
         ("switches.csv", "far,bus,other,open", "far,bus,station-mv,closed", "only a transformer"),
         ("switches.csv", "far,bus,other", "far,bus,far", "joins bus far with itself"),
         ("switches.csv", "line,trunk", "line,stem", "line 'stem' does not exist"),
-        ("switches.csv", "line,trunk", "line,branch", "bus station is no end of line branch"),
+        ("switches.csv", "line,trunk", "line,branch", "bus station is not an end of line branch"),
         ("switches.csv", "line,trunk", "transformer,trunk", "transformer 'trunk' does not exist"),
         ("switches.csv", "line,trunk", "cable,trunk", "element_kind = 'cable'; allowed: bus | "),
         ("switches.csv", "trunk,closed", "trunk,shut", "state = 'shut'; allowed: open | closed"),

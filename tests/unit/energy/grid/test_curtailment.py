@@ -361,7 +361,7 @@ def test_when_the_worst_trades_are_not_enough_the_next_follow(
     model: GridModel, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Only the trade with the most effect counts as adding: it goes, then the others in turn."""
-    monkeypatch.setattr("gridpact.energy.grid.curtailment.ADDS_SHARE", 1.0)
+    monkeypatch.setattr("gridpact.energy.grid.curtailment.SENSITIVITY_MIN_SHARE", 1.0)
     limits = replace(WIDE, loading_max_percent=20.0)
     result = curtail(model, OVERLOAD[:2], np.zeros(5), PRO_RATA, limits, slot_length_s=QUARTER_S)
     assert len(result.binding) == 2

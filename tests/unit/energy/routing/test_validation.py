@@ -10,7 +10,7 @@ from tests.unit.energy.routing.small_networks import HOUR_S, network, random_cas
 from gridpact.core.model.grid import BusTrade
 from gridpact.core.model.routes import PathPart, PathQueue, RouteNetwork, TradePaths
 from gridpact.energy.routing import RoutingFault, Ways, fault_of, route_greedily
-from gridpact.energy.routing.greedy import take_ways
+from gridpact.energy.routing.greedy import route_trade
 
 NET = network(
     4, ("a", 0, 1, 500, 10), ("b", 1, 2, 500, 10), ("c", 0, 2, 500, 30), ("d", 2, 3, 0, 1)
@@ -71,7 +71,7 @@ def forgets_what_others_took(net: RouteNetwork, trades: list[BusTrade]) -> PathQ
     for one in trades:
         room_wh = ways.room_wh(HOUR_S)
         full = frozenset(arc for arc, room in enumerate(room_wh) if not room)
-        routed.append(TradePaths(one.made, take_ways(ways, one, room_wh, full)[0]))
+        routed.append(TradePaths(one.made, route_trade(ways, one, room_wh, full)[0]))
     return PathQueue(routed)
 
 

@@ -10,7 +10,7 @@ from tests.unit.energy.carbon.flows import random_flow
 
 from gridpact.core.model.trace_jobs import TraceMode, TraceState
 from gridpact.energy.carbon import trace
-from gridpact.energy.carbon.masking.checks import SAME
+from gridpact.energy.carbon.masking.checks import AGREEMENT_TOLERANCE
 from gridpact.lab.faulty_providers import command_of
 from gridpact.ledger.anchoring.instructions import Instruction
 from gridpact.node import LedgerStore, audit_ledger
@@ -31,7 +31,7 @@ def test_each_chain_packages_its_part_and_gets_its_share(tmp_path: Path) -> None
     )
     assert done.job.state is TraceState.DONE
     expected = trace(FLOW, FACTORS)
-    assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=SAME)
+    assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
     master = LedgerStore.open(tmp_path / "ledger", writable=False)
     with closing(master):
         for place, name in enumerate(done.job.terms.substations):

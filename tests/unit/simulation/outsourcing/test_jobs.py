@@ -20,7 +20,7 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model.trace_jobs import TraceMode, TraceState
 from gridpact.energy.carbon import trace
-from gridpact.energy.carbon.masking.checks import SAME
+from gridpact.energy.carbon.masking.checks import AGREEMENT_TOLERANCE
 from gridpact.lab.faulty_providers import command_of
 from gridpact.node import SimulatedKeys, audit_ledger
 from gridpact.simulation.outsourcing.jobs import (
@@ -65,8 +65,8 @@ def run(folder: Path, *behaviours: str, mode: TraceMode = TraceMode.DOUBLE) -> O
 def assert_carbon(done: OutsourcedRun) -> None:
     """The rates that were published are those that tracing finds."""
     expected = trace(FLOW, np.array([FACTORS]))
-    assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=SAME)
-    assert done.loss_t_per_h == pytest.approx(expected.loss_t_per_h.sum(), rel=SAME)
+    assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
+    assert done.loss_t_per_h == pytest.approx(expected.loss_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
 
 
 def share_of(station: str, folder: Path, seed: int = SEED) -> RatesFile:

@@ -14,7 +14,7 @@ from tests.unit.energy.carbon.flows import random_flow
 
 from gridpact.core.errors import InputError
 from gridpact.energy.carbon import trace
-from gridpact.energy.carbon.io.solved_flow_grid import solve_stated
+from gridpact.energy.carbon.io.solved_flow_grid import solve_nominal
 from gridpact.energy.grid import load_network
 from gridpact.node import SimulatedKeys
 from gridpact.simulation.outsourcing.packages import (
@@ -32,7 +32,7 @@ KEYS = SimulatedKeys(1)
 def built_in() -> GridPart:
     """A village with its loads and plants, and what its sources emit."""
     network = load_network("simbench:1-LV-rural2--0-sw", Path())
-    sources = solve_stated(network).network.source_ids
+    sources = solve_nominal(network).network.source_ids
     return GridPart(network, {name: 0.1 * place for place, name in enumerate(sources)})
 
 

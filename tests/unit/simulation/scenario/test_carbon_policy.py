@@ -82,16 +82,16 @@ def test_imports_over_time(folder: Path) -> None:
     assert policy == CarbonPolicy(CarbonRules(0, 1), 0, folder / "grid.csv")
     starts = [FIRST_S, FIRST_S + 900, FIRST_S + HOUR, FIRST_S + DAY_S - 1]
     assert import_mg_per_kwh(policy, starts) == [400_000, 400_000, 400_001, 400_023]
-    with pytest.raises(InputError, match="has nothing at 2020-05-02T23:00:00Z"):
+    with pytest.raises(InputError, match="has no value at 2020-05-02T23:00:00Z"):
         import_mg_per_kwh(policy, [FIRST_S + DAY_S])
 
 
 @pytest.mark.parametrize(
     ("first", "hours", "gap"),
     [
-        ("2020-05-02T00:00", 23, "has nothing at 2020-05-01T23:00:00Z"),
-        ("2020-05-01T23:00", 23, "has nothing at 2020-05-02T22:59:59Z"),
-        ("2020-06-01T00:00", 24, "has nothing at 2020-05-01T23:00:00Z"),
+        ("2020-05-02T00:00", 23, "has no value at 2020-05-01T23:00:00Z"),
+        ("2020-05-01T23:00", 23, "has no value at 2020-05-02T22:59:59Z"),
+        ("2020-06-01T00:00", 24, "has no value at 2020-05-01T23:00:00Z"),
     ],
 )
 def test_a_file_that_does_not_cover_the_day(folder: Path, first: str, hours: int, gap: str) -> None:

@@ -61,7 +61,7 @@ def outsource(
     """
     from gridpact.core.model.trace_jobs import TraceMode
     from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
-    from gridpact.energy.carbon.io.solved_flow_reference import Asked, load_flow_series
+    from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
     from gridpact.lab.faulty_providers import command_of
     from gridpact.simulation.outsourcing.jobs import Hosts, JobTerms, outsource_on_ledger
 
@@ -69,7 +69,7 @@ def outsource(
     _refuse(behaviours, mode, substations, fee, centre_cost, timeout_s, engine)
     target = _target(out)
     factors = dict(parse_factor(text) for text in factor or [])
-    series = load_flow_series(file, Asked(), Intensities(factors, None))
+    series = load_flow_series(file, ReadOptions(), Intensities(factors, None))
     if series.many:
         message = f"{file} has several snapshots, and one is handed out; give a file of one"
         raise InputError([Problem("FILE", message)])

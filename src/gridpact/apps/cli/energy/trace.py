@@ -65,10 +65,10 @@ def trace(
     """
     from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
     from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
-    from gridpact.energy.carbon.io.solved_flow_reference import asked_for, load_flow_series
+    from gridpact.energy.carbon.io.solved_flow_reference import load_flow_series, parse_read_options
 
     factors = dict(parse_factor(text) for text in factor or [])
-    asked = asked_for(meters, injections, at, hours)
+    asked = parse_read_options(meters, injections, at, hours)
     over_time = None if imports is None else read_import_intensity(imports)
     series = load_flow_series(file, asked, Intensities(factors, over_time))
     with ExitStack() as open_files:

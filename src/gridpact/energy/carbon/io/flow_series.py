@@ -1,6 +1,7 @@
-"""Snapshots to trace, from whatever they come: one form for files, networks and arrays.
+"""Common representation of the snapshots to trace, from files, networks or arrays.
 
-Intensities are completed on the way: by source or kind, and by the imports' file over time.
+Carbon intensities are filled in as snapshots are read: from factors per source or source kind, and
+from the time series of import intensity.
 """
 
 from __future__ import annotations
@@ -22,56 +23,57 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon import Store
     from gridpact.energy.carbon.io.solved_flow_imports import ImportIntensity
 
-WORDS = {"import": SourceKind.IMPORT, "generation": SourceKind.GENERATION}
-"""Names that stand for all sources of a kind."""
+KIND_NAMES = {"import": SourceKind.IMPORT, "generation": SourceKind.GENERATION}
+"""Factor names that apply to all sources of a kind."""
 
 
 @dataclass(frozen=True, slots=True)
 class Intensities:
-    """What is said about sources beside their file."""
+    """Carbon intensities given separately from the flow file."""
 
     factors: Mapping[str, tuple[float, float]]
-    """Lowest and highest t/MWh by source id, or by `import` and `generation`. They go before what
-    a file of flows says."""
+    """Lower and upper bound in t/MWh, keyed by source id, `import` or `generation`.
+
+    These override the values in a flow file.
+    """
     imports: ImportIntensity | None = None
-    """Of all imports, over time; it goes before `factors["import"]`, a source's own factor before
-    it."""
+    """Time series for all imports; it overrides `factors["import"]` but not a source's factor."""
 
 
 @dataclass(frozen=True, slots=True)
 class FlowSeries:
-    """Snapshots of one network, part by part."""
+    """Snapshots of one network, read in batches."""
 
     network: FlowNetwork
     stores: tuple[Store, ...]
-    """As they are before the first snapshot."""
+    """Storage states before the first snapshot."""
     hours: float
-    """Length of each snapshot."""
+    """Duration of each snapshot."""
     many: bool
-    """Whether it is a file of snapshots, if only one of them; not a single flow."""
+    """Whether the input is a time series, even of length one, rather than a single flow."""
     parts: Iterator[FlowToTrace]
-    """To be gone through once."""
+    """Batches of snapshots; they can be iterated only once."""
     left_out: tuple[str, ...] = ()
-    """What the source also holds and these flows go without, in words."""
+    """Descriptions of the input's elements that these flows exclude."""
     grid: Network | None = None
-    """Whose loads were solved, where these are."""
+    """The network, if the flows were solved from its nominal loads."""
 
 
-def completed(
+def fill_intensities(
     parts: Iterator[FlowToTrace], stores: tuple[Store, ...], intensities: Intensities
 ) -> Iterator[FlowToTrace]:
-    """Complete the parts with the intensities of all sources that are on.
+    """Fill in the carbon intensity of every active source in each batch.
 
     Raises:
-        InputError: factors without a source, sources without a factor, times that the imports'
-            file does not have.
+        InputError: a factor matches no source, a source has no factor, or the import intensity file
+            does not cover a snapshot.
     """
     for part in parts:
-        yield _completed(part, {store.store_id for store in stores}, intensities)
+        yield _fill_batch(part, {store.store_id for store in stores}, intensities)
 
 
-def _completed(part: FlowToTrace, stored: set[str], intensities: Intensities) -> FlowToTrace:
-    """Each source by its own factor, that of its kind, or the file's."""
+def _fill_batch(part: FlowToTrace, store_ids: set[str], intensities: Intensities) -> FlowToTrace:
+    """Give each source its own factor, else that of its kind, else the value in the file."""
     network = part.flow.network
     low, high = part.low_t_per_mwh.copy(), part.high_t_per_mwh.copy()
     factors: dict[str, tuple[FloatArray | float, FloatArray | float]] = {**intensities.factors}
@@ -82,43 +84,43 @@ def _completed(part: FlowToTrace, stored: set[str], intensities: Intensities) ->
         over_time = intensities.imports.t_per_mwh(part.start_s.tolist())
         factors["import"] = over_time, over_time
     used = set()
-    for place, (name, kind) in enumerate(
+    for column, (name, kind) in enumerate(
         zip(network.source_ids, network.source_kind.tolist(), strict=True)
     ):
-        words = [name, *(word for word, meant in WORDS.items() if meant == kind)]
-        chosen = next((word for word in words if word in factors), None)
-        if chosen is not None and name not in stored:
+        candidates = [name, *(word for word, word_kind in KIND_NAMES.items() if word_kind == kind)]
+        chosen = next((word for word in candidates if word in factors), None)
+        if chosen is not None and name not in store_ids:
             used.add(chosen)
-            low[:, place], high[:, place] = factors[chosen]
-    known = [*WORDS, *(name for name in network.source_ids if name not in stored)]
+            low[:, column], high[:, column] = factors[chosen]
+    known = [*KIND_NAMES, *(name for name in network.source_ids if name not in store_ids)]
     problems = [
-        Problem(f"--factor {name}", _unused(name, known, stored))
+        Problem(f"--factor {name}", _explain_unused_factor(name, known, store_ids))
         for name in factors
-        if name not in used and name not in WORDS
+        if name not in used and name not in KIND_NAMES
     ]
-    on = (part.flow.p_source_mw > 0.0) & np.isnan(low)
-    for place in np.flatnonzero(on.any(axis=0)).tolist():
-        if network.source_ids[place] in stored:
+    missing = (part.flow.p_source_mw > 0.0) & np.isnan(low)
+    for column in np.flatnonzero(missing.any(axis=0)).tolist():
+        if network.source_ids[column] in store_ids:
             continue
-        kind = "import" if network.source_kind[place] == SourceKind.IMPORT else "generation"
+        kind = "import" if network.source_kind[column] == SourceKind.IMPORT else "generation"
         message = f"has no intensity; give it, as in --factor {kind}=0.4, in t/MWh"
-        problems.append(Problem(f"source {network.source_ids[place]}", message))
+        problems.append(Problem(f"source {network.source_ids[column]}", message))
     if problems:
         raise InputError(problems)
     return replace(part, low_t_per_mwh=low, high_t_per_mwh=high)
 
 
-def _unused(name: str, known: list[str], stored: set[str]) -> str:
-    if name in stored:
+def _explain_unused_factor(name: str, known: list[str], store_ids: set[str]) -> str:
+    if name in store_ids:
         return "names a store, which has an intensity of its own; leave it out"
     return f"names no source here{closest(name, known)}; leave it out"
 
 
 def parse_factor(text: str) -> tuple[str, tuple[float, float]]:
-    """`ID=VALUE`, where VALUE is t/MWh, LOW..HIGH or a technology, as a name and an interval.
+    """Parse `ID=VALUE` into a name and an interval; VALUE is t/MWh, LOW..HIGH or a technology.
 
     Raises:
-        InputError: another shape, an unknown technology, a number out of range.
+        InputError: the syntax is wrong, the technology is unknown, or a number is out of range.
 
     >>> parse_factor("import=0.3..0.45")
     ('import', (0.3, 0.45))
@@ -140,23 +142,23 @@ def parse_factor(text: str) -> tuple[str, tuple[float, float]]:
 
 
 def technology_factor(name: str, where: str) -> tuple[float, float]:
-    """Return what a technology emits directly, as an interval.
+    """Return a technology's direct emission factor as an interval.
 
     Raises:
-        InputError: it is not known.
+        InputError: the technology is unknown.
     """
     if name not in FACTORS:
-        message = f"{shown(name)} is no number and no technology{closest(name, FACTORS)}"
+        message = f"{shown(name)} is neither a number nor a technology{closest(name, FACTORS)}"
         raise InputError([Problem(where, f"{message}; allowed: {', '.join(FACTORS)}")])
     direct = FACTORS[name].direct_t_per_mwh
     return direct, direct
 
 
 def checked_interval(low: float, high: float, where: str) -> tuple[float, float]:
-    """Check an interval of t/MWh.
+    """Validate an interval in t/MWh and return it.
 
     Raises:
-        InputError: it is out of range, or upside down.
+        InputError: a bound is out of range, or `low` exceeds `high`.
     """
     if not 0.0 <= low <= high <= T_PER_MWH_MAX:
         message = f"{low:g}..{high:g} is not allowed; allowed: VALUE or LOW..HIGH from 0 to"

@@ -1,4 +1,4 @@
-"""A solved flow of one snapshot in one JSON file. `docs/carbon.md` describes the keys."""
+"""Reader for a single solved power flow in a JSON file; `docs/carbon.md` describes the keys."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.energy.carbon import check_flow
 from gridpact.energy.carbon.io.solved_flow_elements import (
-    flow_of,
+    build_flow,
     read_elements,
     read_object,
 )
@@ -23,17 +23,17 @@ FORMAT = "gridpact-solved-flow-1"
 
 
 def read_solved_flow(path: Path) -> FlowToTrace:
-    """Read a solved-flow file; stores with a state of their own come from `read_with_stores`.
+    """Read a solved-flow file; use `read_with_stores` to also get the storage states.
 
     Raises:
-        InputError: everything that is wrong with the file, by key; then a bus that does not
-            balance, with what is missing.
+        InputError: all problems in the file, by key; otherwise any bus whose power does not
+            balance, with the mismatch.
     """
     return read_with_stores(path)[0]
 
 
 def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
-    """Read a solved-flow file, with the stores whose carbon is followed.
+    """Read a solved-flow file and the storage units whose carbon content is tracked.
 
     Raises:
         InputError: as `read_solved_flow`.
@@ -44,13 +44,13 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
     if not reader.boolean("converged", default=True):
         reader.problem("converged", "is false: there is no flow to trace; solve it first")
     elements, powers = read_elements(findings, reader, TableReader.real)
-    found = flow_of(elements, powers)
+    traceable = build_flow(elements, powers)
     try:
-        check_flow(found.flow)
+        check_flow(traceable.flow)
     except InputError as error:
         problems = [
             Problem(f"{path.name}: {problem.where.partition(': ')[2]}", problem.message)
             for problem in error.problems
         ]
         raise InputError(problems) from error
-    return found, elements.stores
+    return traceable, elements.stores

@@ -1,7 +1,7 @@
-"""Buses, sources and branches of solved-flow files, and the flow that their powers make.
+"""Buses, sources and branches of solved-flow files, and their conversion to traceable flows.
 
-A file of one snapshot has the powers beside the elements; a file of many has the elements first,
-and then the powers of each snapshot in the same order. `docs/carbon.md` describes the keys.
+A single-snapshot file stores the powers with the elements. A time-series file lists the elements
+first, then the powers of each snapshot in the same order. `docs/carbon.md` describes the keys.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, IntArray
 
 POWER_MAX_MW = 1e6
-"""A terawatt: more is a wrong unit."""
+"""One terawatt; a larger value indicates a wrong unit."""
 ENERGY_MAX_MWH = 1e9
 T_PER_MWH_MAX = 3.0
 KINDS = {
@@ -33,21 +33,21 @@ KINDS = {
     "import": SourceKind.IMPORT,
     "store": SourceKind.STORE,
 }
-TAKEN_AS = {SourceKind.IMPORT: LoadKind.EXPORT, SourceKind.STORE: LoadKind.CHARGING}
-"""What a source of negative power is: back to the grid beyond, or into the store."""
+REVERSE_LOAD_KIND = {SourceKind.IMPORT: LoadKind.EXPORT, SourceKind.STORE: LoadKind.CHARGING}
+"""Load kind of a source with negative power: export to the upstream grid, or charging."""
 POLICIES = {"gross": MeterPolicy.GROSS, "net": MeterPolicy.NET}
-GIVES = ("t_per_mwh", "technology", "curve")
+INTENSITY_KEYS = ("t_per_mwh", "technology", "curve")
 
 
 @dataclass(frozen=True, slots=True)
 class SourceRow:
-    """A source without its power."""
+    """A source's attributes other than its power."""
 
     source_id: str
     bus: str
     kind: SourceKind
     low: float
-    """t/MWh; NaN when the file gives none, or a curve or a store does."""
+    """Lower intensity bound in t/MWh; NaN if absent or determined by a curve or a store."""
     high: float
     curve: CoalCurve | None
     behind_meter: bool
@@ -56,29 +56,29 @@ class SourceRow:
 
 @dataclass(frozen=True, slots=True)
 class Elements:
-    """What all snapshots of a file have in common."""
+    """The static elements shared by all snapshots of a file."""
 
     buses: tuple[str, ...]
     sources: tuple[SourceRow, ...]
     branches: tuple[tuple[str, str, str], ...]
-    """Id, from-bus, to-bus."""
+    """Id, from-bus and to-bus of each branch."""
     policy: MeterPolicy
     network: FlowNetwork
 
     @property
     def stores(self) -> tuple[Store, ...]:
-        """Those whose carbon is followed."""
+        """The storage units whose carbon content is tracked."""
         return tuple(source.store for source in self.sources if source.store is not None)
 
 
 @dataclass(frozen=True, slots=True)
 class Powers:
-    """T snapshots of the elements, in MW, as the file has them."""
+    """Element powers of T snapshots in MW, as given in the file."""
 
     load_mw: FloatArray
     """Shape (T, buses)."""
     source_mw: FloatArray
-    """Shape (T, sources); negative for what goes back to the grid beyond or into a store."""
+    """Shape (T, sources); negative for export to the upstream grid and for charging."""
     from_mw: FloatArray
     """Shape (T, branches)."""
     to_mw: FloatArray
@@ -87,10 +87,10 @@ class Powers:
 
 
 def read_object(path: Path, *, first_line: bool = False) -> dict[str, object]:
-    """Read the JSON object of a file, or of its first line alone.
+    """Read a JSON object from a file, or from only its first line.
 
     Raises:
-        InputError: the file cannot be read, or has something else.
+        InputError: the file cannot be read or does not contain a JSON object.
     """
     where = f"{path.name}:1" if first_line else path.name
     try:
@@ -109,8 +109,8 @@ def read_object(path: Path, *, first_line: bool = False) -> dict[str, object]:
     return values
 
 
-def new_id(reader: TableReader, known: set[str]) -> str:
-    """Read the `id` of an element, which no other of its kind may have."""
+def read_unique_id(reader: TableReader, known: set[str]) -> str:
+    """Read an element's `id`, which must be unique among elements of its kind."""
     name = reader.text("id", "text that names it")
     if name in known:
         reader.problem("id", f"{shown(name)} is there twice; give each its own")
@@ -118,39 +118,39 @@ def new_id(reader: TableReader, known: set[str]) -> str:
     return name
 
 
-def known_bus(reader: TableReader, key: str, buses: dict[str, float]) -> str:
-    """Read the id of a bus that the file has."""
+def read_bus_id(reader: TableReader, key: str, buses: dict[str, float]) -> str:
+    """Read a bus id, which must be defined in the file."""
     bus = reader.text(key, "the id of a bus")
     if bus and bus not in buses:
         reader.problem(key, f"{shown(bus)} is not a bus{closest(bus, buses)}; allowed: a bus's id")
     return bus
 
 
-def source_row(row: TableReader, known: set[str], buses: dict[str, float]) -> SourceRow:
-    """Read a source without its power; the caller reads that, and finishes the row."""
-    name, bus = new_id(row, known), known_bus(row, "bus", buses)
+def read_source(row: TableReader, known: set[str], buses: dict[str, float]) -> SourceRow:
+    """Read a source except for its power; the caller reads the power and finishes the row."""
+    name, bus = read_unique_id(row, known), read_bus_id(row, "bus", buses)
     kind = row.choice("kind", KINDS, default="generation")
-    store = _store(row, name, kind)
-    keys = [key for key in GIVES if row.has(key)]
+    store = _read_store(row, name, kind)
+    keys = [key for key in INTENSITY_KEYS if row.has(key)]
     if store is not None and keys:
         row.problem(keys[0], "has no meaning beside a store, which has its own; remove one")
     elif len(keys) > 1:
-        message = f"{len(keys)} of {', '.join(GIVES)} are given; allowed: exactly one"
+        message = f"{len(keys)} of {', '.join(INTENSITY_KEYS)} are given; allowed: exactly one"
         row.problem(keys[1], message)
     low, high, curve = math.nan, math.nan, None
     if keys == ["technology"]:
         low = high = row.choice("technology", FACTORS).direct_t_per_mwh
     elif keys == ["curve"]:
-        curve = _curve(row)
+        curve = _read_curve(row)
     elif keys == ["t_per_mwh"]:
-        low, high = _interval(row)
+        low, high = _read_interval(row)
     behind = row.boolean("behind_meter", default=False)
     if behind and kind != SourceKind.GENERATION:
         row.problem("behind_meter", 'has no meaning here; allowed: for kind "generation" only')
     return SourceRow(name, bus, kind, low, high, curve, behind, store)
 
 
-def _interval(row: TableReader) -> tuple[float, float]:
+def _read_interval(row: TableReader) -> tuple[float, float]:
     given = row.given("t_per_mwh")
     if not isinstance(given, list):
         value = row.real("t_per_mwh", 0.0, T_PER_MWH_MAX, default=0.0)
@@ -167,7 +167,7 @@ def _interval(row: TableReader) -> tuple[float, float]:
     return 0.0, 0.0
 
 
-def _curve(row: TableReader) -> CoalCurve | None:
+def _read_curve(row: TableReader) -> CoalCurve | None:
     table = row.table("curve")
     values = {key: table.real(key, 0.0, POWER_MAX_MW) for key in ("a", "b", "c")}
     values["zeta"] = table.real("zeta", 0.0, 100.0, default=1.0)
@@ -177,7 +177,7 @@ def _curve(row: TableReader) -> CoalCurve | None:
     return CoalCurve(**values) if table.sound else None
 
 
-def _store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
+def _read_store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
     if not row.has("store"):
         return None
     if kind != SourceKind.STORE:
@@ -186,10 +186,14 @@ def _store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
     capacity = table.real("capacity_mwh", 0.0, ENERGY_MAX_MWH)
     energy = table.real("energy_mwh", 0.0, ENERGY_MAX_MWH)
     carbon = table.real("carbon_t", 0.0, ENERGY_MAX_MWH * T_PER_MWH_MAX)
-    efficiency = [table.real(f"{way}_efficiency", 0.0, 1.0) for way in ("charge", "discharge")]
-    for way, value in zip(("charge", "discharge"), efficiency, strict=True):
-        if value == 0.0 and not table.faulty(f"{way}_efficiency"):
-            table.problem(f"{way}_efficiency", "0 is not allowed; allowed: above 0 and up to 1")
+    efficiency = [
+        table.real(f"{direction}_efficiency", 0.0, 1.0) for direction in ("charge", "discharge")
+    ]
+    for direction, value in zip(("charge", "discharge"), efficiency, strict=True):
+        if value == 0.0 and not table.faulty(f"{direction}_efficiency"):
+            table.problem(
+                f"{direction}_efficiency", "0 is not allowed; allowed: above 0 and up to 1"
+            )
     if energy > capacity and table.sound:
         message = f"{energy:g} is not allowed; allowed: 0 to capacity_mwh, {capacity:g}"
         table.problem("energy_mwh", f"{message}; correct one of them")
@@ -202,106 +206,120 @@ def _store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
 def read_elements(
     findings: Findings, reader: TableReader, power: Callable[..., float]
 ) -> tuple[Elements, Powers]:
-    """Read what is left of a file's object: buses, sources, branches, and their powers.
+    """Read the buses, sources and branches of a file's object, with their powers.
 
     Args:
-        power: reads a power of an element, as `TableReader.real`. A file of many snapshots has none
-            there, and refuses their keys if nobody asks for them.
+        power: reads one power of an element, like `TableReader.real`. The header of a time-series
+            file has no powers; keys that this function does not read are rejected.
+
     Raises:
-        InputError: everything that is wrong with the object, by key.
+        InputError: all problems in the object, by key.
     """
     policy = reader.choice("meter_policy", POLICIES, default="gross")
     loads: dict[str, float] = {}
     known: set[str] = set()
     for row in reader.tables("buses"):
-        loads[new_id(row, known)] = power(row, "load_mw", 0.0, POWER_MAX_MW, default=0.0)
+        loads[read_unique_id(row, known)] = power(row, "load_mw", 0.0, POWER_MAX_MW, default=0.0)
         row.finish()
     if not loads and not reader.faulty("buses"):
         reader.problem("buses", "has no bus; add one object per bus")
-    sources, given = [], []
+    sources, source_mw = [], []
     known = set()
     for row in reader.tables("sources"):
-        sources.append(source_row(row, known, loads))
-        given.append(power(row, "p_mw", -POWER_MAX_MW, POWER_MAX_MW))
-        _check_power(row, sources[-1], given[-1])
+        sources.append(read_source(row, known, loads))
+        source_mw.append(power(row, "p_mw", -POWER_MAX_MW, POWER_MAX_MW))
+        _check_power(row, sources[-1], source_mw[-1])
         row.finish()
     branches, ends = [], []
     known = set()
     for row in reader.tables("branches"):
-        between = known_bus(row, "from_bus", loads), known_bus(row, "to_bus", loads)
+        end_buses = read_bus_id(row, "from_bus", loads), read_bus_id(row, "to_bus", loads)
         keys = ("p_from_mw", "p_to_mw")
         ends.append([power(row, key, -POWER_MAX_MW, POWER_MAX_MW) for key in keys])
-        branches.append((new_id(row, known), *between))
+        branches.append((read_unique_id(row, known), *end_buses))
         row.finish()
     reader.finish()
     if findings.problems:
         raise InputError(findings.problems)
     parts = tuple(loads), tuple(sources), tuple(branches)
     from_mw, to_mw = np.array(ends, dtype=np.float64).reshape(-1, 2).T
-    powers = Powers(np.array([[*loads.values()]]), np.array([given]), from_mw[None], to_mw[None])
-    return Elements(*parts, policy, network_of(*parts)), powers
+    powers = Powers(
+        np.array([[*loads.values()]]), np.array([source_mw]), from_mw[None], to_mw[None]
+    )
+    return Elements(*parts, policy, build_network(*parts)), powers
 
 
 def _check_power(row: TableReader, source: SourceRow, p_mw: float) -> None:
-    """Refuse a power that the source cannot have, or for which it lacks an intensity."""
-    if p_mw < 0 and source.kind not in TAKEN_AS:
+    """Reject a power that is invalid for the source, or for which it has no valid intensity."""
+    if p_mw < 0 and source.kind not in REVERSE_LOAD_KIND:
         message = f"{p_mw:g} is not allowed; allowed: >= 0, as only an import or a store takes"
         row.problem("p_mw", f"{message} power; make it a load, or name its kind")
-    if source.store is None and p_mw > 0.0 and not any(row.has(key) for key in GIVES):
-        message = f"0 of {', '.join(GIVES)} are given; allowed: exactly one"
+    if source.store is None and p_mw > 0.0 and not any(row.has(key) for key in INTENSITY_KEYS):
+        message = f"0 of {', '.join(INTENSITY_KEYS)} are given; allowed: exactly one"
         row.problem("t_per_mwh", message)
     if source.curve is not None and p_mw > 0.0:
         value = float(source.curve.t_per_mwh(np.array(p_mw)))
         if not 0.0 <= value <= T_PER_MWH_MAX:
-            message = f"comes to {value:g} t/MWh at {p_mw:g} MW; allowed: 0 to {T_PER_MWH_MAX:g}"
+            message = f"gives {value:g} t/MWh at {p_mw:g} MW; allowed: 0 to {T_PER_MWH_MAX:g}"
             row.problem("curve", f"{message}; correct its units: a in t/MWh per MW, b t/MWh, c t/h")
 
 
-def network_of(
+def build_network(
     buses: tuple[str, ...],
     sources: tuple[SourceRow, ...],
     branches: tuple[tuple[str, str, str], ...],
 ) -> FlowNetwork:
-    """Build a network of sound elements: a load at each bus, one for each source that takes."""
-    at = {bus: place for place, bus in enumerate(buses)}
-    drains = [source for source in sources if source.kind in TAKEN_AS]
-    load_bus = [*at.values(), *(at[source.bus] for source in drains)]
-    load_kind = [LoadKind.CONSUMPTION] * len(at) + [TAKEN_AS[source.kind] for source in drains]
+    """Build the network from valid elements, with a load per bus and per bidirectional source."""
+    bus_index = {bus: index for index, bus in enumerate(buses)}
+    bidirectional = [source for source in sources if source.kind in REVERSE_LOAD_KIND]
+    load_bus = [*bus_index.values(), *(bus_index[source.bus] for source in bidirectional)]
+    load_kind = [LoadKind.CONSUMPTION] * len(bus_index) + [
+        REVERSE_LOAD_KIND[source.kind] for source in bidirectional
+    ]
     return FlowNetwork(
         bus_ids=buses,
         branch_ids=tuple(branch_id for branch_id, *_ in branches),
-        from_bus=np.array([at[branch[1]] for branch in branches], dtype=np.int64),
-        to_bus=np.array([at[branch[2]] for branch in branches], dtype=np.int64),
+        from_bus=np.array([bus_index[branch[1]] for branch in branches], dtype=np.int64),
+        to_bus=np.array([bus_index[branch[2]] for branch in branches], dtype=np.int64),
         source_ids=tuple(source.source_id for source in sources),
-        source_bus=np.array([at[source.bus] for source in sources], dtype=np.int64),
+        source_bus=np.array([bus_index[source.bus] for source in sources], dtype=np.int64),
         source_kind=np.array([source.kind for source in sources], dtype=np.int64),
-        load_ids=(*at, *(source.source_id for source in drains)),
+        load_ids=(*bus_index, *(source.source_id for source in bidirectional)),
         load_bus=np.array(load_bus, dtype=np.int64),
         load_kind=np.array(load_kind, dtype=np.int64),
     )
 
 
-def flow_of(elements: Elements, powers: Powers) -> FlowToTrace:
-    """Snapshots as they are traced: metered by policy, what sources take as loads."""
-    load, given = powers.load_mw.copy(), powers.source_mw.copy()
-    place = {bus: i for i, bus in enumerate(elements.buses)}
+def build_flow(elements: Elements, powers: Powers) -> FlowToTrace:
+    """Build the traceable flow: apply the meter policy and turn negative sources into loads."""
+    load, source_mw = powers.load_mw.copy(), powers.source_mw.copy()
+    bus_index = {bus: i for i, bus in enumerate(elements.buses)}
     for bus in {source.bus for source in elements.sources if source.behind_meter}:
         behind = [
             i
             for i, source in enumerate(elements.sources)
             if source.bus == bus and source.behind_meter
         ]
-        all_mw = given[:, behind].sum(axis=1)
-        own, left = metered(load[:, place[bus]], all_mw, elements.policy)
-        load[:, place[bus]] = own
-        # By power where a bus has several plants behind meters.
-        kept = np.divide(left, all_mw, out=np.ones_like(left), where=all_mw > 0.0)
-        given[:, behind] *= kept[:, None]
-    drains = [i for i, source in enumerate(elements.sources) if source.kind in TAKEN_AS]
+        generated_mw = source_mw[:, behind].sum(axis=1)
+        metered_load_mw, metered_generation_mw = metered(
+            load[:, bus_index[bus]], generated_mw, elements.policy
+        )
+        load[:, bus_index[bus]] = metered_load_mw
+        # Several generators behind one bus's meter are scaled in proportion to their power.
+        remaining_share = np.divide(
+            metered_generation_mw,
+            generated_mw,
+            out=np.ones_like(metered_generation_mw),
+            where=generated_mw > 0.0,
+        )
+        source_mw[:, behind] *= remaining_share[:, None]
+    bidirectional = [
+        i for i, source in enumerate(elements.sources) if source.kind in REVERSE_LOAD_KIND
+    ]
     flow = SolvedFlow(
         elements.network,
-        np.maximum(given, 0.0),
-        np.hstack([load, np.maximum(-given[:, drains], 0.0)]),
+        np.maximum(source_mw, 0.0),
+        np.hstack([load, np.maximum(-source_mw[:, bidirectional], 0.0)]),
         powers.from_mw,
         powers.to_mw,
     )
@@ -309,6 +327,6 @@ def flow_of(elements: Elements, powers: Powers) -> FlowToTrace:
     high = np.tile(np.array([source.high for source in elements.sources]), (len(load), 1))
     for i, source in enumerate(elements.sources):
         if source.curve is not None:
-            # At the power of the unit, whatever of it is behind a meter.
+            # Evaluate the curve at the unit's gross output, before any netting behind the meter.
             low[:, i] = high[:, i] = source.curve.t_per_mwh(powers.source_mw[:, i])
     return FlowToTrace(flow, low, high, powers.start_s)

@@ -1,7 +1,7 @@
-"""From a solved network of `grid` to a flow that can be traced.
+"""Conversion of a power flow from `grid` to the input of carbon tracing.
 
-Closed switches carry any power between their buses, so a busbar is one place for tracing, as it is
-for the power flow; it has the id of its first bus.
+The flow through closed switches is undetermined, so a busbar is one node for tracing, as it is for
+the power flow. The node has the id of the busbar's first bus.
 """
 
 from __future__ import annotations
@@ -33,28 +33,29 @@ def flow_to_trace(
     policy: MeterPolicy = MeterPolicy.GROSS,
     plants: BoolArray | None = None,
 ) -> SolvedFlow:
-    """Name the sources and loads in the snapshots of a power flow.
+    """Identify the sources and loads in the snapshots of a power flow.
 
-    Sources are the external grids by their ids, then `generation:BUS` for each bus that feeds in.
-    Loads are the buses by their ids, then `export:GRID` and `shunt:SHUNT`.
+    Sources are the external grids by id, then `generation:BUS` for each bus that feeds in. Loads
+    are the buses by id, then `export:GRID` and `shunt:SHUNT`.
 
     Args:
-        network: B buses.
+        network: a network with B buses.
         flow: S snapshots of that network.
-        generated_w: shape (S, B), >= 0, what is generated at each bus; the net load of the power
-            flow has it taken off. When left out, only what the net load shows is known: a bus
-            that feeds in is a source, and the others are loads.
-        policy: whether load and generation of one bus are traced as two, or as their difference.
-        plants: shape (B,), buses that have a source; when left out, those that generate in these
-            snapshots. A series of which this is a part names those of all its parts.
+        generated_w: shape (S, B), >= 0, generation at each bus, already subtracted in the power
+            flow's net load. If omitted, only the net load is known: buses that feed in are sources
+            and the others are loads.
+        policy: whether a bus's load and generation are traced separately or netted.
+        plants: shape (B,), mask of the buses with a source; defaults to those that generate in
+            these snapshots. For a batch of a longer series, pass the mask of the whole series.
 
     Raises:
-        InputError: snapshots that did not converge, by number; a wrong shape; generation below 0.
+        InputError: snapshots did not converge (listed by number), a shape is wrong, or generation
+            is negative.
     """
     failed = np.flatnonzero(~flow.converged)
     if len(failed):
         problems = [
-            Problem(f"snapshot {snapshot}", "the power flow did not converge; mend its loads")
+            Problem(f"snapshot {snapshot}", "the power flow did not converge; correct its loads")
             for snapshot in failed[:SHOWN_MAX].tolist()
         ]
         raise InputError(problems)
@@ -71,52 +72,52 @@ def flow_to_trace(
             f"{generated[snapshot, bus]:g} W generated there; correct generated_w"
         )
         raise InputError([Problem(f"snapshot {snapshot}: bus {flow.bus_ids[bus]}", message)])
-    load, given = metered(np.maximum(load, 0.0), generated, policy)
-    feeding = np.flatnonzero(given.any(axis=0) if plants is None else plants)
+    load, injected = metered(np.maximum(load, 0.0), generated, policy)
+    feeding = np.flatnonzero(injected.any(axis=0) if plants is None else plants)
     shunt_ids, shunt_bus, shunt_w = live_shunts(network, flow)
-    busbars, place = np.unique(flow.busbar, return_inverse=True)
-    at = {bus.bus_id: int(place[i]) for i, bus in enumerate(network.buses)}
-    grid_bus = np.array([at[grid.bus] for grid in network.external_grids], dtype=np.int64)
+    busbars, node_index = np.unique(flow.busbar, return_inverse=True)
+    node_of = {bus.bus_id: int(node_index[i]) for i, bus in enumerate(network.buses)}
+    grid_bus = np.array([node_of[grid.bus] for grid in network.external_grids], dtype=np.int64)
     kinds = [
         [SourceKind.IMPORT] * len(grid_bus) + [SourceKind.GENERATION] * len(feeding),
-        [LoadKind.CONSUMPTION] * len(at)
+        [LoadKind.CONSUMPTION] * len(node_of)
         + [LoadKind.EXPORT] * len(grid_bus)
         + [LoadKind.SHUNT] * len(shunt_ids),
     ]
-    named = FlowNetwork(
+    flow_network = FlowNetwork(
         bus_ids=tuple(flow.bus_ids[i] for i in busbars.tolist()),
         branch_ids=flow.branch_ids,
-        from_bus=place[flow.from_bus].astype(np.int64),
-        to_bus=place[flow.to_bus].astype(np.int64),
+        from_bus=node_index[flow.from_bus].astype(np.int64),
+        to_bus=node_index[flow.to_bus].astype(np.int64),
         source_ids=(
             *flow.external_grid_ids,
             *(f"generation:{flow.bus_ids[i]}" for i in feeding.tolist()),
         ),
-        source_bus=np.concatenate([grid_bus, place[feeding]]).astype(np.int64),
+        source_bus=np.concatenate([grid_bus, node_index[feeding]]).astype(np.int64),
         source_kind=np.array(kinds[0], dtype=np.int64),
         load_ids=(
             *flow.bus_ids,
             *(f"export:{name}" for name in flow.external_grid_ids),
             *(f"shunt:{name}" for name in shunt_ids),
         ),
-        load_bus=np.concatenate([place, grid_bus, place[shunt_bus]]).astype(np.int64),
+        load_bus=np.concatenate([node_index, grid_bus, node_index[shunt_bus]]).astype(np.int64),
         load_kind=np.array(kinds[1], dtype=np.int64),
     )
     external = np.nan_to_num(flow.p_external_mw)
     return SolvedFlow(
-        named,
-        np.hstack([np.maximum(external, 0.0), given[:, feeding] / W_PER_MW]),
+        flow_network,
+        np.hstack([np.maximum(external, 0.0), injected[:, feeding] / W_PER_MW]),
         np.hstack([load / W_PER_MW, np.maximum(-external, 0.0), shunt_w / W_PER_MW]),
         np.nan_to_num(flow.p_from_mw),
         np.nan_to_num(flow.p_to_mw),
     )
 
 
-def solve_stated(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> SolvedFlow:
-    """Solve the flow of the loads and plants that a network states.
+def solve_nominal(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> SolvedFlow:
+    """Solve the power flow at the network's nominal load and generation.
 
     Raises:
-        SolveError: there is no solution.
+        SolveError: the power flow has no solution.
     """
     from gridpact.energy.grid import GridModel, nominal_load, require_converged
 
@@ -127,38 +128,38 @@ def solve_stated(network: Network, policy: MeterPolicy = MeterPolicy.GROSS) -> S
     return flow_to_trace(network, flow, nominal_generation(network, flow), policy)
 
 
-def bus_place(flow: PowerFlow) -> IntArray:
-    """Shape (B,): the place of each bus of the network in the buses that are traced."""
-    place: IntArray = np.unique(flow.busbar, return_inverse=True)[1]
-    return place
+def node_indices(flow: PowerFlow) -> IntArray:
+    """Return the index of each bus's node in the traced network, shape (B,)."""
+    node_index: IntArray = np.unique(flow.busbar, return_inverse=True)[1]
+    return node_index
 
 
 def nominal_generation(network: Network, flow: PowerFlow) -> FloatArray:
-    """Compute what the plants in the network's own source generate, at the solved voltage.
+    """Compute the output of the network's nominal generators at the solved voltages.
 
     Returns:
         shape (S, B), W.
     """
     from gridpact.energy.grid.loads import factor_at
 
-    at = {bus.bus_id: i for i, bus in enumerate(network.buses)}
+    bus_index = {bus.bus_id: i for i, bus in enumerate(network.buses)}
     total = np.zeros(flow.vm_pu.shape)
     for load in network.loads:
         if load.p_w < 0.0:
-            factor = factor_at(load.p_shares, flow.vm_pu[:, at[load.bus]])
-            total[:, at[load.bus]] -= load.p_w * np.nan_to_num(factor)
+            factor = factor_at(load.p_shares, flow.vm_pu[:, bus_index[load.bus]])
+            total[:, bus_index[load.bus]] -= load.p_w * np.nan_to_num(factor)
     return total
 
 
 def live_shunts(network: Network, flow: PowerFlow) -> tuple[list[str], IntArray, FloatArray]:
-    """Ids, buses and W, shape (S, shunts), of the shunts that lose power."""
-    at = {bus.bus_id: i for i, bus in enumerate(network.buses)}
+    """Return the ids, bus indices and losses in W, shape (S, shunts), of energised lossy shunts."""
+    bus_index = {bus.bus_id: i for i, bus in enumerate(network.buses)}
     live = [
         shunt
         for shunt in network.shunts
-        if shunt.in_service and shunt.conductance_s > 0.0 and flow.supplied[at[shunt.bus]]
+        if shunt.in_service and shunt.conductance_s > 0.0 and flow.supplied[bus_index[shunt.bus]]
     ]
-    bus = np.array([at[shunt.bus] for shunt in live], dtype=np.int64)
+    bus = np.array([bus_index[shunt.bus] for shunt in live], dtype=np.int64)
     nominal_v = np.array([1000 * network.buses[i].nominal_kv for i in bus.tolist()])
     conductance = np.array([shunt.conductance_s for shunt in live])
     power_w = conductance * (flow.vm_pu[:, bus] * nominal_v) ** 2

@@ -1,8 +1,8 @@
-"""Homes behind meters as nodes of their own in a flow that can be traced.
+"""Households as separate nodes behind their meters in a traceable flow.
 
-Each home hangs on its bus by a branch without loss that carries what its meter sees. Behind it the
-home's plant and storage feed in and its load and storage draw, so the home uses its own sun first
-only as far as proportional sharing says: what it draws has the mix of all that enters it.
+Each household is connected to its bus by a lossless branch that carries the metered power.
+Generation, storage and load connect to the household's node. Self-consumption therefore follows
+from proportional sharing: the household consumes the mix of all power that enters its node.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ import numpy as np
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 from gridpact.energy.carbon.io.solved_flow_grid import (
     W_PER_MW,
-    bus_place,
     flow_to_trace,
     live_shunts,
+    node_indices,
 )
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class HomePower:
-    """Mean power behind H meters in one snapshot, MW, each shape (H,), >= 0."""
+    """Mean power behind H meters in one snapshot, in MW; each has shape (H,) and is >= 0."""
 
     load_mw: FloatArray
     generated_mw: FloatArray
@@ -38,71 +38,71 @@ class HomePower:
 
     @property
     def import_mw(self) -> FloatArray:
-        """What the meters see, + = import."""
+        """Net metered power; positive = import."""
         net: FloatArray = self.load_mw + self.charged_mw - self.generated_mw - self.discharged_mw
         return net
 
 
 @dataclass(frozen=True, slots=True)
 class HomeFlow:
-    """A flow with homes, and where they are in its columns."""
+    """A flow that includes households, with the column range of each source and load group."""
 
     flow: SolvedFlow
     grids: slice
-    """Sources: the external grids."""
+    """Source columns of the external grids."""
     generation: slice
-    """Sources: the homes' plants."""
+    """Source columns of household generation."""
     discharging: slice
-    """Sources: the homes' storages."""
+    """Source columns of household storage."""
     load: slice
-    """Loads of the homes."""
+    """Load columns of household consumption."""
     charging: slice
     export: slice
-    """Loads: what external grids take."""
+    """Load columns of exports to the external grids."""
     shunt: slice
 
 
 class HomeNetwork:
-    """Homes on a network, named once for all its power flows.
+    """A network extended by household nodes, built once and reused for all its power flows.
 
     Args:
-        flow: any of them that has a solution.
-        homes: ids of H homes.
-        buses: where each is connected.
+        flow: any converged power flow of the network.
+        homes: ids of H households.
+        buses: the bus id of each household.
     """
 
     def __init__(
         self, network: Network, flow: PowerFlow, homes: Sequence[str], buses: Sequence[str]
     ) -> None:
         self._network = network
-        old = flow_to_trace(network, flow).network
+        base = flow_to_trace(network, flow).network
         grids, count = len(flow.external_grid_ids), len(homes)
-        place = dict(zip(flow.bus_ids, bus_place(flow).tolist(), strict=True))
-        at_bus = np.array([place[bus] for bus in buses], dtype=np.int64)
-        at_home = len(old.bus_ids) + np.arange(count, dtype=np.int64)
-        kept = slice(len(network.buses), None)
-        behind = _kinds((LoadKind.CONSUMPTION, count), (LoadKind.CHARGING, count))
-        self._named = FlowNetwork(
-            bus_ids=(*old.bus_ids, *(f"home:{home}" for home in homes)),
-            branch_ids=(*old.branch_ids, *(f"meter:{home}" for home in homes)),
-            from_bus=np.concatenate([old.from_bus, at_bus]),
-            to_bus=np.concatenate([old.to_bus, at_home]),
+        node_of = dict(zip(flow.bus_ids, node_indices(flow).tolist(), strict=True))
+        at_bus = np.array([node_of[bus] for bus in buses], dtype=np.int64)
+        at_home = len(base.bus_ids) + np.arange(count, dtype=np.int64)
+        other_loads = slice(len(network.buses), None)
+        home_load_kinds = _repeat_kinds((LoadKind.CONSUMPTION, count), (LoadKind.CHARGING, count))
+        self._flow_network = FlowNetwork(
+            bus_ids=(*base.bus_ids, *(f"home:{home}" for home in homes)),
+            branch_ids=(*base.branch_ids, *(f"meter:{home}" for home in homes)),
+            from_bus=np.concatenate([base.from_bus, at_bus]),
+            to_bus=np.concatenate([base.to_bus, at_home]),
             source_ids=(
-                *old.source_ids[:grids],
+                *base.source_ids[:grids],
                 *(f"{kind}:{home}" for kind in ("generation", "storage") for home in homes),
             ),
-            source_bus=np.concatenate([old.source_bus[:grids], at_home, at_home]),
-            source_kind=_kinds(
+            source_bus=np.concatenate([base.source_bus[:grids], at_home, at_home]),
+            source_kind=_repeat_kinds(
                 (SourceKind.IMPORT, grids),
                 (SourceKind.GENERATION, count),
                 (SourceKind.STORE, count),
             ),
             load_ids=(
                 *(f"{kind}:{home}" for kind in ("load", "storage") for home in homes),
-                *old.load_ids[kept],
+                *base.load_ids[other_loads],
             ),
-            load_bus=np.concatenate([at_home, at_home, old.load_bus[kept]]),
-            load_kind=np.concatenate([behind, old.load_kind[kept]]),
+            load_bus=np.concatenate([at_home, at_home, base.load_bus[other_loads]]),
+            load_kind=np.concatenate([home_load_kinds, base.load_kind[other_loads]]),
         )
         self._columns = {
             "grids": slice(grids),
@@ -115,26 +115,26 @@ class HomeNetwork:
         }
 
     def attached(self, flow: PowerFlow, power: HomePower) -> HomeFlow:
-        """Attach the homes to one solved snapshot, whose buses carry what their meters see."""
+        """Add the households to a solved snapshot whose bus loads equal their metered power."""
         external_mw = np.nan_to_num(flow.p_external_mw)
         import_mw, export_mw = np.maximum(external_mw, 0.0), np.maximum(-external_mw, 0.0)
         shunt_mw = live_shunts(self._network, flow)[2] / W_PER_MW
         metered = power.import_mw[np.newaxis]
         solved = SolvedFlow(
-            self._named,
-            np.hstack([import_mw, _row(power.generated_mw, power.discharged_mw)]),
-            np.hstack([_row(power.load_mw, power.charged_mw), export_mw, shunt_mw]),
+            self._flow_network,
+            np.hstack([import_mw, _concatenate_row(power.generated_mw, power.discharged_mw)]),
+            np.hstack([_concatenate_row(power.load_mw, power.charged_mw), export_mw, shunt_mw]),
             np.hstack([np.nan_to_num(flow.p_from_mw), metered]),
             np.hstack([np.nan_to_num(flow.p_to_mw), -metered]),
         )
         return HomeFlow(solved, **self._columns)
 
 
-def _kinds(*counts: tuple[int, int]) -> IntArray:
+def _repeat_kinds(*counts: tuple[int, int]) -> IntArray:
     kinds: IntArray = np.concatenate([np.full(n, kind, dtype=np.int64) for kind, n in counts])
     return kinds
 
 
-def _row(*parts: FloatArray) -> FloatArray:
+def _concatenate_row(*parts: FloatArray) -> FloatArray:
     row: FloatArray = np.concatenate(parts)[np.newaxis]
     return row

@@ -1,7 +1,7 @@
-"""Carbon intensity of the grid beyond, over time, from a CSV file.
+"""Reader for the time series of the upstream grid's carbon intensity, from a CSV file.
 
-Columns `start` (with a time zone) and `mg_per_kwh`, the same as g/MWh; rows in the order of time,
-equally far apart. What is missing in between is named, and never filled in.
+The columns are `start` (with a time zone) and `mg_per_kwh`, which equals g/MWh. Rows are
+chronological and evenly spaced. Gaps are reported and never interpolated.
 """
 
 from __future__ import annotations
@@ -32,24 +32,24 @@ MG_PER_KWH_PER_T_PER_MWH = 1e6
 
 @dataclass(frozen=True, slots=True)
 class ImportIntensity:
-    """An intensity for each slot of a stretch of time without gaps."""
+    """Carbon intensity of imports for each slot of a gapless period."""
 
     file: str
     start_s: IntArray
-    """Starts, equally far apart, in seconds since 1970 UTC."""
+    """Evenly spaced slot starts, in Unix seconds."""
     step_s: int
     mg_per_kwh: IntArray
 
     def t_per_mwh(self, times_s: Sequence[int]) -> FloatArray:
-        """As `at`, in t/MWh."""
-        found: FloatArray = self.at(times_s) / MG_PER_KWH_PER_T_PER_MWH
-        return found
+        """Return the intensity at the given times, in t/MWh."""
+        intensities: FloatArray = self.at(times_s) / MG_PER_KWH_PER_T_PER_MWH
+        return intensities
 
     def at(self, times_s: Sequence[int]) -> IntArray:
-        """Intensity in mg/kWh at some times, each by the slot it lies in.
+        """Return the intensity, in mg/kWh, of the slot that contains each time.
 
         Raises:
-            InputError: times outside of the file.
+            InputError: a time is outside the period that the file covers.
         """
         times = np.asarray(times_s, dtype=np.int64)
         slot = (times - self.start_s[0]) // self.step_s
@@ -57,27 +57,30 @@ class ImportIntensity:
         if outside.any():
             end = int(self.start_s[-1]) + self.step_s
             message = (
-                f"has nothing at {start_text(int(times[outside][0]))}; it goes from "
+                f"has no value at {start_text(int(times[outside][0]))}; it goes from "
                 f"{start_text(int(self.start_s[0]))} to {start_text(end)}; add the missing rows"
             )
             raise InputError([Problem(self.file, message)])
-        found: IntArray = self.mg_per_kwh[slot]
-        return found
+        intensities: IntArray = self.mg_per_kwh[slot]
+        return intensities
 
 
 def read_import_intensity(path: Path) -> ImportIntensity:
-    """Read the file.
+    """Read and validate an import intensity file.
 
     Raises:
-        InputError: everything that is wrong with it, by line: no such columns, times without a
-            zone, out of order, twice or missing, values that are no whole number in 0..3,000,000.
+        InputError: all problems, by line: missing columns; times that lack a zone or are out of
+            order, duplicated or missing; values that are not integers in 0..3,000,000.
     """
     complaints = Complaints(path.name)
     starts: list[int] = []
     values: list[int] = []
     lines: list[int] = []
     for line, row in named_cells(path, COLUMNS):
-        start, value = _start(row[0], line, complaints), _value(row[1], line, complaints)
+        start, value = (
+            _parse_start(row[0], line, complaints),
+            _parse_intensity(row[1], line, complaints),
+        )
         if start is not None and value is not None:
             starts.append(start)
             values.append(value)
@@ -90,14 +93,14 @@ def read_import_intensity(path: Path) -> ImportIntensity:
     return ImportIntensity(path.name, np.array(starts), step, np.array(values))
 
 
-def _start(text: str, line: int, complaints: Complaints) -> int | None:
+def _parse_start(text: str, line: int, complaints: Complaints) -> int | None:
     start = instant_s(text)
     if start is None:
         complaints.note(line, f"start {shown(text)} is no time with a zone; {INSTANT_RULE}")
     return start
 
 
-def _value(text: str, line: int, complaints: Complaints) -> int | None:
+def _parse_intensity(text: str, line: int, complaints: Complaints) -> int | None:
     if text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= MG_PER_KWH_MAX:
         return int(text)
     message = f"mg_per_kwh {shown(text)} is not allowed; allowed: a whole number from 0 to"
@@ -115,5 +118,5 @@ def _note_gaps(starts: list[int], lines: list[int], complaints: Complaints) -> N
             message = f"start {start_text(later)} is not after the row before; sort the rows"
             complaints.note(line, f"{message}, each time once")
         elif 0 < step != later - earlier:
-            gap = f"nothing from {start_text(earlier + step)} to {start_text(later)}"
+            gap = f"no rows from {start_text(earlier + step)} to {start_text(later)}"
             complaints.note(line, f"{gap}, in a file of {step} s slots; add the missing rows")

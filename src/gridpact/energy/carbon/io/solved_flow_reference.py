@@ -1,4 +1,4 @@
-"""Whatever can be traced, by its name: solved flows, or a network with its loads."""
+"""Loading of tracing input by reference: a solved-flow file, or a network with its loads."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from gridpact.core.model.carbon import FlowToTrace
 from gridpact.core.model.grid import NominalLoad
 from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.checks import start_text
-from gridpact.energy.carbon.io.flow_series import FlowSeries, Intensities, completed
+from gridpact.energy.carbon.io.flow_series import FlowSeries, Intensities, fill_intensities
 from gridpact.energy.carbon.io.injections import InjectedPart, Injections, read_injections
 from gridpact.energy.carbon.io.solved_flow import read_with_stores
 from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
-from gridpact.energy.carbon.io.solved_flow_grid import W_PER_MW, flow_to_trace, solve_stated
+from gridpact.energy.carbon.io.solved_flow_grid import W_PER_MW, flow_to_trace, solve_nominal
 from gridpact.energy.carbon.io.solved_flow_lines import SUFFIX, open_solved_flow_lines
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
 
@@ -30,38 +30,40 @@ if TYPE_CHECKING:
     from gridpact.energy.grid import GridModel
 
 PANDAPOWER_MARK = b'"_module": "pandapower'
-MARK_WITHIN = 4096
+MARK_SEARCH_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
-    """How snapshots are to be read."""
+class ReadOptions:
+    """Options for reading snapshots."""
 
     policy: MeterPolicy = MeterPolicy.GROSS
-    """Of load and generation at one bus of a network; a solved-flow file has its own."""
+    """Meter policy for a network's buses; a solved-flow file specifies its own."""
     injections: Path | None = None
-    """Load over time of the buses of a network; when left out, the loads that it states."""
+    """File with time series of bus injections; defaults to the network's nominal loads."""
     at_s: int | None = None
-    """When a single snapshot starts, in seconds since 1970 UTC."""
+    """Start of a single snapshot, in Unix seconds."""
     hours: float | None = None
-    """How long a single snapshot is; an hour when left out."""
+    """Duration of a single snapshot; defaults to one hour."""
 
     def __post_init__(self) -> None:
-        """Refuse a length that cannot be.
+        """Validate the duration.
 
         Raises:
-            InputError: it is not above 0.
+            InputError: the duration is not a positive finite number.
         """
         if self.hours is not None and not 0.0 < self.hours < math.inf:
             message = f"{self.hours:g} is not allowed; allowed: above 0; a quarter is 0.25"
             raise InputError([Problem("--hours", message)])
 
 
-def asked_for(meters: str, injections: Path | None, at: str | None, hours: float | None) -> Asked:
-    """Return what options ask for.
+def parse_read_options(
+    meters: str, injections: Path | None, at: str | None, hours: float | None
+) -> ReadOptions:
+    """Parse the command-line options for reading snapshots.
 
     Raises:
-        InputError: another way to meter, or a start that is no time with a zone.
+        InputError: the meter policy is unknown, or the start is not a time with a zone.
     """
     if meters not in POLICIES:
         message = f"{meters!r} is not allowed; allowed: {' | '.join(POLICIES)}"
@@ -69,72 +71,74 @@ def asked_for(meters: str, injections: Path | None, at: str | None, hours: float
     start = None if at is None else instant_s(at)
     if at is not None and start is None:
         raise InputError([Problem("--at", f"{at!r} is no time with a zone; {INSTANT_RULE}")])
-    return Asked(POLICIES[meters], injections, start, hours)
+    return ReadOptions(POLICIES[meters], injections, start, hours)
 
 
-def load_flow_series(reference: str, asked: Asked, intensities: Intensities) -> FlowSeries:
-    """Snapshots with what their sources emit.
+def load_flow_series(reference: str, options: ReadOptions, intensities: Intensities) -> FlowSeries:
+    """Load snapshots together with the carbon intensities of their sources.
 
     Args:
-        reference: a solved-flow file of one snapshot, or of many (`.jsonl`); a network as `grid`
-            names it, such as `csv:FOLDER`; a folder of its tables, or a file of pandapower.
-        asked: how they are to be read.
-        intensities: of sources; a source of a network has no others.
+        reference: a solved-flow file with one snapshot or a time series (`.jsonl`), a network
+            reference such as `csv:FOLDER`, a folder of network tables, or a pandapower file.
+        options: how to read the snapshots.
+        intensities: source intensities; for a network these are the only ones available.
 
     Raises:
-        InputError: what is wrong with the files and with what is asked; sources without a factor,
-            factors without a source. Of later parts it comes when they are read.
-        SolveError: the power flow of the loads that a network states has no solution; one of
-            `injections` without a solution is an InputError with its start.
+        InputError: invalid files or options, a source without a factor, or a factor without a
+            source. Errors in later batches are raised when those are read.
+        SolveError: the power flow at the network's nominal load has no solution. With `injections`,
+            an unsolvable snapshot raises an InputError that names its start.
     """
     path = Path(reference)
     if path.suffix == SUFFIX and not path.is_dir():
-        _refuse_for_many(asked, f"{path.name} has its own")
-        _refuse_injections(asked, reference)
+        _reject_snapshot_options(options, f"{path.name} has its own")
+        _reject_injections(options, reference)
         lines = open_solved_flow_lines(path)
         elements = lines.elements
-        parts = completed(lines.parts(), elements.stores, intensities)
+        parts = fill_intensities(lines.parts(), elements.stores, intensities)
         hours = lines.slot_s / 3600
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
     network = _network_reference(reference, path)
-    if network is not None and asked.injections is not None:
-        return _injected(network, asked.injections, asked, intensities)
-    _refuse_injections(asked, reference)
-    left_out: tuple[str, ...] = ()
+    if network is not None and options.injections is not None:
+        return _load_injection_series(network, options.injections, options, intensities)
+    _reject_injections(options, reference)
+    excluded: tuple[str, ...] = ()
     grid = None
     if network is None:
-        found, stores = read_with_stores(path)
+        traceable, stores = read_with_stores(path)
     else:
-        grid, flow, left_out = _solved_network(network, asked.policy)
+        grid, flow, excluded = _solve_network(network, options.policy)
         stores = ()
         unknown = np.full(flow.p_source_mw.shape, np.nan)
-        found = FlowToTrace(flow, unknown, unknown)
-    start = None if asked.at_s is None else np.array([asked.at_s], dtype=np.int64)
-    found = FlowToTrace(found.flow, found.low_t_per_mwh, found.high_t_per_mwh, start)
-    hours = 1.0 if asked.hours is None else asked.hours
-    parts = completed(iter([found]), stores, intensities)
-    return FlowSeries(found.flow.network, stores, hours, False, parts, left_out, grid)
+        traceable = FlowToTrace(flow, unknown, unknown)
+    start = None if options.at_s is None else np.array([options.at_s], dtype=np.int64)
+    traceable = FlowToTrace(
+        traceable.flow, traceable.low_t_per_mwh, traceable.high_t_per_mwh, start
+    )
+    hours = 1.0 if options.hours is None else options.hours
+    parts = fill_intensities(iter([traceable]), stores, intensities)
+    return FlowSeries(traceable.flow.network, stores, hours, False, parts, excluded, grid)
 
 
-def _refuse_for_many(asked: Asked, whose: str) -> None:
-    """Options that mean something for a single snapshot only."""
+def _reject_snapshot_options(options: ReadOptions, reason: str) -> None:
+    """Reject options that apply only to a single snapshot."""
     problems = [
-        Problem(f"--{name}", f"has no meaning here: {whose}; leave it out")
-        for name, value in (("at", asked.at_s), ("hours", asked.hours))
+        Problem(f"--{name}", f"has no meaning here: {reason}; leave it out")
+        for name, value in (("at", options.at_s), ("hours", options.hours))
         if value is not None
     ]
     if problems:
         raise InputError(problems)
 
 
-def _refuse_injections(asked: Asked, reference: str) -> None:
-    if asked.injections is not None:
+def _reject_injections(options: ReadOptions, reference: str) -> None:
+    if options.injections is not None:
         message = f"is for networks, and {reference} is a solved flow; leave it out"
         raise InputError([Problem("--injections", message)])
 
 
 def _network_reference(reference: str, path: Path) -> str | None:
-    """How `grid` names what this leads to; None for a solved-flow file."""
+    """Return the `grid` reference for the input, or None if it is a solved-flow file."""
     form, colon, rest = reference.partition(":")
     if colon and rest and form in {"csv", "pandapower", "pgm", "simbench"}:
         return reference
@@ -142,71 +146,73 @@ def _network_reference(reference: str, path: Path) -> str | None:
         return f"csv:{reference}"
     try:
         with path.open("rb") as file:
-            start = file.read(MARK_WITHIN)
+            start = file.read(MARK_SEARCH_BYTES)
     except OSError as error:
         message = f"cannot be read: {error.strerror or error}; check the path"
         raise InputError([Problem(reference, message)]) from error
     return f"pandapower:{reference}" if PANDAPOWER_MARK in start else None
 
 
-def _solved_network(
+def _solve_network(
     reference: str, policy: MeterPolicy
 ) -> tuple[Network, SolvedFlow, tuple[str, ...]]:
-    """Solve the flow of the loads that a network states, and name what it goes without.
+    """Solve a network at its nominal load, and list the elements that the flow excludes.
 
     Raises:
-        InputError: nothing flows, as no load has a path to an external grid or there is none.
+        InputError: no power flows, because there is no load or none has a path to an external grid.
     """
     from gridpact.energy.grid import load_network, unsupplied
 
     network = load_network(reference, Path())
-    left_out = _left_out(network)
-    solved = solve_stated(network, policy)
+    excluded = _list_exclusions(network)
+    solved = solve_nominal(network, policy)
     if not network.loads and not solved.p_source_mw.any():
-        # Losses of transformers and shunts would be something to trace.
+        # Even without loads, transformer and shunt losses would give a flow to trace.
         message = "no load and no plant is given, so nothing flows; name them in --injections"
         raise InputError([Problem(network.reference, message), *unsupplied(network)])
-    return network, solved, left_out
+    return network, solved, excluded
 
 
-def _left_out(network: Network) -> tuple[str, ...]:
-    """Name what the flow of a network and its loads goes without.
+def _list_exclusions(network: Network) -> tuple[str, ...]:
+    """Describe the elements and loads that the network's power flow excludes.
 
     Raises:
-        InputError: no load at all has a path to an external grid.
+        InputError: no load has a path to an external grid.
     """
     from gridpact.energy.grid import supplied_buses, unsupplied
 
-    dead = unsupplied(network)
+    islands = unsupplied(network)
     if network.loads and supplied_buses(network).isdisjoint(load.bus for load in network.loads):
-        raise InputError(list(dead))
+        raise InputError(list(islands))
     no_load = f"{network.reference}: no load and no plant is given; name them in --injections"
-    return (*network.unsupported, *map(str, dead), *([] if network.loads else [no_load]))
+    return (*network.unsupported, *map(str, islands), *([] if network.loads else [no_load]))
 
 
-def _injected(reference: str, path: Path, asked: Asked, intensities: Intensities) -> FlowSeries:
+def _load_injection_series(
+    reference: str, path: Path, options: ReadOptions, intensities: Intensities
+) -> FlowSeries:
     from gridpact.energy.grid import GridModel, load_network
 
     network = load_network(reference, Path())
     injections = read_injections(path, [bus.bus_id for bus in network.buses])
     if injections.step_s is not None:
-        _refuse_for_many(asked, f"{path.name} has the starts of all snapshots")
+        _reject_snapshot_options(options, f"{path.name} has the starts of all snapshots")
         hours = injections.step_s / 3600
     else:
-        hours = 1.0 if asked.hours is None else asked.hours
-    brought = tuple(
+        hours = 1.0 if options.hours is None else options.hours
+    injected_loads = tuple(
         NominalLoad(f"the load of {bus.bus_id}", bus.bus_id, 0.0, 0.0)
         for bus, loaded in zip(network.buses, injections.loaded, strict=True)
         if loaded
     )
-    left_out = _left_out(replace(network, loads=brought))
-    flows = _solved_parts(GridModel(network), injections, asked.policy)
+    excluded = _list_exclusions(replace(network, loads=injected_loads))
+    flows = _solve_batches(GridModel(network), injections, options.policy)
     first = next(flows)
-    parts = completed(chain([first], flows), (), intensities)
-    return FlowSeries(first.flow.network, (), hours, True, parts, left_out)
+    parts = fill_intensities(chain([first], flows), (), intensities)
+    return FlowSeries(first.flow.network, (), hours, True, parts, excluded)
 
 
-def _solved_parts(
+def _solve_batches(
     model: GridModel, injections: Injections, policy: MeterPolicy
 ) -> Iterator[FlowToTrace]:
     for part in injections.parts():
@@ -227,7 +233,7 @@ def _require_converged(
     failed = np.flatnonzero(~flow.converged)
     if not len(failed):
         return
-    found: SolveError = explain_collapse(model, flow, int(failed[0]))
-    reason = str(found).partition(": ")[2]
+    collapse: SolveError = explain_collapse(model, flow, int(failed[0]))
+    reason = str(collapse).partition(": ")[2]
     when = start_text(int(part.start_s[failed[0]]))
     raise InputError([Problem(f"{injections.path.name}: snapshot {when}", reason)])

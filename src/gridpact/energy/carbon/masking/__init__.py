@@ -1,7 +1,8 @@
-"""Handing tracing out to providers who are not trusted: masks, checks, and who pays for what.
+"""Outsourcing of carbon tracing to untrusted providers: input masking and result verification.
 
-Needs scipy, which the extra `outsourcing` installs. It does not pay: the sweeps of `carbon` are
-faster than masking alone. It is an exercise in audit and privacy, see `docs/outsourcing.md`.
+It needs scipy, which the `outsourcing` extra installs. Outsourcing saves no time, because tracing
+locally with `carbon` is faster than the masking alone. Its purpose is to study auditability and
+privacy; see `docs/outsourcing.md`.
 """
 
 from gridpact.energy.carbon.masking.checks import Answer, is_right, same_answer

@@ -1,8 +1,8 @@
-"""Is an answer right? By comparing two, and by putting one into the equations.
+"""Verification of providers' results, by comparing two of them or by their residual.
 
-The double check of [SUN23] says whether two answers are the same, and so misses two providers who
-agree on a wrong one. The residual check asks the equations themselves, which costs about as much as
-writing the answer down, and needs one provider only.
+The double check of [SUN23] only tests whether two results agree, so it misses two providers that
+collude on a wrong result. The residual check substitutes the result into the equations. It costs
+about as much as reading the result and needs only one provider.
 """
 
 from __future__ import annotations
@@ -18,44 +18,46 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray
     from gridpact.energy.carbon.masking.problem import Problem
 
-SAME = 1e-8
-"""Largest difference of two answers that count as the same, relative to the largest value. Honest
-ones differ by 1e-15 to 1e-11, those of 32-bit arithmetic by 5e-8 and more."""
+AGREEMENT_TOLERANCE = 1e-8
+"""Tolerance for two results to agree, relative to their largest value.
+
+Honest results differ by 1e-15 to 1e-11, and single-precision results by 5e-8 or more.
+"""
 RESIDUAL_MAX = 1e-9
-"""Largest residual of a right answer, relative to the right side."""
-CONSERVED = 1e-9
-"""Relative."""
+"""Maximum residual of a correct result, relative to the right-hand side."""
+CONSERVATION_TOLERANCE = 1e-9
+"""Tolerance of the conservation check, relative to total generation."""
 DRAWS = 3
-"""Random directions; one alone misses a wrong answer with probability 0 in exact arithmetic."""
+"""Number of random directions; in exact arithmetic one detects an error with probability 1."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a provider gave, with the cover taken off."""
+    """A provider's result after unmasking."""
 
     x_mw: FloatArray
     """X, shape (N, g)."""
     coal_t_per_mwh: FloatArray
-    """w of the units with a curve, shape (k,)."""
+    """Coal consumption rate w of the units with a curve, shape (k,)."""
     t_per_mwh: FloatArray
-    """e of the units with a curve, shape (k,)."""
+    """Carbon intensity e of the units with a curve, shape (k,)."""
 
 
-def difference(one: FloatArray, other: FloatArray) -> float:
-    """Largest difference over the largest value of either; infinite for other shapes or NaN."""
-    if one.shape != other.shape or not (np.isfinite(one).all() and np.isfinite(other).all()):
+def difference(first: FloatArray, second: FloatArray) -> float:
+    """Return the largest difference over the largest value; inf for NaN or unequal shapes."""
+    if first.shape != second.shape or not (np.isfinite(first).all() and np.isfinite(second).all()):
         return float("inf")
-    if not one.size:
+    if not first.size:
         return 0.0
-    apart = float(np.abs(one - other).max())
-    size = max(float(np.abs(one).max()), float(np.abs(other).max()))
-    return apart / size if size > 0.0 else 0.0
+    error = float(np.abs(first - second).max())
+    magnitude = max(float(np.abs(first).max()), float(np.abs(second).max()))
+    return error / magnitude if magnitude > 0.0 else 0.0
 
 
 def same_answer(one: Answer, other: Answer) -> bool:
     """Compare two answers: X, w and e must all agree. Source: [SUN23], 4.3, eq. (40)-(44)."""
     return all(
-        difference(first, second) <= SAME
+        difference(first, second) <= AGREEMENT_TOLERANCE
         for first, second in (
             (one.x_mw, other.x_mw),
             (one.coal_t_per_mwh, other.coal_t_per_mwh),
@@ -65,12 +67,12 @@ def same_answer(one: Answer, other: Answer) -> bool:
 
 
 def residual(problem: Problem, x_mw: FloatArray, bits: Bits) -> float:
-    """Largest relative residual of A_u X r = B r in `DRAWS` random directions r.
+    """Return the largest relative residual of A_u X r = B r over `DRAWS` random directions r.
 
-    Infinite for NaN or another shape. The directions are drawn after the answer is in, so nobody
-    can have fitted it to them. Costs O(entries + N g) a draw.
+    The residual is infinite for NaN or a wrong shape. The directions are drawn after the result
+    arrives, so a provider cannot fit the result to them. Each draw costs O(nonzeros + N g).
 
-    Source: ours; the check of products by R. Freivalds.
+    Source: ours, after R. Freivalds' verification of matrix products.
     """
     if x_mw.shape != problem.right.shape or not np.isfinite(x_mw).all():
         return float("inf")
@@ -79,9 +81,9 @@ def residual(problem: Problem, x_mw: FloatArray, bits: Bits) -> float:
         direction = 2.0 * uniform(x_mw.shape[1], bits) - 1.0
         right = problem.right @ direction
         left = problem.matrix @ (x_mw @ direction)
-        size = float(np.linalg.norm(right))
-        apart = float(np.linalg.norm(left - right))
-        worst = max(worst, apart / size if size > 0.0 else apart)
+        magnitude = float(np.linalg.norm(right))
+        error = float(np.linalg.norm(left - right))
+        worst = max(worst, error / magnitude if magnitude > 0.0 else error)
     return worst
 
 
@@ -91,22 +93,24 @@ def is_right(problem: Problem, x_mw: FloatArray, bits: Bits) -> bool:
 
 
 def is_conserved(problem: Problem, x_mw: FloatArray) -> bool:
-    """Whether all power through each node, and all power of each source, is accounted for.
+    """Return whether the result conserves the power through each node and from each source.
 
-    Necessary, but two wrong answers that exchange shares pass it too. The flow's own imbalance,
-    which `check_flow` bounds, is allowed for.
+    The condition is necessary but not sufficient: a wrong result with exchanged shares also passes.
+    The tolerance includes the power flow's own mismatch, which `check_flow` bounds.
 
     Source: X 1 = P and (P_L / P)^T X = p^T.
     """
     if x_mw.shape != problem.right.shape or not np.isfinite(x_mw).all():
         return False
     through, source = problem.through_mw, problem.source_mw
-    part = np.divide(problem.demand_mw, through, where=through > 0.0, out=np.zeros_like(through))
-    sent = np.asarray(problem.matrix.sum(axis=0)).ravel()
-    # What a column of A_u sums to is the part of a node's power that stays there: its load, and
-    # what the power flow left over.
-    left_over = np.abs(sent - part) @ through
+    demand_share = np.divide(
+        problem.demand_mw, through, where=through > 0.0, out=np.zeros_like(through)
+    )
+    column_sums = np.asarray(problem.matrix.sum(axis=0)).ravel()
+    # A column of A_u sums to the share of the node's throughflow that is not passed on: its load
+    # plus the power flow's mismatch.
+    mismatch_mw = np.abs(column_sums - demand_share) @ through
     by_node = np.abs(x_mw.sum(axis=1) - through).max(initial=0.0)
-    by_source = np.abs(part @ x_mw - source).max(initial=0.0)
-    allowed = CONSERVED * float(source.sum())
-    return bool(by_node <= allowed and by_source <= allowed + left_over)
+    by_source = np.abs(demand_share @ x_mw - source).max(initial=0.0)
+    allowed = CONSERVATION_TOLERANCE * float(source.sum())
+    return bool(by_node <= allowed and by_source <= allowed + mismatch_mw)

@@ -1,14 +1,14 @@
-"""Masks of coal curves: a provider works out coal and carbon per energy without a, b and c.
+"""Masking of coal consumption curves, so that a provider can evaluate them without a, b and c.
 
     K' = diag(s) K Q,  T' = Q^-1 T,  zeta' = sz zeta,  theta' = t theta
     w = w' / (s sz),  e = e' / (s sz t)
 
 K has a row (a, b, c) for each unit, T a column (P, 1, 1/P), and theta = eta xi (1 - mu).
 
-Known leak: K' is K but for a basis and a factor per unit, and T' is T but for the same basis, so
-units at equal power, or of curves in equal proportions, are seen to be that.
+Known leak: K' equals K up to a change of basis and a factor per unit, and T' equals T up to the
+same basis. A provider can therefore recognise units with equal power or proportional curves.
 
-Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), as far as the text tells.
+Source: [SUN23], section 4.2.2-4.2.3, eq. (23)-(36), as far as the paper specifies them.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.masks import Bits
 
 CONDITION_MAX = 1e3
-"""Of Q: three digits at most are lost."""
+"""Maximum condition number of Q, so that at most three digits of precision are lost."""
 
 
 @dataclass(frozen=True, slots=True)
 class MaskedCurves:
-    """All that a provider sees of k units."""
+    """The masked data of k units that is sent to a provider."""
 
     curves: FloatArray
     """K', shape (k, 3)."""
@@ -48,7 +48,7 @@ class MaskedCurves:
 
 @dataclass(frozen=True, slots=True)
 class CurveMask:
-    """What takes the cover off."""
+    """The secret factors that unmask a provider's result."""
 
     coal: FloatArray
     """s sz, shape (k,), > 0."""
@@ -59,12 +59,14 @@ class CurveMask:
 def mask_curves(
     curves: Sequence[CoalCurve], p_mw: FloatArray, bits: Bits
 ) -> tuple[MaskedCurves, CurveMask]:
-    """Curves of k running units, and what takes the cover off again.
+    """Mask the curves of k running units; return the masked data and the secret mask.
 
     Args:
-        p_mw: shape (k,), above 0: units that are off have no intensity and are left out.
+        p_mw: shape (k,), > 0; omit units that are offline, because they have no intensity.
+
     Raises:
-        InputError: another count of powers, or one that is not above 0.
+        InputError: the number of powers differs from that of the curves, or a power is not
+            positive.
     """
     p = np.asarray(p_mw, dtype=np.float64)
     if p.shape != (len(curves),):
@@ -75,7 +77,7 @@ def mask_curves(
         message = f"{p[bad]:g} MW is not allowed; allowed: above 0; leave out units that are off"
         raise InputError([Problem(f"p_mw[{bad}]", message)])
     count = len(curves)
-    basis = _basis(bits)
+    basis = _draw_basis(bits)
     k = np.array([[c.a, c.b, c.c] for c in curves], dtype=np.float64).reshape(count, 3)
     t = np.column_stack([p, np.ones(count), 1.0 / p])
     zeta = np.array([c.zeta for c in curves], dtype=np.float64)
@@ -89,21 +91,25 @@ def mask_curves(
 def unmask_curves(
     coal: FloatArray, carbon: FloatArray, mask: CurveMask
 ) -> tuple[FloatArray, FloatArray]:
-    """Coal w in t coal/MWh and carbon e in t/MWh, shape (k,) each. Source: eq. (34)-(36).
+    """Unmask the coal rate w in t coal/MWh and the intensity e in t/MWh, each of shape (k,).
 
     Raises:
-        MaskError: another shape than was asked for, or what is no number.
+        MaskError: a result has the wrong shape or is not finite.
+
+    Source: eq. (34)-(36).
     """
-    for given in (coal, carbon):
-        if given.shape != mask.coal.shape or not np.isfinite(given).all():
-            message = f"curves of shape {given.shape}; allowed: {mask.coal.shape} of finite numbers"
+    for result in (coal, carbon):
+        if result.shape != mask.coal.shape or not np.isfinite(result).all():
+            message = (
+                f"curves of shape {result.shape}; allowed: {mask.coal.shape} of finite numbers"
+            )
             raise MaskError(f"{message}; the answer counts as wrong")
     return coal / mask.coal, carbon / mask.carbon
 
 
-def _basis(bits: Bits) -> FloatArray:
-    """Q: a random 3 x 3 matrix that is well enough conditioned; one in a hundred is not."""
+def _draw_basis(bits: Bits) -> FloatArray:
+    """Draw a well-conditioned random 3 x 3 matrix Q; about one draw in a hundred is rejected."""
     while True:
-        drawn = 2.0 * uniform(9, bits).reshape(3, 3) - 1.0
-        if np.linalg.cond(drawn) <= CONDITION_MAX:
-            return drawn
+        candidate = 2.0 * uniform(9, bits).reshape(3, 3) - 1.0
+        if np.linalg.cond(candidate) <= CONDITION_MAX:
+            return candidate

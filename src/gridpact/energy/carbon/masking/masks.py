@@ -1,18 +1,18 @@
-"""Masks: what hides the equations of a snapshot from who solves them, and takes off the cover.
+"""Masks that hide a snapshot's linear system from the provider that solves it.
 
     A' = L A_u R,  B' = L (B D + A_u Z),  X = (R X' - Z) D^-1
 
-L and R are non-singular, D is a positive diagonal, Z an offset. All are drawn afresh for each task
-and each provider, and used once. Three families differ in L and R; what each hides and leaks is in
-`docs/outsourcing.md`. None is encryption in the sense of that word: reals have no uniform
-distribution.
+L and R are non-singular, D is a positive diagonal matrix, and Z is an offset. All are drawn afresh
+for each task and provider, and used once. The three mask families differ in L and R;
+`docs/outsourcing.md` describes the leakage of each. None is encryption in the cryptographic sense,
+because there is no uniform distribution over the reals.
 
-Chance comes from the caller as a function from a count to that many bytes: `secrets.token_bytes`
-of a host, never a seed outside tests.
+The caller supplies randomness as a function that returns a given number of bytes. Use
+`secrets.token_bytes`; a seeded generator is for tests only.
 
-Source: [SUN23], section 4.1.2-4.1.3, eq. (10)-(19), as far as the text tells. Ours: the offset has
-full rank. One of rank one, u v^T, as a "random vector" would make, can be seen in B' and taken off
-by who solves, in the families whose L is sparse.
+Source: [SUN23], section 4.1.2-4.1.3, eq. (10)-(19), as far as the paper specifies them. Ours: the
+offset has full rank. The paper's "random vector" would give a rank-one offset u v^T, which the
+provider can detect in B' and remove if L is sparse.
 """
 
 from __future__ import annotations
@@ -32,29 +32,33 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.problem import Problem
 
 Bits = Callable[[int], bytes]
-"""So many random bytes."""
+"""A function that returns the given number of random bytes."""
 
 DENSE_NODES_MAX = 2_000
-"""A dense L then has 32 MB, and making it takes a second."""
+"""Size limit for dense masks; at this size L takes 32 MB and a second to generate."""
 SPREAD = 4.0
-"""Scales lie between one over this and this."""
+"""Scale factors lie between 1 / SPREAD and SPREAD."""
 OFFSET_TO_POWER = 8.0
-"""Largest offset over the largest scaled source: it hides better the larger it is, and costs as
-many digits."""
+"""Ratio of the largest offset to the largest scaled source power.
+
+A larger ratio hides more but loses correspondingly more digits of precision.
+"""
 MIX_MIN, MIX_MAX = 0.25, 0.75
-"""What a row takes of another; below 1, so that the inverse does not grow."""
+"""Range of the coefficients that mix rows; they are below 1 to keep the inverse bounded."""
 FILL_MAX = 16
-"""A sparse mask multiplies the entries of a matrix by at most this: each factor has at most two
-entries a row and a column, and L and R are two factors each."""
+"""Bound on the factor by which a sparse mask increases the number of nonzeros.
+
+L and R have two factors each, and each factor has at most two nonzeros per row and column.
+"""
 
 
 class MaskError(GridpactError):
-    """A mask that would not hide, or an answer that fits no mask."""
+    """A mask is too weak to hide its data, or a result does not match its mask."""
 
 
 @dataclass(frozen=True, slots=True)
 class MaskedProblem:
-    """A' X' = B': all that a provider sees of the flow."""
+    """The masked system A' X' = B', which is all that a provider learns of the flow."""
 
     matrix: csc_array
     """Shape (N, N)."""
@@ -64,7 +68,7 @@ class MaskedProblem:
 
 @dataclass(frozen=True, slots=True)
 class Mask:
-    """The secrets of one task for one provider."""
+    """The secret mask of one task for one provider."""
 
     left: csc_array | FloatArray
     """L, shape (N, N)."""
@@ -76,16 +80,16 @@ class Mask:
     """Z, shape (N, g), MW."""
 
     def __post_init__(self) -> None:
-        """Refuse a mask that would not hide.
+        """Reject a mask that would not hide the data.
 
         Raises:
-            MaskError: a source without an offset, or a scale that is not above 0. Without offset,
-                two providers who both give back zeros, or everything times 1.1, agree without a
-                word between them.
+            MaskError: a source has no offset, or a scale is not positive. Without an offset, two
+                providers that both return zeros, or both scale the result by 1.1, would agree
+                without colluding.
         """
-        bare = np.flatnonzero(~self.offset.any(axis=0))
-        if len(bare):
-            message = f"source {bare[0]} has no offset, so its zeros stay zeros"
+        without_offset = np.flatnonzero(~self.offset.any(axis=0))
+        if len(without_offset):
+            message = f"source {without_offset[0]} has no offset, so its zeros stay zeros"
             raise MaskError(f"{message}; draw an offset for every source")
         if not (np.isfinite(self.scale) & (self.scale > 0.0)).all():
             raise MaskError("scales must be finite and above 0; draw them again")
@@ -93,17 +97,17 @@ class Mask:
 
 def mask_problem(problem: Problem, mask: Mask) -> MaskedProblem:
     """Mask a problem before a provider gets it. Source: eq. (10)-(11)."""
-    covered = problem.right * mask.scale + problem.matrix @ mask.offset
+    shifted = problem.right * mask.scale + problem.matrix @ mask.offset
     matrix = csc_array(mask.left @ (problem.matrix @ mask.right))
     matrix.sort_indices()
-    return MaskedProblem(matrix, np.asarray(mask.left @ covered))
+    return MaskedProblem(matrix, np.asarray(mask.left @ shifted))
 
 
 def unmask_solution(masked_mw: FloatArray, mask: Mask) -> FloatArray:
-    """X from X'. Source: eq. (15)-(17).
+    """Recover X from the masked solution X'. Source: eq. (15)-(17).
 
     Raises:
-        MaskError: another shape than was asked for, or what is no number.
+        MaskError: the solution has the wrong shape or is not finite.
     """
     if masked_mw.shape != mask.offset.shape:
         message = f"an answer of shape {masked_mw.shape}; allowed: {mask.offset.shape}"
@@ -115,65 +119,72 @@ def unmask_solution(masked_mw: FloatArray, mask: Mask) -> FloatArray:
 
 
 def diagonal_mask(problem: Problem, bits: Bits) -> Mask:
-    """L = Pi1 Lambda1, R = Lambda2 Pi2: as sparse as the network, and of the same graph."""
+    """Draw a mask L = Pi1 Lambda1, R = Lambda2 Pi2, which preserves sparsity and the graph."""
     nodes = len(problem.through_mw)
-    return _mask(problem, _scaled_order(nodes, bits), _scaled_order(nodes, bits).T, bits)
+    return _draw_mask(
+        problem,
+        _draw_scaled_permutation(nodes, bits),
+        _draw_scaled_permutation(nodes, bits).T,
+        bits,
+    )
 
 
 def sparse_mask(problem: Problem, bits: Bits) -> Mask:
-    """Diagonal masks around products of sparse unimodular matrices.
+    """Draw a mask of scaled permutations around products of sparse unimodular matrices.
 
-    The graph is another one, of at most `FILL_MAX` times the entries.
+    It changes the graph and increases the number of nonzeros by a factor of at most `FILL_MAX`.
     """
     nodes = len(problem.through_mw)
-    left = _scaled_order(nodes, bits) @ _mixing(nodes, bits)
-    right = _mixing(nodes, bits) @ _scaled_order(nodes, bits).T
-    return _mask(problem, csc_array(left), csc_array(right), bits)
+    left = _draw_scaled_permutation(nodes, bits) @ _draw_unimodular(nodes, bits)
+    right = _draw_unimodular(nodes, bits) @ _draw_scaled_permutation(nodes, bits).T
+    return _draw_mask(problem, csc_array(left), csc_array(right), bits)
 
 
 def dense_mask(problem: Problem, bits: Bits) -> Mask:
-    """L = Q Lambda with a random orthogonal Q: all N^2 entries, for small networks.
+    """Draw a dense mask L = Q Lambda with a random orthogonal Q, for small networks.
 
-    Ours: orthogonal, as now and then a matrix of independent entries is close to singular, and an
-    honest provider would then be found wrong.
+    Ours: Q is orthogonal, because a matrix of independent entries is occasionally near-singular,
+    and an honest provider's result would then fail verification.
 
     Raises:
-        InputError: more than `DENSE_NODES_MAX` nodes.
+        InputError: the problem has more than `DENSE_NODES_MAX` nodes.
     """
     nodes = len(problem.through_mw)
     if nodes > DENSE_NODES_MAX:
         message = f"{nodes} buses and branches; allowed: up to {DENSE_NODES_MAX}; use sparse_mask"
         raise InputError([Wrong("dense_mask", message)])
-    drawn = 2.0 * uniform(nodes * nodes, bits).reshape(nodes, nodes) - 1.0
-    left = np.linalg.qr(drawn).Q * (scales(nodes, bits) * signs(nodes, bits))
-    return _mask(problem, left, _scaled_order(nodes, bits).T, bits)
+    random_matrix = 2.0 * uniform(nodes * nodes, bits).reshape(nodes, nodes) - 1.0
+    left = np.linalg.qr(random_matrix).Q * (scales(nodes, bits) * signs(nodes, bits))
+    return _draw_mask(problem, left, _draw_scaled_permutation(nodes, bits).T, bits)
 
 
 def uniform(count: int, bits: Bits) -> FloatArray:
-    """Numbers in [0, 1), each from 53 random bits."""
-    whole = np.frombuffer(bits(8 * count), dtype="<u8") >> np.uint64(11)
-    drawn: FloatArray = whole.astype(np.float64) * 2.0**-53
-    return drawn
+    """Draw uniform numbers in [0, 1), each from 53 random bits."""
+    mantissas = np.frombuffer(bits(8 * count), dtype="<u8") >> np.uint64(11)
+    samples: FloatArray = mantissas.astype(np.float64) * 2.0**-53
+    return samples
 
 
 def scales(count: int, bits: Bits) -> FloatArray:
-    """Positive factors, uniform by their logarithm."""
-    drawn: FloatArray = SPREAD ** (2.0 * uniform(count, bits) - 1.0)
-    return drawn
+    """Draw log-uniform positive scale factors."""
+    factors: FloatArray = SPREAD ** (2.0 * uniform(count, bits) - 1.0)
+    return factors
 
 
 def signs(count: int, bits: Bits) -> FloatArray:
-    """Plus or minus one."""
+    """Draw random signs, +1 or -1."""
     return np.where(uniform(count, bits) < 0.5, -1.0, 1.0)
 
 
-def _order(count: int, bits: Bits) -> IntArray:
-    """Draw a permutation by sorting 64-bit keys, of which two are hardly ever equal."""
+def _draw_permutation(count: int, bits: Bits) -> IntArray:
+    """Draw a permutation by sorting random 64-bit keys; collisions are negligible."""
     keys = np.frombuffer(bits(8 * count), dtype="<u8")
     return np.argsort(keys, kind="stable").astype(np.int64)
 
 
-def _mask(problem: Problem, left: csc_array | FloatArray, right: csc_array, bits: Bits) -> Mask:
+def _draw_mask(
+    problem: Problem, left: csc_array | FloatArray, right: csc_array, bits: Bits
+) -> Mask:
     nodes, sources = problem.right.shape
     scale = scales(sources, bits)
     largest = OFFSET_TO_POWER * float((problem.source_mw * scale).max(initial=0.0)) or 1.0
@@ -181,19 +192,22 @@ def _mask(problem: Problem, left: csc_array | FloatArray, right: csc_array, bits
     return Mask(left, csc_array(right), scale, offset)
 
 
-def _scaled_order(count: int, bits: Bits) -> csc_array:
-    """Pi Lambda: a permutation of rows, each with a factor of either sign."""
+def _draw_scaled_permutation(count: int, bits: Bits) -> csc_array:
+    """Draw Pi Lambda: a permutation matrix whose entries have random scales and signs."""
     values = scales(count, bits) * signs(count, bits)
-    return csc_array((values, (_order(count, bits), np.arange(count))), shape=(count, count))
+    return csc_array(
+        (values, (_draw_permutation(count, bits), np.arange(count))), shape=(count, count)
+    )
 
 
-def _mixing(count: int, bits: Bits) -> csc_array:
-    """(I + S)(I + T): S strictly below the diagonal, T strictly above.
+def _draw_unimodular(count: int, bits: Bits) -> csc_array:
+    """Draw (I + S)(I + T), with S strictly lower and T strictly upper triangular.
 
-    With at most one entry in each row and column the determinant is 1 and fill is bounded.
+    The determinant is 1. S and T have at most one entry per row and column, which bounds the
+    fill-in.
     """
     values = MIX_MIN + (MIX_MAX - MIX_MIN) * uniform(count, bits)
-    places = np.arange(count), _order(count, bits)
-    drawn = csc_array((values * signs(count, bits), places), shape=(count, count))
-    one = eye_array(count)
-    return csc_array((one + tril(drawn, -1)) @ (one + triu(drawn, 1)))
+    indices = np.arange(count), _draw_permutation(count, bits)
+    entries = csc_array((values * signs(count, bits), indices), shape=(count, count))
+    identity = eye_array(count)
+    return csc_array((identity + tril(entries, -1)) @ (identity + triu(entries, 1)))

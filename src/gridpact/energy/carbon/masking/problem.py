@@ -1,7 +1,8 @@
-"""What is handed out: the equations of one snapshot, and what their solution comes to.
+"""The outsourced linear system of one snapshot, and the carbon flow rates from its solution.
 
-These are the (n + m) equations of [SUN23] with a virtual node in every branch; the sweeps of
-`carbon` solve the same with n unknowns. Here they stay in full, as the branches are audited too.
+These are the (n + m) equations of [SUN23], with a virtual node in every branch. The sweeps in
+`carbon` solve the same system with n unknowns. The full form is kept here because branch flows are
+audited too.
 """
 
 from __future__ import annotations
@@ -22,47 +23,50 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """A_u X = B of one snapshot: N = buses + branches nodes, g sources."""
+    """The system A_u X = B of one snapshot, with N = buses + branches nodes and g sources."""
 
     matrix: csc_array
-    """A_u, shape (N, N): 1 on the diagonal, less the share of its through-flow that each node
-    sends on. Nodes where nothing flows have the 1 alone."""
+    """Upstream distribution matrix A_u, shape (N, N).
+
+    It is the identity minus the shares of throughflow that each node sends to the others. A node
+    without flow has only its diagonal entry.
+    """
     right: FloatArray
     """B, shape (N, g), MW: the power of each source at its bus."""
     through_mw: FloatArray
-    """P, shape (N,): all power through each node."""
+    """Throughflow P of each node, shape (N,)."""
     demand_mw: FloatArray
-    """P_L, shape (N,): loads at buses, losses in branches, with the sign of the loss."""
+    """Demand P_L, shape (N,): the load at each bus and the signed loss of each branch."""
     buses: int
-    """The first nodes; the branches follow."""
+    """Number of buses; they are the first nodes, followed by the branches."""
 
     @property
     def source_mw(self) -> FloatArray:
-        """Shape (g,)."""
+        """Power of each source, shape (g,)."""
         total: FloatArray = self.right.sum(axis=0)
         return total
 
 
 @dataclass(frozen=True, slots=True)
 class Rates:
-    """Carbon of one snapshot, t/h."""
+    """Carbon flow rates of one snapshot, in t/h."""
 
     load: FloatArray
-    """Shape (buses,), of all loads at a bus. Source: [SUN23], eq. (37)."""
+    """Rate of all loads at each bus, shape (buses,). Source: [SUN23], eq. (37)."""
     branch: FloatArray
-    """Shape (branches,), that enters each branch. Source: [SUN23], eq. (38)."""
+    """Rate entering each branch, shape (branches,). Source: [SUN23], eq. (38)."""
     loss: FloatArray
-    """Shape (branches,). Source: [SUN23], eq. (39)."""
+    """Rate of each branch's loss, shape (branches,). Source: [SUN23], eq. (39)."""
 
 
 def problem_of(flow: SolvedFlow, snapshot: int = 0) -> Problem:
-    """Write a snapshot as linear equations.
+    """Build the linear system of one snapshot.
 
     Raises:
-        InputError: the flow is no solved flow; all its snapshots are checked.
-        TracingError: power goes in a ring that no source feeds.
+        InputError: the flow is not a valid power flow solution; all snapshots are checked.
+        TracingError: power circulates in a loop that no source feeds.
 
-    Source: [SUN23], eq. (6)-(8). Ours: as `carbon.trace`, see there.
+    Source: [SUN23], eq. (6)-(8). Ours: the deviations documented at `carbon.trace`.
     """
     check_flow(flow)
     network = flow.network
@@ -87,27 +91,29 @@ def problem_of(flow: SolvedFlow, snapshot: int = 0) -> Problem:
         demand[virtual] += np.where(enters | leaves, p, 0.0)
     rows, columns, mw = np.concatenate(into), np.concatenate(out_of), np.concatenate(power)
     np.add.at(through, rows, mw)
-    _refuse_closed_rings(flow, snapshot, rows, columns, right, through)
+    _reject_unfed_loops(flow, snapshot, rows, columns, right, through)
     share = np.divide(mw, through[columns], out=np.zeros_like(mw), where=through[columns] > 0.0)
     inflow = csc_array((share, (rows, columns)), shape=(nodes, nodes))
     return Problem(csc_array(eye_array(nodes) - inflow), right, through, demand, buses)
 
 
 def carbon_rates(problem: Problem, x_mw: FloatArray, t_per_mwh: FloatArray) -> Rates:
-    """Carbon of loads, branches and losses.
+    """Compute the carbon flow rates of loads, branches and losses.
 
     Args:
-        x_mw: X, shape (N, g): MW of each source through each node.
-        t_per_mwh: shape (g,); of units that are off it does not matter.
+        x_mw: X, shape (N, g), the power from each source through each node, in MW.
+        t_per_mwh: source intensities, shape (g,); those of offline units are ignored.
     """
     carbon = x_mw @ np.where(problem.source_mw > 0.0, t_per_mwh, 0.0)
     live = problem.through_mw > DEAD_MW
-    part = np.divide(problem.demand_mw, problem.through_mw, where=live, out=np.zeros_like(carbon))
-    taken, buses = part * carbon, problem.buses
-    return Rates(taken[:buses], carbon[buses:], taken[buses:])
+    demand_share = np.divide(
+        problem.demand_mw, problem.through_mw, where=live, out=np.zeros_like(carbon)
+    )
+    consumed, buses = demand_share * carbon, problem.buses
+    return Rates(consumed[:buses], carbon[buses:], consumed[buses:])
 
 
-def _refuse_closed_rings(
+def _reject_unfed_loops(
     flow: SolvedFlow,
     snapshot: int,
     rows: IntArray,
@@ -115,19 +121,19 @@ def _refuse_closed_rings(
     right: FloatArray,
     through: FloatArray,
 ) -> None:
-    """Refuse power that no source reaches: the matrix would be singular there."""
+    """Reject circulating power that no source reaches, because it makes the matrix singular."""
     nodes = len(through)
     start = np.flatnonzero(right.any(axis=1))
-    above = np.full(len(start), nodes)  # one more node, which feeds all sources
-    edges = np.concatenate([columns, above]), np.concatenate([rows, start])
+    super_source = np.full(len(start), nodes)  # An extra node that feeds all sources.
+    edges = np.concatenate([columns, super_source]), np.concatenate([rows, start])
     shape = (nodes + 1, nodes + 1)
     graph = csr_array((np.ones(len(edges[0])), edges), shape=shape)
     reached = np.zeros(nodes + 1, dtype=np.bool_)
     reached[breadth_first_order(graph, nodes, return_predecessors=False)] = True
-    lost = np.flatnonzero(~reached[:nodes] & (through > DEAD_MW))
-    if len(lost):
+    unreachable = np.flatnonzero(~reached[:nodes] & (through > DEAD_MW))
+    if len(unreachable):
         names = (*flow.network.bus_ids, *flow.network.branch_ids)
         raise TracingError(
-            f"snapshot {snapshot}: power through {names[int(lost[0])]} comes from no source, "
-            "so it has no origin; correct the flows of its branches"
+            f"snapshot {snapshot}: power through {names[int(unreachable[0])]} comes from no "
+            "source, so it has no origin; correct the flows of its branches"
         )

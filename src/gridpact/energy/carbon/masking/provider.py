@@ -1,4 +1,4 @@
-"""What an honest provider computes from what it is given, and the same without masks."""
+"""The computations of an honest provider on masked data, and their unmasked counterparts."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.problem import Problem
 
 DENSE_SHARE = 0.25
-"""From this share of entries on, a dense solve is faster."""
+"""Matrix density from which a dense solver is faster than a sparse one."""
 
 
 def solve_masked(task: MaskedProblem) -> FloatArray:
-    """X' of A' X' = B', shape (N, g). Source: [SUN23], eq. (12)-(14).
+    """Solve A' X' = B' for X', shape (N, g). Source: [SUN23], eq. (12)-(14).
 
     Raises:
         InputError: the matrix is singular.
@@ -37,25 +37,28 @@ def solve_masked(task: MaskedProblem) -> FloatArray:
         else:
             solved = splu(task.matrix).solve(task.right)
     except (RuntimeError, np.linalg.LinAlgError):
-        message = f"of {nodes} rows is singular; give one that is not"
+        message = f"of {nodes} rows is singular; give a non-singular matrix"
         raise InputError([Wrong("matrix", message)]) from None
     return solved
 
 
 def price_masked(task: MaskedCurves) -> tuple[FloatArray, FloatArray]:
-    """Virtual w' and e', shape (k,) each. Source: [SUN23], eq. (24)-(26) and (29)-(33)."""
+    """Compute the masked w' and e', each of shape (k,).
+
+    Source: [SUN23], eq. (24)-(26) and (29)-(33).
+    """
     coal = task.zeta * np.einsum("ki,ki->k", task.curves, task.powers)
     return coal, CO2_PER_CARBON * task.theta * coal
 
 
 def solve_clear(problem: Problem) -> FloatArray:
-    """X, shape (N, g), as the grid's own data centre computes it. Source: [SUN23], eq. (8)."""
+    """Solve for X, shape (N, g), without masks, as the operator would. Source: [SUN23], eq. (8)."""
     solved: FloatArray = splu(problem.matrix).solve(problem.right)
     return solved
 
 
 def price_clear(curves: Sequence[CoalCurve], p_mw: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Coal w and carbon e, shape (k,) each. Source: [SUN23], eq. (20)-(21)."""
+    """Compute coal rate w and intensity e, each of shape (k,). Source: [SUN23], eq. (20)-(21)."""
     units = list(zip(curves, p_mw, strict=True))
     coal = np.array([float(curve.coal_t_per_mwh(p)) for curve, p in units])
     return coal, np.array([float(curve.t_per_mwh(p)) for curve, p in units])

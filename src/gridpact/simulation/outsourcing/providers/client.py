@@ -22,7 +22,7 @@ from gridpact.energy.carbon.masking import (
     unmask_curves,
     unmask_solution,
 )
-from gridpact.energy.carbon.masking.checks import SAME, difference
+from gridpact.energy.carbon.masking.checks import AGREEMENT_TOLERANCE, difference
 from gridpact.energy.carbon.masking.provider import price_clear, solve_clear
 from gridpact.ledger.settlement.arbitration import (
     CENTRE,
@@ -100,8 +100,8 @@ class AnswerJudge:
         """Check the residual of the solution, and work out the curves again."""
         coal, carbon = self.clear
         return (
-            difference(answer.coal_t_per_mwh, coal) <= SAME
-            and difference(answer.t_per_mwh, carbon) <= SAME
+            difference(answer.coal_t_per_mwh, coal) <= AGREEMENT_TOLERANCE
+            and difference(answer.t_per_mwh, carbon) <= AGREEMENT_TOLERANCE
             and is_right(self.problem, answer.x_mw, secrets.token_bytes)
         )
 

@@ -76,7 +76,7 @@ def test_everything_wrong_with_the_file_is_said_at_once(folder: Path) -> None:
     assert done.code == 2
     for words in (
         "trades.csv:2: buyer_bus 'mil' is not in the network; did you mean 'mill'?",
-        "trades.csv:3: trade 0 is there before",
+        "trades.csv:3: trade 0 occurs twice",
         "trades.csv:3: energy_wh = -1; allowed: a whole number from 0",
         "trades.csv:4: trade = 'x' is not allowed",
         "trades.csv:4: seller_bus is missing",

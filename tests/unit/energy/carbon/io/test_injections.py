@@ -14,7 +14,7 @@ from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.io import injections
 from gridpact.energy.carbon.io.flow_series import Intensities
 from gridpact.energy.carbon.io.injections import read_injections
-from gridpact.energy.carbon.io.solved_flow_reference import Asked, load_flow_series
+from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
 
 BUSES = ("a", "b", "b2", "far")
 TEXT = """\
@@ -57,7 +57,7 @@ def test_parts_of_any_size_are_one_file(tmp_path: Path, monkeypatch: pytest.Monk
 def series(folder: Path, text: str = TEXT, policy: MeterPolicy = MeterPolicy.GROSS) -> FlowToTrace:
     grid = folder / "grid"
     grid.mkdir(exist_ok=True)
-    asked = Asked(policy, injections=file(folder, text))
+    asked = ReadOptions(policy, injections=file(folder, text))
     factors = Intensities({"import": (0.4, 0.4), "generation": (0.0, 0.0)})
     found = load_flow_series(str(grid_folder(grid)), asked, factors)
     assert found.many

@@ -18,9 +18,13 @@ from gridpact.core.model.grid import VoltageShares
 from gridpact.energy.carbon import MeterPolicy, trace
 from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
 from gridpact.energy.carbon.io.solved_flow import read_solved_flow
-from gridpact.energy.carbon.io.solved_flow_grid import bus_place, flow_to_trace, nominal_generation
+from gridpact.energy.carbon.io.solved_flow_grid import (
+    flow_to_trace,
+    node_indices,
+    nominal_generation,
+)
 from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
-from gridpact.energy.carbon.io.solved_flow_reference import Asked, load_flow_series
+from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
 from gridpact.energy.grid import load_network, nominal_load
 
 FLOW: dict[str, Any] = {
@@ -136,7 +140,7 @@ def test_refused_with_the_place(tmp_path: Path, path: str, value: object, words:
     [
         ({"a": 0.001, "b": 0.1}, r"sources\[2\]\.curve\.c: is missing"),
         ({"a": 0.001, "b": 0.1, "c": 0.0, "mu": 1.5}, r"curve\.mu: 1.5 is not allowed"),
-        ({"a": 0.001, "b": 0.1, "c": 4.0}, r"sources\[2\]\.curve: comes to 28\.\d+ t/MWh"),
+        ({"a": 0.001, "b": 0.1, "c": 4.0}, r"sources\[2\]\.curve: gives 28\.\d+ t/MWh"),
     ],
 )
 def test_curves_that_cannot_be(tmp_path: Path, curve: dict[str, float], words: str) -> None:
@@ -177,7 +181,7 @@ def test_a_power_flow_becomes_a_flow_to_trace(tmp_path: Path) -> None:
     flow = power_flow(network, *nominal_load(network))
     found = flow_to_trace(network, flow, nominal_generation(network, flow))
     assert found.network.bus_ids == ("a", "b", "far")
-    assert bus_place(flow).tolist() == [0, 1, 1, 2]
+    assert node_indices(flow).tolist() == [0, 1, 1, 2]
     assert found.network.source_ids == ("grid", "generation:b2")
     assert found.network.load_ids == ("a", "b", "b2", "far", "export:grid", "shunt:iron")
     result = trace(found, np.array([0.4, 0.0]))
@@ -273,7 +277,7 @@ def load_flow_to_trace(
     reference: str, factors: dict[str, tuple[float, float]], policy: MeterPolicy
 ) -> FlowToTrace:
     """The one snapshot that a reference leads to."""
-    (found,) = load_flow_series(reference, Asked(policy), Intensities(factors)).parts
+    (found,) = load_flow_series(reference, ReadOptions(policy), Intensities(factors)).parts
     return found
 
 
@@ -321,7 +325,7 @@ def test_imports_by_time(tmp_path: Path) -> None:
     times = [first, first + 3599, first + 3600, first + 3 * 3600 - 1]
     assert found.t_per_mwh(times).tolist() == [0.4, 0.4, 0.35, 0.3]
     for outside in (first - 1, first + 3 * 3600):
-        with pytest.raises(InputError, match=r"imports\.csv: has nothing at 2024-03-3"):
+        with pytest.raises(InputError, match=r"imports\.csv: has no value at 2024-03-3"):
             found.t_per_mwh([outside])
 
 
@@ -333,7 +337,7 @@ def test_imports_by_time(tmp_path: Path) -> None:
             IMPORTS[:-1].replace("+01:00,350000", ",350000"),
             "imports.csv:3: start .* is no time with a zone",
         ),
-        (IMPORTS + "2024-03-31T05:00:00+02:00,1\n", r":4: nothing from 2024-03-31T01:00:00Z to 2"),
+        (IMPORTS + "2024-03-31T05:00:00+02:00,1\n", r":4: no rows from 2024-03-31T01:00:00Z to 2"),
         (IMPORTS + "2024-03-31T01:00:00+01:00,1\n", r":4: start 2024-03-31T00:00:00Z is not after"),
         (IMPORTS + "noon,1\n", ":4: start 'noon' is no time with a zone"),
         (IMPORTS + "2024-03-31T03:00:00+02:00,-1\n", ":4: mg_per_kwh '-1' is not allowed"),

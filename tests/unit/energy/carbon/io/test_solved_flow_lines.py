@@ -86,8 +86,11 @@ def test_curves_follow_the_power_and_meters_the_policy(tmp_path: Path) -> None:
         ({"load_mw": [0.0, -2.0]}, r":3: snapshot .*: load_mw\[2\] of b: -2 is not allowed"),
         ({"p_mw": [2.0, -0.1, 0]}, r"p_mw\[2\] of pv: -0.1 is not allowed; allowed: >= 0, as only"),
         ({"p_mw": [2e9, 0.0, 0.0]}, r"p_mw\[1\] of grid: 2e\+09 is not allowed; allowed: up to"),
-        ({"p_to_mw": ["x"]}, r":3: is no snapshot: Expected `float`, got `str` - at `\$.p_to_mw"),
-        ({"p_to_mv": [0.0]}, r":3: is no snapshot: .*unknown field `p_to_mv`"),
+        (
+            {"p_to_mw": ["x"]},
+            r":3: is not a snapshot: Expected `float`, got `str` - at `\$.p_to_mw",
+        ),
+        ({"p_to_mv": [0.0]}, r":3: is not a snapshot: .*unknown field `p_to_mv`"),
         ({"t_per_mwh": [4.0, None, None]}, r"t_per_mwh\[1\] of grid: 4 is not allowed; .* 0 to 3"),
         ({"t_per_mwh": [None, None, 0.1]}, r"t_per_mwh\[3\] of battery: has no meaning"),
     ],

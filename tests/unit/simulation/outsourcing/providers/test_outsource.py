@@ -13,7 +13,7 @@ from tests.papers.test_sun23_tracing import CURVES, wang
 from tests.unit.energy.carbon.flows import random_flow
 
 from gridpact.energy.carbon.masking import problem_of
-from gridpact.energy.carbon.masking.checks import SAME, difference
+from gridpact.energy.carbon.masking.checks import AGREEMENT_TOLERANCE, difference
 from gridpact.energy.carbon.masking.problem import Problem
 from gridpact.energy.carbon.masking.provider import solve_clear
 from gridpact.ledger.settlement.arbitration import CENTRE, GRID, Mode, Stage
@@ -71,9 +71,9 @@ def assert_right(outcome: Outcome) -> None:
     assert outcome.job.stage is Stage.ACCEPTED
     answer = outcome.job.stands
     assert answer is not None
-    assert difference(answer.x_mw, solve_clear(problem())) < SAME
+    assert difference(answer.x_mw, solve_clear(problem())) < AGREEMENT_TOLERANCE
     carbon = [float(c.t_per_mwh(np.float64(p))) for c, p in zip(CURVES, (400, 100), strict=True)]
-    assert answer.t_per_mwh == pytest.approx(carbon, rel=SAME)
+    assert answer.t_per_mwh == pytest.approx(carbon, rel=AGREEMENT_TOLERANCE)
 
 
 def test_two_honest_ones() -> None:
