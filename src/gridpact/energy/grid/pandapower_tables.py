@@ -1,6 +1,8 @@
-"""Tables of pandapower to a network, and which of its elements a network cannot hold.
+"""Conversion of pandapower's tables to a network, with checks for unsupported elements.
 
-Ids are the kind and pandapower's index, such as `bus-12`, as names may be missing or repeated.
+Ids combine the element type and pandapower's index, such as `bus-12`, because names may be missing
+or repeated.
+
 Source: pandapower's documentation of its elements and its branch model, release 3.5.
 """
 
@@ -26,9 +28,9 @@ from gridpact.energy.grid.csv_folder import TAP_ENDS, Tap, external_grid_of, lin
 from gridpact.energy.grid.rows import POSITIVE, Row, Source
 
 Frames = dict[str, list[dict[str, Any]]]
-"""Rows by column, by table."""
+"""The rows of each table, as dictionaries by column name."""
 
-READ = frozenset(
+SUPPORTED = frozenset(
     {
         "asymmetric_load",
         "asymmetric_sgen",
@@ -46,10 +48,10 @@ READ = frozenset(
     }
 )
 """Tables that become part of the network."""
-NO_ELEMENTS = frozenset({"bus_geodata", "dtypes", "line_geodata", "parameters"})
-"""Tables that only describe others."""
-HARMLESS = frozenset({"bus_dc", "controller", "group", "measurement", "poly_cost", "pwl_cost"})
-"""Elements that a power flow does not see, although some can be in service."""
+METADATA = frozenset({"bus_geodata", "dtypes", "line_geodata", "parameters"})
+"""Tables that hold only metadata."""
+IGNORED = frozenset({"bus_dc", "controller", "group", "measurement", "poly_cost", "pwl_cost"})
+"""Elements that do not affect a power flow, even when in service."""
 REMEDIES = {
     "dcline": "replace it by a load and a static generator",
     "impedance": "replace it by a line with the same impedance",
@@ -62,15 +64,15 @@ REMEDIES = {
 SWITCH_KINDS = {"b": SwitchKind.BUS, "l": SwitchKind.LINE, "t": SwitchKind.TRANSFORMER}
 ELEMENT_IDS = {"b": "bus", "l": "line", "t": "transformer"}
 EQUAL_LEAKAGE = 0.5
-"""Share of the series impedance on the high-voltage side where a file does not say it."""
+"""Default share of the series impedance on the high-voltage side."""
 
 
 def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Network:
     """Build a network from pandapower's tables.
 
     Raises:
-        InputError: everything that is wrong with the tables, and every element in service that
-            would change the flow but has no place in a network.
+        InputError: all problems in the tables, including unsupported elements that are in service
+            and would affect the power flow.
     """
     source = Source(reference)
     tables = {
@@ -78,49 +80,54 @@ def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Ne
         for name, rows in frames.items()
     }
     for name in sorted(tables):
-        _sort_out(name, tables[name], frames[name], source)
+        _check_supported(name, tables[name], frames[name], source)
     controlled = [row for row in tables.get("gen", []) if row.flag("in_service", default=True)]
     slack = [row for row in controlled if row.flag("slack", default=False)]
     network = Network(
         reference=reference,
         frequency_hz=frequency_hz,
-        buses=tuple(_bus(row) for row in tables.get("bus", [])),
-        lines=tuple(_line(row) for row in tables.get("line", [])),
-        transformers=tuple(_transformer(row, source) for row in tables.get("trafo", [])),
+        buses=tuple(_read_bus(row) for row in tables.get("bus", [])),
+        lines=tuple(_read_line(row) for row in tables.get("line", [])),
+        transformers=tuple(_read_transformer(row, source) for row in tables.get("trafo", [])),
         external_grids=(
             *(
-                external_grid_of(row, _id(row, "external-grid"), _id(row, "bus", "bus"))
+                external_grid_of(row, _read_id(row, "external-grid"), _read_id(row, "bus", "bus"))
                 for row in tables.get("ext_grid", [])
             ),
-            *(external_grid_of(row, _id(row, "gen"), _id(row, "bus", "bus")) for row in slack),
+            *(
+                external_grid_of(row, _read_id(row, "gen"), _read_id(row, "bus", "bus"))
+                for row in slack
+            ),
         ),
         switches=tuple(
-            _switch(row) for row in tables.get("switch", []) if row.text("et", "") != "t3"
+            _read_switch(row) for row in tables.get("switch", []) if row.text("et", "") != "t3"
         ),
-        shunts=tuple(_shunt(row) for row in tables.get("shunt", [])),
-        loads=tuple(_loads(tables)),
+        shunts=tuple(_read_shunt(row) for row in tables.get("shunt", [])),
+        loads=tuple(_read_loads(tables)),
         unsupported=tuple(source.unsupported),
     )
     check_network(network, source)
     return network
 
 
-def _sort_out(name: str, rows: list[Row], frame: list[dict[str, Any]], source: Source) -> None:
-    """Refuse what would change the flow; say what is left out."""
-    if not rows or name in NO_ELEMENTS or name.startswith(("res_", "_")):
+def _check_supported(
+    name: str, rows: list[Row], frame: list[dict[str, Any]], source: Source
+) -> None:
+    """Reject unsupported elements that affect the power flow, and report the others."""
+    if not rows or name in METADATA or name.startswith(("res_", "_")):
         return
-    if name in HARMLESS or (name not in READ and "in_service" not in frame[0]):
+    if name in IGNORED or (name not in SUPPORTED and "in_service" not in frame[0]):
         effect = "; taps and powers stay as the file has them" if name == "controller" else ""
         source.unsupported.append(f"{name}: {len(rows)}{effect}")
         return
-    if name in READ and name not in {"gen", "switch"}:
+    if name in SUPPORTED and name not in {"gen", "switch"}:
         return
-    idle = 0
+    skipped = 0
     for row in rows:
         if name == "switch":
-            idle += row.text("et", "") == "t3"
+            skipped += row.text("et", "") == "t3"
         elif not row.flag("in_service", default=True):
-            idle += 1
+            skipped += 1
         elif name != "gen":
             remedy = REMEDIES.get(name, "remove it")
             row.problem(
@@ -131,42 +138,48 @@ def _sort_out(name: str, rows: list[Row], frame: list[dict[str, Any]], source: S
                 "a generator that controls its voltage is not supported and in service; replace "
                 "it by a static generator, or set it out of service"
             )
-    if idle:
-        what = "of transformers with three windings" if name == "switch" else "out of service"
-        source.unsupported.append(f"{name}: {idle} {what}")
+    if skipped:
+        reason = "of transformers with three windings" if name == "switch" else "out of service"
+        source.unsupported.append(f"{name}: {skipped} {reason}")
 
 
-def _id(row: Row, kind: str, column: str = "index") -> str:
+def _read_id(row: Row, kind: str, column: str = "index") -> str:
     return f"{kind}-{row.whole(column, low=0)}"
 
 
-def _bus(row: Row) -> Bus:
+def _read_bus(row: Row) -> Bus:
     return Bus(
-        _id(row, "bus"),
+        _read_id(row, "bus"),
         row.text("name", ""),
         row.number("vn_kv", low=POSITIVE),
         row.flag("in_service", default=True),
     )
 
 
-def _line(row: Row) -> Line:
-    return line_of(row, _id(row, "line"), _id(row, "bus", "from_bus"), _id(row, "bus", "to_bus"))
+def _read_line(row: Row) -> Line:
+    return line_of(
+        row, _read_id(row, "line"), _read_id(row, "bus", "from_bus"), _read_id(row, "bus", "to_bus")
+    )
 
 
-def _transformer(row: Row, source: Source) -> Transformer:
+def _read_transformer(row: Row, source: Source) -> Transformer:
     in_service = row.flag("in_service", default=True)
-    tap = _tap(row, source) if in_service else Tap(0.0, 0.0)
+    tap = _read_tap(row, source) if in_service else Tap(0.0, 0.0)
     if in_service:
-        _refuse_tables(row)
+        _reject_unsupported_taps(row)
         _note_leakage(row, source)
-    ids = _id(row, "transformer"), _id(row, "bus", "hv_bus"), _id(row, "bus", "lv_bus")
+    ids = (
+        _read_id(row, "transformer"),
+        _read_id(row, "bus", "hv_bus"),
+        _read_id(row, "bus", "lv_bus"),
+    )
     return transformer_of(row, *ids, tap)
 
 
-def _tap(row: Row, source: Source) -> Tap:
-    """Read the tap changer; a step of 0 where pandapower sees none.
+def _read_tap(row: Row, source: Source) -> Tap:
+    """Read the tap changer; its step is 0 if pandapower would ignore it.
 
-    Release 3 needs `tap_changer_type`; release 2 has `tap_phase_shifter`, true or false, instead.
+    Release 3 needs `tap_changer_type`; release 2 has the boolean `tap_phase_shifter` instead.
     """
     neutral = row.number("tap_neutral", 0)
     position = row.number("tap_pos", neutral)
@@ -195,9 +208,9 @@ def _tap(row: Row, source: Source) -> Tap:
 
 
 def _ideal_shift(row: Row, steps: float, step_percent: float, step_degree: float) -> float:
-    """Degrees by which an ideal phase shifter turns the voltage, without changing its size.
+    """Return the angle in degrees by which an ideal phase shifter rotates the voltage.
 
-    In percent a position adds a voltage across: the chord of the angle.
+    A step in percent is the chord of that angle on the unit circle; the magnitude is unchanged.
     """
     if step_percent and step_degree:
         row.problem(
@@ -214,8 +227,8 @@ def _ideal_shift(row: Row, steps: float, step_percent: float, step_degree: float
     return steps * step_degree + 2 * math.degrees(math.asin(half_chord))
 
 
-def _refuse_tables(row: Row) -> None:
-    """Impedances that depend on the tap, and a second tap changer."""
+def _reject_unsupported_taps(row: Row) -> None:
+    """Reject tap-dependent impedances and a second tap changer."""
     for column in ("tap_dependency_table", "tap_dependent_impedance"):
         if row.given(column) and row.flag(column):
             row.problem(
@@ -227,9 +240,9 @@ def _refuse_tables(row: Row) -> None:
 
 
 def _note_leakage(row: Row, source: Source) -> None:
-    """Say by how much the voltage moves when the halves of the series impedance are not equal.
+    """Report the voltage error from modelling an unequal leakage split as equal halves.
 
-    The no-load current then passes another part of the impedance than half of it.
+    The error arises because the no-load current passes through a different share of the impedance.
     """
     for column in ("leakage_resistance_ratio_hv", "leakage_reactance_ratio_hv"):
         ratio = row.number(column, EQUAL_LEAKAGE)
@@ -242,7 +255,7 @@ def _note_leakage(row: Row, source: Source) -> None:
             )
 
 
-def _switch(row: Row) -> Switch:
+def _read_switch(row: Row) -> Switch:
     et = row.choice("et", SWITCH_KINDS)
     closed = row.flag("closed", default=True)
     if et == "b" and closed and row.number("z_ohm", 0, low=0) > 0:
@@ -251,31 +264,31 @@ def _switch(row: Row) -> Switch:
             "supported; set it to 0, or replace the switch by a line"
         )
     return Switch(
-        switch_id=_id(row, "switch"),
-        bus=_id(row, "bus", "bus"),
+        switch_id=_read_id(row, "switch"),
+        bus=_read_id(row, "bus", "bus"),
         kind=SWITCH_KINDS[et],
-        element=_id(row, ELEMENT_IDS[et], "element"),
+        element=_read_id(row, ELEMENT_IDS[et], "element"),
         closed=closed,
     )
 
 
-def _shunt(row: Row) -> Shunt:
-    """Its powers hold at its own rated voltage, for each step; MW over kV^2 is S."""
-    square = row.number("vn_kv", low=POSITIVE) ** 2
+def _read_shunt(row: Row) -> Shunt:
+    """Read a shunt; its power is per step at its own rated voltage, and MW / kV^2 gives S."""
+    voltage_squared = row.number("vn_kv", low=POSITIVE) ** 2
     if row.given("step_dependency_table") and row.flag("step_dependency_table"):
         row.problem("step_dependency_table is true, which is not supported; write p_mw and q_mvar")
     step = row.number("step", 1, low=0)
     return Shunt(
-        shunt_id=_id(row, "shunt"),
-        bus=_id(row, "bus", "bus"),
-        conductance_s=step * row.number("p_mw", 0) / square,
-        susceptance_s=-step * row.number("q_mvar", 0) / square,
+        shunt_id=_read_id(row, "shunt"),
+        bus=_read_id(row, "bus", "bus"),
+        conductance_s=step * row.number("p_mw", 0) / voltage_squared,
+        susceptance_s=-step * row.number("q_mvar", 0) / voltage_squared,
         in_service=row.flag("in_service", default=True),
     )
 
 
-def _loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
-    """Everything with a given power that is in service, three phases summed."""
+def _read_loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
+    """Read all in-service elements with a specified power, summing the three phases."""
     loads = []
     one_phase = [f"_{phase}_" for phase in "abc"]
     for table, sign, parts in (
@@ -293,11 +306,11 @@ def _loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
             p_mw = sum(row.number(f"p{part}mw", 0) for part in parts)
             q_mvar = sum(row.number(f"q{part}mvar", 0) for part in parts)
             if table == "motor":
-                p_mw, q_mvar = _motor(row)
+                p_mw, q_mvar = _motor_power(row)
             loads.append(
                 NominalLoad(
-                    _id(row, table.replace("_", "-")),
-                    _id(row, "bus", "bus"),
+                    _read_id(row, table.replace("_", "-")),
+                    _read_id(row, "bus", "bus"),
                     scale * p_mw,
                     scale * q_mvar,
                     p_shares=_voltage_shares(row, "p"),
@@ -308,7 +321,7 @@ def _loads(tables: dict[str, list[Row]]) -> list[NominalLoad]:
 
 
 def _voltage_shares(row: Row, power: str) -> VoltageShares:
-    """Shares of `p` or `q` of a load; release 2 has one column for both powers."""
+    """Read a load's ZIP shares for `p` or `q`; release 2 has one column for both."""
     impedance, current = (
         row.number(f"const_{part}_{power}_percent", row.number(f"const_{part}_percent", 0), low=0)
         for part in ("z", "i")
@@ -321,8 +334,8 @@ def _voltage_shares(row: Row, power: str) -> VoltageShares:
     return VoltageShares(impedance / 100, current / 100)
 
 
-def _motor(row: Row) -> tuple[float, float]:
-    """Electrical power in MW and Mvar, from the mechanical one."""
+def _motor_power(row: Row) -> tuple[float, float]:
+    """Return a motor's electrical power in MW and Mvar, computed from its mechanical power."""
     efficiency = row.number("efficiency_percent", 100, low=POSITIVE)
     p_mw = row.number("pn_mech_mw") / efficiency * row.number("loading_percent", 100)
     cos_phi = min(1.0, row.number("cos_phi", 1, low=POSITIVE))

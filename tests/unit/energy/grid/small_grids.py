@@ -1,4 +1,4 @@
-"""Small networks for the tests of the grid."""
+"""Small networks and shared functions for the grid tests."""
 
 from __future__ import annotations
 
@@ -39,20 +39,20 @@ def cable(line_id: str, from_bus: str, to_bus: str, km: float = 0.1, **changes: 
 def network(
     count: int, lines: tuple[Line, ...], switches: tuple[Switch, ...] = (), **changes: Any
 ) -> Network:
-    """Buses b0, b1, ... of 0.4 kV; an ideal external grid holds 1 pu at b0."""
+    """Build 0.4 kV buses b0, b1, ... with an ideal external grid at 1 pu on b0."""
     buses = tuple(Bus(f"b{number}", "", 0.4, in_service=True) for number in range(count))
     plain = Network("small", 50.0, buses, lines, (), (IDEAL,), switches, (), (), ())
     return replace(plain, **changes)
 
 
 def chain(count: int, **changes: Any) -> Network:
-    """Cables l1, l2, ... from b0 to b1 to b2 and so on."""
+    """Build a radial feeder with cables l1, l2, ... from b0 to b1 to b2 and so on."""
     lines = tuple(cable(f"l{end}", f"b{end - 1}", f"b{end}", **changes) for end in range(1, count))
     return network(count, lines)
 
 
 def load_at(net: Network, **at: float) -> FloatArray:
-    """One snapshot with these loads in W, by bus id with `_` for `-`."""
+    """Return one snapshot with the given loads in W, by bus id with `_` for `-`."""
     row = np.zeros((1, len(net.buses)))
     ids = [bus.bus_id for bus in net.buses]
     for bus, p_w in at.items():
@@ -61,7 +61,7 @@ def load_at(net: Network, **at: float) -> FloatArray:
 
 
 def problems(reference: str, base: Path) -> list[str]:
-    """What loading complains about."""
+    """Return the problems that loading a network reports."""
     try:
         load_network(reference, base)
     except InputError as error:
@@ -69,8 +69,8 @@ def problems(reference: str, base: Path) -> list[str]:
     return []
 
 
-def expected(case: str) -> dict[str, FloatArray]:
-    """The stored results of a case; null is NaN."""
+def load_expected(case: str) -> dict[str, FloatArray]:
+    """Load the stored results of a case, with null as NaN."""
     stored = json.loads((CASES / case / "expected.json").read_text())
     return {
         name: np.array([np.nan if value is None else value for value in values])
@@ -84,5 +84,5 @@ def power_flow(
     q_var: FloatArray | IntArray | None = None,
     following: Sequence[NominalLoad] = (),
 ) -> PowerFlow:
-    """Solve snapshots of a network once, as `GridModel.flow` solves them again and again."""
+    """Build a model of the network and solve the given snapshots."""
     return GridModel(network).flow(p_w, q_var, following)

@@ -7,7 +7,7 @@ import pytest
 from gridpact.lab.benches.powerflow import bench_powerflow
 
 
-def test_figures_per_case() -> None:
+def test_metrics_are_reported_per_case() -> None:
     figures = bench_powerflow(days=2, pandapower_snapshots=0)
     assert list(figures) == ["built-in day", "96 snapshots", "192 snapshots"]
     batch = figures["192 snapshots"]
@@ -17,8 +17,8 @@ def test_figures_per_case() -> None:
     assert "pandapower_s" not in batch
 
 
-def test_what_the_built_in_grid_goes_through() -> None:
-    """The figures of docs/grid.md."""
+def test_operating_range_of_the_built_in_grid() -> None:
+    """These are the values quoted in docs/grid.md."""
     day = bench_powerflow(days=1, pandapower_snapshots=0)["built-in day"]
     assert day["snapshots"] == 96
     assert day["vm_min_pu"] == pytest.approx(1.0131, abs=1e-4)

@@ -1,4 +1,4 @@
-"""CSV folders: the grid of the package, optional columns, and every slip named with its line."""
+"""CSV networks: the built-in grid, optional columns, and errors reported by line."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ BUILT_IN = "simbench:1-LV-rural2--0-sw"
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """A copy of the feeders, to be spoiled."""
+    """A copy of the feeder network that a test may modify."""
     return Path(shutil.copytree(CASES / "csv_feeders", tmp_path / "feeders"))
 
 
@@ -29,12 +29,12 @@ def edit(folder: Path, file: str, old: str, new: str) -> None:
     path.write_text(text.replace(old, new, 1))
 
 
-def spoiled(folder: Path, file: str, old: str, new: str) -> list[str]:
+def problems_after_edit(folder: Path, file: str, old: str, new: str) -> list[str]:
     edit(folder, file, old, new)
     return problems("csv:feeders", folder.parent)
 
 
-def test_the_grid_of_the_package() -> None:
+def test_built_in_grid_is_loaded() -> None:
     net = load_network(BUILT_IN, Path())
     sizes = [len(part) for part in (net.buses, net.lines, net.transformers, net.switches)]
     assert sizes == [97, 95, 1, 192]
@@ -93,7 +93,7 @@ def test_all_optional_columns(folder: Path) -> None:
     assert shunt.susceptance_s == pytest.approx(0.1)
 
 
-def test_what_is_not_read_is_listed(folder: Path) -> None:
+def test_unknown_files_and_columns_are_listed(folder: Path) -> None:
     (folder / "trafo3w.csv").write_text("x\n")
     (folder / "notes.txt").write_text("not a table")
     edit(folder, "loads.csv", "load,bus,p_w,q_var", "load,bus,p_w,owner")
@@ -149,22 +149,24 @@ def test_byte_order_mark_and_windows_lines(folder: Path) -> None:
         ("generators.csv", "roof,", "farm,", "load or generator farm: occurs 2 times"),
     ],
 )
-def test_each_slip_is_named(folder: Path, file: str, old: str, new: str, words: str) -> None:
-    found = spoiled(folder, file, old, new)
+def test_each_input_error_is_reported(
+    folder: Path, file: str, old: str, new: str, words: str
+) -> None:
+    messages = problems_after_edit(folder, file, old, new)
     if not words:
-        assert found == []
+        assert messages == []
         return
-    assert any(words in problem for problem in found), found
-    assert len(found) <= 4
+    assert any(words in problem for problem in messages), messages
+    assert len(messages) <= 4
 
 
-def test_all_problems_come_at_once(folder: Path) -> None:
+def test_all_problems_are_reported_together(folder: Path) -> None:
     edit(folder, "buses.csv", "far,0.4", "far,zero")
     edit(folder, "lines.csv", "0.1,0.2067", "-1,0.2067")
     edit(folder, "loads.csv", "bakery,far", "bakery,hell")
     (folder / "external_grids.csv").unlink()
-    found = problems("csv:feeders", folder.parent)
-    assert [problem.split(" ")[0] for problem in found] == [
+    messages = problems("csv:feeders", folder.parent)
+    assert [problem.split(" ")[0] for problem in messages] == [
         "external_grids.csv:",
         "buses.csv:5:",
         "lines.csv:2:",
@@ -179,7 +181,7 @@ def test_a_missing_table(folder: Path, file: str) -> None:
     assert any(p.startswith(f"{file}: is missing") for p in problems("csv:feeders", folder.parent))
 
 
-def test_tables_that_may_be_missing(folder: Path) -> None:
+def test_optional_tables_may_be_missing(folder: Path) -> None:
     for file in ("switches.csv", "loads.csv", "generators.csv"):
         (folder / file).unlink()
     assert problems("csv:feeders", folder.parent) == []
@@ -187,16 +189,16 @@ def test_tables_that_may_be_missing(folder: Path) -> None:
 
 def test_a_file_that_is_not_utf8(folder: Path) -> None:
     (folder / "loads.csv").write_bytes(b"load,bus,p_w,q_var\nb\xe4cker,far,1,1\n")
-    (found,) = problems("csv:feeders", folder.parent)
-    assert found == "loads.csv:2: byte 0xe4 is not UTF-8; save the file as UTF-8"
+    (message,) = problems("csv:feeders", folder.parent)
+    assert message == "loads.csv:2: byte 0xe4 is not UTF-8; save the file as UTF-8"
 
 
-def test_blank_lines_are_none(folder: Path) -> None:
+def test_blank_lines_are_skipped(folder: Path) -> None:
     edit(folder, "loads.csv", "bakery", "\n\nbakery")
     assert len(load_network("csv:feeders", folder.parent).loads) == 3
 
 
-def test_a_folder_that_is_not_there(tmp_path: Path) -> None:
+def test_missing_folder_is_reported(tmp_path: Path) -> None:
     with pytest.raises(InputError) as caught:
         load_csv_folder(tmp_path / "nowhere", "csv:nowhere")
     assert "cannot be listed: No such file" in str(caught.value)
@@ -228,8 +230,8 @@ def test_taps(folder: Path, values: str, words: str) -> None:
     header, row = (folder / "transformers.csv").read_text().splitlines()
     taps = "tap_pos,tap_min,tap_max,tap_neutral,tap_step_percent,tap_step_degree"
     (folder / "transformers.csv").write_text(f"{header},{taps}\n{row},{values}\n")
-    found = problems("csv:feeders", folder.parent)
-    assert (words in "".join(found)) if words else (found == [])
+    messages = problems("csv:feeders", folder.parent)
+    assert (words in "".join(messages)) if words else (messages == [])
 
 
 def test_two_frequencies(folder: Path) -> None:
@@ -240,5 +242,5 @@ def test_two_frequencies(folder: Path) -> None:
 
 
 def test_limit_kinds_have_fixed_numbers() -> None:
-    """They order equally severe violations, so they are part of the rule."""
+    """The values break ties between equally severe violations, so they must not change."""
     assert [kind.value for kind in LimitKind] == [1, 2, 3, 4]

@@ -1,7 +1,7 @@
-"""Curtailment: which trades give way, by how much, and what is told about it.
+"""Curtailment: the affected trades, the amounts, and the reported constraints.
 
-The network is that of `cases/grid/csv_feeders`: station - trunk (100 A) - near - branch - far, and
-station - feeder-2 - other. 100 A at 0.4 kV are 69.28 kW at 1 pu, 17.3 kWh in a quarter of an hour.
+The network is `cases/grid/csv_feeders`: station - trunk (100 A) - near - branch - far, and station
+- feeder-2 - other. At 1 pu, 100 A at 0.4 kV is 69.28 kW, or 17.3 kWh in 15 minutes.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from gridpact.energy.grid import GridModel, curtail, load_network
 QUARTER_S = 900
 PRO_RATA, LIFO = CurtailmentRule.PRO_RATA, CurtailmentRule.LAST_IN_FIRST_OUT
 WIDE = GridLimits(vm_min_pu=0.5, vm_max_pu=1.5)
-"""Loading only."""
+"""A voltage band so wide that only loading limits bind."""
 
 
 @pytest.fixture(scope="module")
@@ -48,12 +48,12 @@ def trade(number: int, seller: str, buyer: str, energy_wh: int) -> BusTrade:
 
 
 def flow_after(model: GridModel, trades: list[BusTrade], result: Curtailment, baseline_w: object):
-    """The power flow with what is delivered."""
+    """Solve the power flow with the delivered energies."""
     load_w = np.array(baseline_w, dtype=float).reshape(1, -1)
     ids = [bus.bus_id for bus in model.network.buses]
-    for one, left in zip(trades, result.trades, strict=True):
-        load_w[0, ids.index(one.seller_bus)] -= left.delivered_wh * 4
-        load_w[0, ids.index(one.buyer_bus)] += left.delivered_wh * 4
+    for original, outcome in zip(trades, result.trades, strict=True):
+        load_w[0, ids.index(original.seller_bus)] -= outcome.delivered_wh * 4
+        load_w[0, ids.index(original.buyer_bus)] += outcome.delivered_wh * 4
     return model.flow(load_w)
 
 
@@ -67,18 +67,18 @@ OVERLOAD = [
     trade(3, "near", "far", 6_000),
     trade(4, "other", "station", 3_000),
 ]
-"""20 kWh in 900 s through the trunk of 17.3 kWh; the last two do not use it."""
+"""The first two trades send 20 kWh through the 17.3 kWh trunk; the last two do not use it."""
 
 
 def test_everything_is_delivered_where_it_fits(model: GridModel) -> None:
     trades = [trade(1, "far", "other", 10_000), trade(2, "near", "far", 3_000)]
     for rule in CurtailmentRule:
         result = curtail(model, trades, np.zeros(5), rule, GridLimits(), slot_length_s=QUARTER_S)
-        assert [left.delivered_wh for left in result.trades] == [10_000, 3_000]
+        assert [outcome.delivered_wh for outcome in result.trades] == [10_000, 3_000]
         assert (result.binding, result.pre_existing, result.curtailed_wh) == ((), (), 0)
 
 
-def test_an_overloaded_trunk_is_named_and_its_trades_give_way_alike(model: GridModel) -> None:
+def test_pro_rata_curtails_the_trades_on_an_overloaded_trunk(model: GridModel) -> None:
     result = curtail(model, OVERLOAD, np.zeros(5), PRO_RATA, WIDE, slot_length_s=QUARTER_S)
     (binding,) = result.binding
     assert (binding.kind, binding.element) == (LimitKind.LOADING, "trunk")
@@ -86,67 +86,68 @@ def test_an_overloaded_trunk_is_named_and_its_trades_give_way_alike(model: GridM
     first, second, third, fourth = result.trades
     assert first.delivered_wh == second.delivered_wh
     assert 8_500 < first.delivered_wh < 9_000
-    assert first.delivered_wh % 10 == 0  # whole per mille of 10 kWh
+    # Pro rata curtailment works in steps of one per mille of 10 kWh.
+    assert first.delivered_wh % 10 == 0
     assert (third.delivered_wh, fourth.delivered_wh) == (6_000, 3_000)
     assert first.bound_by == second.bound_by == ("trunk",)
     assert third.bound_by == fourth.bound_by == ()
-    for left, one in zip(result.trades, OVERLOAD, strict=True):
-        assert left.trade_id == one.trade_id
-        assert left.delivered_wh + left.curtailed_wh == one.energy_wh
+    for outcome, original in zip(result.trades, OVERLOAD, strict=True):
+        assert outcome.trade_id == original.trade_id
+        assert outcome.delivered_wh + outcome.curtailed_wh == original.energy_wh
     assert loading(model, flow_after(model, OVERLOAD, result, np.zeros(5)), "trunk") <= 100
 
 
-def test_no_more_is_cut_than_one_per_mille(model: GridModel) -> None:
-    """The same trades with one step more would overload the trunk again."""
+def test_curtailment_is_minimal_to_one_per_mille(model: GridModel) -> None:
+    """Delivering one more step of each curtailed trade would overload the trunk again."""
     result = curtail(model, OVERLOAD, np.zeros(5), PRO_RATA, WIDE, slot_length_s=QUARTER_S)
     more = replace(
         result,
         trades=tuple(
-            replace(left, delivered_wh=left.delivered_wh + 10 * bool(left.curtailed_wh))
-            for left in result.trades
+            replace(outcome, delivered_wh=outcome.delivered_wh + 10 * bool(outcome.curtailed_wh))
+            for outcome in result.trades
         ),
     )
     assert loading(model, flow_after(model, OVERLOAD, more, np.zeros(5)), "trunk") > 100
 
 
-def test_last_in_first_out_cuts_the_latest_that_uses_the_trunk(model: GridModel) -> None:
+def test_lifo_curtails_the_latest_trade_on_the_trunk(model: GridModel) -> None:
     result = curtail(model, OVERLOAD, np.zeros(5), LIFO, WIDE, slot_length_s=QUARTER_S)
-    delivered = [left.delivered_wh for left in result.trades]
+    delivered = [outcome.delivered_wh for outcome in result.trades]
     assert [delivered[0], *delivered[2:]] == [10_000, 6_000, 3_000]
     assert 7_000 < delivered[1] < 8_000
-    assert [bool(left.bound_by) for left in result.trades] == [False, True, False, False]
+    assert [bool(outcome.bound_by) for outcome in result.trades] == [False, True, False, False]
     one_more = replace(
         result,
         trades=tuple(
-            replace(left, delivered_wh=left.delivered_wh + (number == 1))
-            for number, left in enumerate(result.trades)
+            replace(outcome, delivered_wh=outcome.delivered_wh + (number == 1))
+            for number, outcome in enumerate(result.trades)
         ),
     )
     assert loading(model, flow_after(model, OVERLOAD, result, np.zeros(5)), "trunk") <= 100
     assert loading(model, flow_after(model, OVERLOAD, one_more, np.zeros(5)), "trunk") > 100
 
 
-def test_order_made_counts_not_order_given(model: GridModel) -> None:
-    reversed_made = [replace(one, made=-one.made) for one in OVERLOAD]
+def test_lifo_follows_trade_time_not_input_order(model: GridModel) -> None:
+    reversed_made = [replace(original, made=-original.made) for original in OVERLOAD]
     result = curtail(model, reversed_made, np.zeros(5), LIFO, WIDE, slot_length_s=QUARTER_S)
     assert result.trades[0].curtailed_wh > 0
     assert result.trades[1].curtailed_wh == 0
-    same = [replace(one, made=0) for one in OVERLOAD]
+    same = [replace(original, made=0) for original in OVERLOAD]
     by_id = curtail(model, same, np.zeros(5), LIFO, WIDE, slot_length_s=QUARTER_S)
-    assert [bool(left.curtailed_wh) for left in by_id.trades] == [False, True, False, False]
+    assert [bool(outcome.curtailed_wh) for outcome in by_id.trades] == [False, True, False, False]
 
 
-def test_several_whole_trades_go_before_an_earlier_one_is_touched(model: GridModel) -> None:
+def test_lifo_fully_curtails_later_trades_first(model: GridModel) -> None:
     trades = [trade(number, "far", "other", 5_000) for number in range(8)]
     result = curtail(model, trades, np.zeros(5), LIFO, WIDE, slot_length_s=QUARTER_S)
-    delivered = [left.delivered_wh for left in result.trades]
+    delivered = [outcome.delivered_wh for outcome in result.trades]
     assert delivered[:3] == [5_000] * 3
     assert 0 < delivered[3] < 5_000
     assert delivered[4:] == [0] * 4
 
 
-def test_counter_flow_makes_room(model: GridModel) -> None:
-    """A trade the other way relieves the trunk, so it is not cut and the others need not be."""
+def test_counterflow_frees_capacity(model: GridModel) -> None:
+    """A counterflow relieves the trunk, so neither trade is curtailed."""
     trades = [trade(1, "far", "other", 20_000), trade(2, "other", "near", 5_000)]
     for rule in CurtailmentRule:
         result = curtail(model, trades, np.zeros(5), rule, WIDE, slot_length_s=QUARTER_S)
@@ -155,8 +156,8 @@ def test_counter_flow_makes_room(model: GridModel) -> None:
     assert alone.curtailed_wh > 0
 
 
-def test_the_baseline_leaves_less_room(model: GridModel) -> None:
-    """20 kW of generation at far already flow through the trunk: 5 kWh less for trades."""
+def test_baseline_flow_reduces_available_capacity(model: GridModel) -> None:
+    """20 kW of generation at `far` already uses the trunk, leaving 5 kWh less for trades."""
     baseline_w = load_at(model.network, far=-20_000)[0]
     trades = [trade(1, "near", "other", 20_000)]
     with_it = curtail(model, trades, baseline_w, PRO_RATA, WIDE, slot_length_s=QUARTER_S)
@@ -184,10 +185,10 @@ def test_undervoltage_curtails_the_buyers_that_lower_it(model: GridModel) -> Non
     result = curtail(model, trades, np.zeros(5), LIFO, limits, slot_length_s=QUARTER_S)
     assert [binding.kind for binding in result.binding] == [LimitKind.UNDERVOLTAGE]
     assert result.binding[0].element == "far"
-    assert [bool(left.curtailed_wh) for left in result.trades] == [True, False]
+    assert [bool(outcome.curtailed_wh) for outcome in result.trades] == [True, False]
 
 
-def test_two_places_bind_one_after_the_other(model: GridModel) -> None:
+def test_two_constraints_bind_in_turn(model: GridModel) -> None:
     trades = [trade(1, "far", "other", 25_000), trade(2, "other", "station", 80_000)]
     result = curtail(model, trades, np.zeros(5), PRO_RATA, WIDE, slot_length_s=QUARTER_S)
     assert {binding.element for binding in result.binding} == {"trunk", "feeder-2"}
@@ -197,43 +198,44 @@ def test_two_places_bind_one_after_the_other(model: GridModel) -> None:
     assert flow.loading_percent.max() <= 100
 
 
-# What is violated without any trade
+# Pre-existing violations
 
 
-def test_what_is_violated_anyway_is_told_and_costs_no_trade_elsewhere(model: GridModel) -> None:
+def test_pre_existing_violation_does_not_curtail_other_trades(model: GridModel) -> None:
     baseline_w = load_at(model.network, far=80_000)[0]
     trades = [trade(1, "other", "station", 5_000)]
     result = curtail(model, trades, baseline_w, PRO_RATA, WIDE, slot_length_s=QUARTER_S)
-    assert [found.element for found in result.pre_existing] == ["trunk"]
+    assert [violation.element for violation in result.pre_existing] == ["trunk"]
     assert result.binding == ()
     assert result.curtailed_wh == 0
 
 
-def test_trades_that_help_stay_whole(model: GridModel) -> None:
+def test_relieving_trades_are_not_curtailed(model: GridModel) -> None:
     baseline_w = load_at(model.network, far=80_000)[0]
     trades = [trade(1, "near", "other", 5_000)]
     result = curtail(model, trades, baseline_w, LIFO, WIDE, slot_length_s=QUARTER_S)
-    assert [found.element for found in result.pre_existing] == ["trunk"]
+    assert [violation.element for violation in result.pre_existing] == ["trunk"]
     assert result.curtailed_wh == 0
 
 
-def test_trades_that_worsen_it_are_cut_to_what_does_not(model: GridModel) -> None:
+def test_trades_may_not_worsen_a_pre_existing_violation(model: GridModel) -> None:
     baseline_w = load_at(model.network, far=80_000)[0]
     trades = [trade(1, "station", "near", 5_000), trade(2, "near", "station", 1_000)]
     result = curtail(model, trades, baseline_w, PRO_RATA, WIDE, slot_length_s=QUARTER_S)
     (binding,) = result.binding
     assert binding.element == "trunk"
     assert binding.limit == pytest.approx(result.pre_existing[0].value + 0.1)
-    assert 950 <= result.trades[0].delivered_wh <= 1_050  # the trade that helps makes this room
+    # The counterflow trade frees this capacity.
+    assert 950 <= result.trades[0].delivered_wh <= 1_050
     assert result.trades[1].delivered_wh == 1_000
 
 
-def test_a_baseline_that_collapses_cuts_nothing(model: GridModel) -> None:
+def test_collapsed_baseline_curtails_nothing(model: GridModel) -> None:
     baseline_w = load_at(model.network, far=5e6)[0]
     trades = [trade(1, "near", "other", 5_000)]
     result = curtail(model, trades, baseline_w, PRO_RATA, WIDE, slot_length_s=QUARTER_S)
-    (found,) = result.pre_existing
-    assert (found.kind, found.element) == (LimitKind.COLLAPSE, "far")
+    (violation,) = result.pre_existing
+    assert (violation.kind, violation.element) == (LimitKind.COLLAPSE, "far")
     assert result.curtailed_wh == 0
 
 
@@ -248,7 +250,7 @@ def test_trades_that_would_collapse_the_grid(model: GridModel, rule: Curtailment
     assert flow.loading_percent.max() <= 100
 
 
-# Places without supply, and nothing to move
+# De-energised buses and trades without a flow
 
 
 def test_nothing_is_delivered_without_supply() -> None:
@@ -257,8 +259,8 @@ def test_nothing_is_delivered_without_supply() -> None:
     result = curtail(
         GridModel(net), trades, np.zeros(4), PRO_RATA, GridLimits(), slot_length_s=QUARTER_S
     )
-    assert [left.delivered_wh for left in result.trades] == [0, 0, 70]
-    assert [left.bound_by for left in result.trades] == [("b3",), ("b2",), ()]
+    assert [outcome.delivered_wh for outcome in result.trades] == [0, 0, 70]
+    assert [outcome.bound_by for outcome in result.trades] == [("b3",), ("b2",), ()]
 
 
 def test_trades_at_one_busbar_use_no_line() -> None:
@@ -270,7 +272,7 @@ def test_trades_at_one_busbar_use_no_line() -> None:
         trade(3, "b0", "b2", 10**4),
     ]
     result = curtail(GridModel(net), trades, np.zeros(3), PRO_RATA, WIDE, slot_length_s=QUARTER_S)
-    assert [bool(left.curtailed_wh) for left in result.trades] == [False, False, True]
+    assert [bool(outcome.curtailed_wh) for outcome in result.trades] == [False, False, True]
 
 
 def test_no_trades(model: GridModel) -> None:
@@ -278,8 +280,8 @@ def test_no_trades(model: GridModel) -> None:
     assert result == Curtailment((), (), ())
 
 
-def test_parallel_ways_share_and_both_bind() -> None:
-    """A ring: the shorter way carries more and binds first; the trade is cut to what it takes."""
+def test_shorter_parallel_line_binds_first() -> None:
+    """The shorter of two parallel lines carries more, so it alone limits the trade."""
     lines = (
         cable("short", "b0", "b1", 0.1, max_i_a=60.0),
         cable("long", "b0", "b1", 0.2, max_i_a=60.0),
@@ -324,16 +326,16 @@ def test_long_slots_carry_more_energy(model: GridModel) -> None:
     assert quarter.delivered_wh < 20_000
 
 
-def test_results_are_whole_numbers(model: GridModel) -> None:
+def test_results_are_integers(model: GridModel) -> None:
     for rule in CurtailmentRule:
         result = curtail(model, OVERLOAD, np.zeros(5), rule, WIDE, slot_length_s=QUARTER_S)
-        for left in result.trades:
-            assert type(left.delivered_wh) is int
-            assert type(left.curtailed_wh) is int
+        for outcome in result.trades:
+            assert type(outcome.delivered_wh) is int
+            assert type(outcome.curtailed_wh) is int
 
 
-def test_a_ring_whose_other_half_is_relieved_too_far() -> None:
-    """Cutting all that loads a line can reverse it: a level in between is found."""
+def test_curtailment_does_not_overload_the_reverse_direction() -> None:
+    """Full curtailment would reverse and overload the line, so an intermediate level is used."""
     net = network(2, (cable("l1", "b0", "b1", max_i_a=30.0),), external_grids=(IDEAL,))
     model = GridModel(net)
     trades = [trade(1, "b0", "b1", 20_000), trade(2, "b1", "b0", 14_000)]
@@ -346,21 +348,21 @@ def test_a_ring_whose_other_half_is_relieved_too_far() -> None:
 
 
 @pytest.mark.parametrize("rule", list(CurtailmentRule))
-def test_after_too_many_rounds_all_give_way_together(
+def test_round_limit_curtails_all_trades_together(
     model: GridModel, rule: CurtailmentRule, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("gridpact.energy.grid.curtailment.ROUNDS_MAX", 0)
     result = curtail(model, OVERLOAD, np.zeros(5), rule, WIDE, slot_length_s=QUARTER_S)
     assert len(result.binding) == 1
-    assert result.trades[3].curtailed_wh > 0  # although it does not use the trunk
+    assert result.trades[3].curtailed_wh > 0  # This trade does not use the trunk.
     flow = flow_after(model, OVERLOAD, result, np.zeros(5))
     assert flow.loading_percent.max() <= 100
 
 
-def test_when_the_worst_trades_are_not_enough_the_next_follow(
+def test_less_sensitive_trades_are_curtailed_in_later_rounds(
     model: GridModel, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Only the trade with the most effect counts as adding: it goes, then the others in turn."""
+    """Only the most sensitive trade counts as contributing, so each round curtails one trade."""
     monkeypatch.setattr("gridpact.energy.grid.curtailment.SENSITIVITY_MIN_SHARE", 1.0)
     limits = replace(WIDE, loading_max_percent=20.0)
     result = curtail(model, OVERLOAD[:2], np.zeros(5), PRO_RATA, limits, slot_length_s=QUARTER_S)
@@ -370,34 +372,34 @@ def test_when_the_worst_trades_are_not_enough_the_next_follow(
 
 
 @pytest.mark.parametrize("rule", list(CurtailmentRule))
-def test_what_later_cuts_make_room_for_is_given_back(
+def test_capacity_freed_by_later_rounds_is_restored(
     rule: CurtailmentRule, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Sixty trades of four plants in the village overload two lines, one behind the other."""
+    """Sixty trades from four generators in the village overload two lines in series."""
     village = GridModel(load_network("simbench:1-LV-rural2--0-sw", Path()))
-    chance = Random(1)
+    rng = Random(1)
     buses = [bus.bus_id for bus in village.network.buses if bus.bus_id.startswith("bus")]
     trades = [
         BusTrade(
             f"t{number}",
-            chance.choice(["bus-40", "bus-51", "bus-50", "bus-41"]),
-            chance.choice(buses),
-            chance.randint(500, 4_000),
+            rng.choice(["bus-40", "bus-51", "bus-50", "bus-41"]),
+            rng.choice(buses),
+            rng.randint(500, 4_000),
             number,
         )
         for number in range(60)
     ]
     limits = GridLimits(loading_max_percent=60)
     zero = np.zeros(97)
-    ours = curtail(village, trades, zero, rule, limits, slot_length_s=QUARTER_S)
+    result = curtail(village, trades, zero, rule, limits, slot_length_s=QUARTER_S)
     monkeypatch.setattr("gridpact.energy.grid.curtailment._Slot._restore", lambda *_: None)
     without = curtail(village, trades, zero, rule, limits, slot_length_s=QUARTER_S)
-    assert len(ours.binding) == 2
-    assert ours.binding == without.binding
-    assert ours.curtailed_wh < without.curtailed_wh
-    for left, less in zip(ours.trades, without.trades, strict=True):
-        assert left.delivered_wh >= less.delivered_wh
-    assert flow_after(village, trades, ours, zero).loading_percent.max() <= 60
+    assert len(result.binding) == 2
+    assert result.binding == without.binding
+    assert result.curtailed_wh < without.curtailed_wh
+    for restored, unrestored in zip(result.trades, without.trades, strict=True):
+        assert restored.delivered_wh >= unrestored.delivered_wh
+    assert flow_after(village, trades, result, zero).loading_percent.max() <= 60
 
 
 # Bad input

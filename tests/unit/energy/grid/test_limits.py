@@ -1,4 +1,4 @@
-"""Violations: named, measured, the worst first."""
+"""Limit violations: their element, value, severity and order."""
 
 from __future__ import annotations
 
@@ -19,19 +19,21 @@ def test_nothing_is_violated_within_the_limits() -> None:
 def test_an_overloaded_branch_is_named_with_value_and_limit() -> None:
     net = chain(3, max_i_a=50.0)
     flow = power_flow(net, load_at(net, b1=30_000, b2=10_000))
-    (found,) = violations(flow, GridLimits())
-    assert (found.kind, found.element, found.limit) == (LimitKind.LOADING, "l1", 100.0)
-    assert found.value == flow.loading_percent[0, 0]
-    assert found.severity == pytest.approx(found.value / 100 - 1)
-    assert str(found) == f"snapshot 0: branch l1 is loaded {found.value:.1f} %, above 100.0 %"
+    (violation,) = violations(flow, GridLimits())
+    assert (violation.kind, violation.element, violation.limit) == (LimitKind.LOADING, "l1", 100.0)
+    assert violation.value == flow.loading_percent[0, 0]
+    assert violation.severity == pytest.approx(violation.value / 100 - 1)
+    assert (
+        str(violation) == f"snapshot 0: branch l1 is loaded {violation.value:.1f} %, above 100.0 %"
+    )
 
 
 def test_voltages_below_and_above_the_band() -> None:
     net = chain(2, km=0.6)
     flow = power_flow(net, np.array([[0.0, 130_000], [0.0, -180_000]]))
     low, high = sorted(
-        (one for one in violations(flow, GridLimits(loading_max_percent=1000))),
-        key=lambda one: one.snapshot,
+        (violation for violation in violations(flow, GridLimits(loading_max_percent=1000))),
+        key=lambda violation: violation.snapshot,
     )
     assert (low.kind, low.element, low.limit) == (LimitKind.UNDERVOLTAGE, "b1", 0.9)
     assert (high.kind, high.element, high.limit) == (LimitKind.OVERVOLTAGE, "b1", 1.1)
@@ -41,30 +43,34 @@ def test_voltages_below_and_above_the_band() -> None:
     assert str(high) == f"snapshot 1: bus b1 has {high.value:.4f} pu, above 1.1000 pu"
 
 
-def test_the_worst_comes_first_whatever_its_kind() -> None:
+def test_violations_of_all_kinds_are_sorted_by_severity() -> None:
     net = chain(4, km=0.3, max_i_a=100.0)
     flow = power_flow(net, np.array([[0, 0, 0, 90_000], [0, 0, 0, 1e9], [0, 20_000, 0, 70_000]]))
-    found = violations(flow, GridLimits())
-    severities = [one.severity for one in found]
+    reported = violations(flow, GridLimits())
+    severities = [violation.severity for violation in reported]
     assert severities == sorted(severities, reverse=True)
-    assert found[0].kind == LimitKind.COLLAPSE
-    assert str(found[0]) == "snapshot 1: the voltage collapses"
-    assert {one.kind for one in found} >= {LimitKind.LOADING, LimitKind.UNDERVOLTAGE}
-    assert {one.snapshot for one in found} == {0, 1, 2}
+    assert reported[0].kind == LimitKind.COLLAPSE
+    assert str(reported[0]) == "snapshot 1: the voltage collapses"
+    assert {violation.kind for violation in reported} >= {LimitKind.LOADING, LimitKind.UNDERVOLTAGE}
+    assert {violation.snapshot for violation in reported} == {0, 1, 2}
 
 
-def test_equally_severe_ones_come_by_snapshot() -> None:
+def test_severity_ties_are_sorted_by_snapshot() -> None:
     net = chain(3, c_nf_per_km=0.0)
     limits = GridLimits(loading_max_percent=0.001)
-    found = violations(power_flow(net, np.zeros((2, 3))), limits)
-    assert found == ()
+    reported = violations(power_flow(net, np.zeros((2, 3))), limits)
+    assert reported == ()
     flow = power_flow(net, np.array([[0, 0, 9_000.0], [0, 0, 9_000.0]]))
     for branch in ("l1", "l2"):
-        snapshots = [one.snapshot for one in violations(flow, limits) if one.element == branch]
+        snapshots = [
+            violation.snapshot
+            for violation in violations(flow, limits)
+            if violation.element == branch
+        ]
         assert snapshots == [0, 1]
 
 
-def test_unknown_ratings_and_dead_buses_break_nothing() -> None:
+def test_unknown_rating_causes_no_violation() -> None:
     net = chain(2, max_i_a=float("inf"))
     assert violations(power_flow(net, load_at(net, b1=50_000)), GridLimits()) == ()
 
@@ -79,7 +85,7 @@ def test_unknown_ratings_and_dead_buses_break_nothing() -> None:
         (GridLimits(loading_max_percent=float("nan")), "loading_max_percent = nan"),
     ],
 )
-def test_limits_that_cannot_be_kept(limits: GridLimits, words: str) -> None:
+def test_invalid_limits_are_rejected(limits: GridLimits, words: str) -> None:
     net = chain(2)
     with pytest.raises(InputError) as caught:
         violations(power_flow(net, load_at(net)), limits)

@@ -1,4 +1,4 @@
-"""Files of pandapower: what is read, what is listed, what is refused. Numbers: test_power_flow."""
+"""pandapower import: supported, skipped and rejected elements; `test_power_flow` checks results."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ Edit = Callable[[dict[str, Any]], None]
 
 
 def frame(columns: list[str], *rows: list[Any]) -> dict[str, Any]:
-    """A table as pandapower writes it."""
+    """Encode a table as pandapower does."""
     text = json.dumps({"columns": columns, "index": list(range(len(rows))), "data": list(rows)})
     return {
         "_module": "pandas.core.frame",
@@ -39,19 +39,19 @@ def frame(columns: list[str], *rows: list[Any]) -> dict[str, Any]:
 
 
 def write(tmp_path: Path, edit: Edit, case: str = "pandapower_3") -> Path:
-    """The stored file after `edit` of its tables."""
+    """Write a copy of the stored file with `edit` applied to its tables."""
     file = json.loads((CASES / case / "net.json").read_text())
     edit(file["_object"])
     (tmp_path / "net.json").write_text(json.dumps(file))
     return tmp_path
 
 
-def found(tmp_path: Path, edit: Edit, case: str = "pandapower_3") -> list[str]:
+def problems_after_edit(tmp_path: Path, edit: Edit, case: str = "pandapower_3") -> list[str]:
     return problems("pandapower:net.json", write(tmp_path, edit, case))
 
 
 def set_cell(table: str, row: int, column: str, value: Any) -> Edit:
-    """An edit of one value; a new column is empty elsewhere."""
+    """Return an edit that sets one cell; a new column is empty in all other rows."""
 
     def edit(net: dict[str, Any]) -> None:
         content = json.loads(net[table]["_object"])
@@ -83,7 +83,7 @@ def half_turn(net: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("case", ["pandapower_2", "pandapower_3"])
-def test_what_the_stored_files_hold(case: str) -> None:
+def test_stored_files_are_imported(case: str) -> None:
     net = load_network("pandapower:net.json", CASES / case)
     sizes = [len(part) for part in (net.buses, net.lines, net.transformers, net.external_grids)]
     assert sizes == [14, 13, 2, 1]
@@ -109,8 +109,8 @@ def test_what_the_stored_files_hold(case: str) -> None:
     assert net.unsupported == ("gen: 1 out of service", "measurement: 1", "poly_cost: 1")
 
 
-def test_a_network_within_a_text(tmp_path: Path) -> None:
-    """As the first releases 2 write it."""
+def test_network_nested_in_a_json_string(tmp_path: Path) -> None:
+    """Early 2.x releases nest the whole network in a JSON string."""
     file = json.loads((CASES / "pandapower_2" / "net.json").read_text())
     file["_object"] = json.dumps(file["_object"])
     (tmp_path / "net.json").write_text(json.dumps(file))
@@ -123,12 +123,12 @@ def test_a_network_within_a_text(tmp_path: Path) -> None:
 
 
 def test_islands_of_the_stored_file_are_named() -> None:
-    left_out = unsupplied(load_network("pandapower:net.json", CASES / "pandapower_3"))
-    assert [problem.where.removeprefix("pandapower:net.json: ") for problem in left_out] == [
+    islands = unsupplied(load_network("pandapower:net.json", CASES / "pandapower_3"))
+    assert [problem.where.removeprefix("pandapower:net.json: ") for problem in islands] == [
         "bus bus-11",
         "buses bus-12, bus-13",
     ]
-    assert "no path to an external grid: no supply for load-8" in left_out[1].message
+    assert "no path to an external grid: no supply for load-8" in islands[1].message
 
 
 @pytest.mark.parametrize(
@@ -183,9 +183,11 @@ def test_islands_of_the_stored_file_are_named() -> None:
         (lambda net: net.pop("bus"), "has no bus"),
     ],
 )
-def test_what_is_refused(tmp_path: Path, edit: Edit, words: str) -> None:
-    complaints = found(tmp_path, edit)
-    assert any(words in complaint for complaint in complaints), complaints
+def test_invalid_and_unsupported_elements_are_rejected(
+    tmp_path: Path, edit: Edit, words: str
+) -> None:
+    messages = problems_after_edit(tmp_path, edit)
+    assert any(words in message for message in messages), messages
 
 
 @pytest.mark.parametrize(
@@ -203,7 +205,7 @@ def test_what_is_refused(tmp_path: Path, edit: Edit, words: str) -> None:
         ),
     ],
 )
-def test_what_is_left_out_is_listed(tmp_path: Path, edit: Edit, listed: str) -> None:
+def test_skipped_elements_are_listed(tmp_path: Path, edit: Edit, listed: str) -> None:
     net = load_network("pandapower:net.json", write(tmp_path, edit))
     assert listed in net.unsupported
 
@@ -211,9 +213,7 @@ def test_what_is_left_out_is_listed(tmp_path: Path, edit: Edit, listed: str) -> 
 @pytest.mark.parametrize(
     ("case", "column", "q_share"), [("2", "const_z_percent", 0.3), ("3", "const_z_p_percent", 0)]
 )
-def test_shares_of_a_load_that_follow_the_voltage(
-    tmp_path: Path, case: str, column: str, q_share: float
-) -> None:
+def test_zip_shares_are_imported(tmp_path: Path, case: str, column: str, q_share: float) -> None:
     edited = write(tmp_path, set_cell("load", 1, column, 30.0), f"pandapower_{case}")
     loads = load_network("pandapower:net.json", edited).loads
     assert loads[1].p_shares == VoltageShares(impedance=0.3)
@@ -221,8 +221,8 @@ def test_shares_of_a_load_that_follow_the_voltage(
     assert loads[0].p_shares == CONSTANT_POWER
 
 
-def test_a_tap_without_a_kind_moves_nothing(tmp_path: Path) -> None:
-    """As in pandapower 3; in files of release 2 there is no kind, and the tap counts."""
+def test_tap_without_a_changer_type_is_ignored(tmp_path: Path) -> None:
+    """pandapower 3 ignores such a tap; release 2 files have no type, and their taps apply."""
     edited = write(tmp_path, set_cell("trafo", 0, "tap_changer_type", None))
     assert load_network("pandapower:net.json", edited).transformers[0].tap_step_percent == 0
     older = load_network("pandapower:net.json", CASES / "pandapower_2")
@@ -235,7 +235,7 @@ def test_a_transformer_out_of_service_may_have_any_tap(tmp_path: Path) -> None:
         set_cell("trafo", 0, "tap_step_degree", 30.0)(net)
         set_cell("trafo", 0, "tap_dependency_table", True)(net)
 
-    assert found(tmp_path, edit) == []
+    assert problems_after_edit(tmp_path, edit) == []
 
 
 def test_a_slack_generator_is_an_external_grid(tmp_path: Path) -> None:
@@ -248,39 +248,39 @@ def test_a_slack_generator_is_an_external_grid(tmp_path: Path) -> None:
     assert net.external_grids[1].vm_pu == 1.02
 
 
-def test_a_transformer_around_closed_switches(tmp_path: Path) -> None:
+def test_bypassed_transformer_is_rejected(tmp_path: Path) -> None:
     def edit(net: dict[str, Any]) -> None:
         set_cell("trafo", 0, "hv_bus", 2)(net)
         set_cell("switch", 7, "bus", 2)(net)
 
-    (complaint,) = found(tmp_path, edit)
-    assert "transformer transformer-0: closed switches join both of its sides" in complaint
+    (message,) = problems_after_edit(tmp_path, edit)
+    assert "transformer transformer-0: closed switches join both of its sides" in message
 
 
 def test_two_external_grids_at_one_busbar_must_agree(tmp_path: Path) -> None:
     columns = ["bus", "vm_pu", "va_degree", "in_service"]
     table = add_table("ext_grid", columns, [1, 1.0, 0, True], [2, 1.01, 0, True])
-    (complaint,) = found(tmp_path, table)
-    assert "external grid external-grid-1: holds 1.01 pu" in complaint
+    (message,) = problems_after_edit(tmp_path, table)
+    assert "external grid external-grid-1: holds 1.01 pu" in message
     same = add_table("ext_grid", columns, [1, 1.0, 0, True], [2, 1.0, 0, True])
-    assert found(tmp_path, same) == []
+    assert problems_after_edit(tmp_path, same) == []
 
 
-def test_switches_of_transformers_with_three_windings_go_with_them(tmp_path: Path) -> None:
+def test_three_winding_transformer_switches_are_skipped(tmp_path: Path) -> None:
     net = load_network("pandapower:net.json", write(tmp_path, set_cell("switch", 7, "et", "t3")))
     assert len(net.switches) == 7
     assert "switch: 1 of transformers with three windings" in net.unsupported
 
 
-def test_all_problems_come_at_once(tmp_path: Path) -> None:
+def test_all_problems_are_reported_together(tmp_path: Path) -> None:
     def edit(net: dict[str, Any]) -> None:
         set_cell("gen", 0, "in_service", True)(net)
         set_cell("line", 0, "length_km", -1)(net)
         set_cell("line", 2, "to_bus", 50)(net)
         set_cell("bus", 3, "vn_kv", 0)(net)
 
-    complaints = found(tmp_path, edit)
-    assert [complaint.split(": ")[1] for complaint in complaints] == [
+    messages = problems_after_edit(tmp_path, edit)
+    assert [message.split(": ")[1] for message in messages] == [
         "gen 0",
         "bus 3",
         "line 0",
@@ -300,14 +300,14 @@ def test_all_problems_come_at_once(tmp_path: Path) -> None:
         ('{"a": ' + "9" * 5000 + "}", "is not JSON"),
     ],
 )
-def test_other_files(tmp_path: Path, text: str, words: str) -> None:
+def test_other_file_types_are_rejected(tmp_path: Path, text: str, words: str) -> None:
     (tmp_path / "net.json").write_text(text)
-    (complaint,) = problems("pandapower:net.json", tmp_path)
-    assert words in complaint
+    (message,) = problems("pandapower:net.json", tmp_path)
+    assert words in message
 
 
 def test_frames_by_index() -> None:
-    """How tables with several index levels are written."""
+    """pandas writes tables with a multi-level index in this orientation."""
     assert rows_of_frame({"3": {"bus": 1}}, "index") == [{"index": "3", "bus": 1}]
     for broken in ("[]", '{"3": 4}'):
         with pytest.raises(ValueError, match="an object of rows"):

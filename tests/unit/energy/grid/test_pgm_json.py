@@ -1,4 +1,4 @@
-"""Files of power-grid-model: against its own solution, and what is listed or refused."""
+"""power-grid-model import: agreement with its own solution, and skipped or rejected components."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def write(tmp_path: Path, edit: Edit) -> Path:
     return tmp_path
 
 
-def found(tmp_path: Path, edit: Edit) -> list[str]:
+def problems_after_edit(tmp_path: Path, edit: Edit) -> list[str]:
     return problems("pgm:net.json", write(tmp_path, edit))
 
 
@@ -43,7 +43,7 @@ def add(component: str, **values: Any) -> Edit:
     return lambda file: file["data"].setdefault(component, []).append(values)
 
 
-def test_what_the_stored_file_holds() -> None:
+def test_stored_file_is_imported() -> None:
     net = load_network("pgm:input.json", FOLDER)
     assert [bus.bus_id for bus in net.buses] == [f"bus-{number}" for number in range(8)]
     assert [line.line_id for line in net.lines] == [f"line-{number}" for number in range(10, 15)]
@@ -71,7 +71,7 @@ def test_what_the_stored_file_holds() -> None:
 
 
 def test_a_source_without_any_impedance(tmp_path: Path) -> None:
-    """power-grid-model writes what is infinite as text, and finds no solution with it."""
+    """power-grid-model writes infinity as a string, but cannot itself solve with it."""
     net = load_network("pgm:net.json", write(tmp_path, change("source", 0, sk="inf")))
     assert net.external_grids[0].short_circuit_mva == float("inf")
     flow = power_flow(net, *nominal_load(net))
@@ -80,7 +80,7 @@ def test_a_source_without_any_impedance(tmp_path: Path) -> None:
     np.testing.assert_allclose(flow.vm_pu, expected.vm_pu, atol=1e-9)
 
 
-def test_both_forms_of_the_file_are_one_network() -> None:
+def test_compact_and_verbose_files_give_the_same_network() -> None:
     plain, compact = (load_network(f"pgm:{name}.json", FOLDER) for name in ("input", "compact"))
     assert plain.lines == compact.lines
     assert plain.transformers == compact.transformers
@@ -125,8 +125,10 @@ def test_voltages_are_those_of_power_grid_model(tmp_path: Path, edit: Edit) -> N
     flow = power_flow(net, *nominal_load(net))
     energized = theirs["node"]["energized"].astype(bool)
     assert flow.supplied.tolist() == energized.tolist()
-    apart = np.abs(flow.vm_pu[0] - theirs["node"]["u_pu"])[energized]
-    assert apart.max() < 1e-7  # its links have an impedance, ours have none
+    error_pu = np.abs(flow.vm_pu[0] - theirs["node"]["u_pu"])[energized]
+    assert (
+        error_pu.max() < 1e-7
+    )  # Its links have a small impedance, whereas our switches are ideal.
     lines = len(net.lines)
     for theirs_w, ours_mw in (
         (theirs["line"]["p_from"], flow.p_from_mw[0, :lines]),
@@ -168,9 +170,11 @@ def test_voltages_are_those_of_power_grid_model(tmp_path: Path, edit: Edit) -> N
         (lambda file: file.pop("data"), "is not an input file"),
     ],
 )
-def test_what_is_refused(tmp_path: Path, edit: Edit, words: str) -> None:
-    complaints = found(tmp_path, edit)
-    assert any(words in complaint for complaint in complaints), complaints
+def test_invalid_and_unsupported_components_are_rejected(
+    tmp_path: Path, edit: Edit, words: str
+) -> None:
+    messages = problems_after_edit(tmp_path, edit)
+    assert any(words in message for message in messages), messages
 
 
 @pytest.mark.parametrize(
@@ -180,12 +184,12 @@ def test_what_is_refused(tmp_path: Path, edit: Edit, words: str) -> None:
         (add("asym_line", id=901, from_status=0, to_status=0), "asym_line: 1 out of service"),
     ],
 )
-def test_what_is_left_out_is_listed(tmp_path: Path, edit: Edit, listed: str) -> None:
+def test_skipped_components_are_listed(tmp_path: Path, edit: Edit, listed: str) -> None:
     assert listed in load_network("pgm:net.json", write(tmp_path, edit)).unsupported
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "3", "[" * 100_000])
-def test_other_files(tmp_path: Path, text: str) -> None:
+def test_other_file_types_are_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "net.json").write_text(text)
-    (complaint,) = problems("pgm:net.json", tmp_path)
-    assert complaint.startswith("pgm:net.json: ")
+    (message,) = problems("pgm:net.json", tmp_path)
+    assert message.startswith("pgm:net.json: ")

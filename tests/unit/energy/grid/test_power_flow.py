@@ -1,6 +1,6 @@
-"""Power flow: against closed forms, against stored results of others, and what it does not carry.
+"""Power flow against closed-form solutions and stored reference results, and voltage collapse.
 
-The oracle tests compare with pandapower itself; here are the cases that need nothing else.
+The oracle tests run pandapower itself; these cases need no other solver.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from tests.unit.energy.grid.small_grids import (
     IDEAL,
     cable,
     chain,
-    expected,
     load_at,
+    load_expected,
     network,
     power_flow,
 )
@@ -46,13 +46,15 @@ from gridpact.energy.grid import (
     with_ideal_sources,
 )
 
-FREE_LINE = {"c_nf_per_km": 0.0}
-"""Without capacitance a line is one impedance, and two buses have a closed form."""
+NO_CAPACITANCE = {"c_nf_per_km": 0.0}
+"""Without capacitance a line is a series impedance, and the two-bus case has a closed form."""
 
 
 def voltage_behind(r_ohm: float, x_ohm: float, p_w: float, q_var: float, u_v: float = 400) -> float:
-    """Voltage in pu at the end of one impedance: the upper root of
-    V^4 + (2 (r p + x q) - E^2) V^2 + |z|^2 |s|^2 = 0."""
+    """Return the receiving-end voltage in pu behind a series impedance.
+
+    It is the upper root of V^4 + (2 (r p + x q) - E^2) V^2 + |z|^2 |s|^2 = 0.
+    """
     half = u_v**2 / 2 - r_ohm * p_w - x_ohm * q_var
     product = (r_ohm**2 + x_ohm**2) * (p_w**2 + q_var**2)
     return sqrt(half + sqrt(half**2 - product)) / u_v
@@ -90,7 +92,7 @@ def substation(unit: Transformer) -> Network:
 
 @pytest.mark.parametrize(("p_w", "q_var"), [(20_000, 0), (60_000, 20_000), (-50_000, 5_000)])
 def test_one_line_has_the_voltage_of_the_closed_form(p_w: int, q_var: int) -> None:
-    net = chain(2, km=0.3, **FREE_LINE)
+    net = chain(2, km=0.3, **NO_CAPACITANCE)
     flow = power_flow(net, load_at(net, b1=p_w), load_at(net, b1=q_var))
     r_ohm, x_ohm = 0.3 * 0.2067, 0.3 * 0.0804
     vm_pu = voltage_behind(r_ohm, x_ohm, p_w, q_var)
@@ -104,10 +106,10 @@ def test_one_line_has_the_voltage_of_the_closed_form(p_w: int, q_var: int) -> No
 
 
 def test_parallel_cables_share() -> None:
-    """Two cables in parallel are one of half the impedance that may carry twice as much."""
+    """Two parallel cables equal one cable with half the impedance and twice the rating."""
     double, half = (
-        chain(2, parallel=2, **FREE_LINE),
-        network(2, (cable("l1", "b0", "b1", 0.05, max_i_a=540.0, **FREE_LINE),)),
+        chain(2, parallel=2, **NO_CAPACITANCE),
+        network(2, (cable("l1", "b0", "b1", 0.05, max_i_a=540.0, **NO_CAPACITANCE),)),
     )
     ours, same = (power_flow(net, load_at(net, b1=90_000)) for net in (double, half))
     assert ours.vm_pu == pytest.approx(same.vm_pu, abs=1e-12)
@@ -117,7 +119,7 @@ def test_parallel_cables_share() -> None:
 def test_the_impedance_of_the_external_grid_counts() -> None:
     """A short-circuit power of 1 MVA at 0.4 kV is 0.16 ohm."""
     weak = replace(IDEAL, short_circuit_mva=1.0, rx_ratio=0.5)
-    net = replace(chain(2, **FREE_LINE), external_grids=(weak,))
+    net = replace(chain(2, **NO_CAPACITANCE), external_grids=(weak,))
     x_ohm = 0.16 / sqrt(1.25)
     vm_pu = voltage_behind(x_ohm / 2 + 0.02067, x_ohm + 0.00804, 30_000, 10_000)
     flow = power_flow(net, load_at(net, b1=30_000), load_at(net, b1=10_000))
@@ -148,7 +150,7 @@ def test_tap_and_rated_voltage_set_the_open_circuit_voltage(
 
 @pytest.mark.parametrize(("end", "sign"), [(BranchEnd.FROM, 1), (BranchEnd.TO, -1)])
 def test_a_tap_can_add_its_voltage_at_an_angle(end: BranchEnd, sign: int) -> None:
-    """Two steps of 5 % across the voltage: the winding has 1 + 0.1j times its rated one."""
+    """Two quadrature steps of 5 % give the winding 1 + 0.1j times its rated voltage."""
     unit = transformer(tap_position=2, tap_step_percent=5.0, tap_step_degree=90.0, tap_end=end)
     flow = power_flow(substation(unit), load_at(substation(unit)))
     assert flow.vm_pu[0, 1] == pytest.approx(sqrt(1.01) ** -sign, abs=1e-9)
@@ -156,7 +158,7 @@ def test_a_tap_can_add_its_voltage_at_an_angle(end: BranchEnd, sign: int) -> Non
 
 
 def test_transformer_impedance_and_loading() -> None:
-    """Two units of 0.4 MVA and 6 %, derated to 80 %: 0.012 ohm seen from 0.4 kV."""
+    """Two 0.4 MVA units of 6 %, derated to 80 %, have 0.012 ohm referred to 0.4 kV."""
     net = substation(transformer(parallel=2, derating=0.8))
     flow = power_flow(net, load_at(net, b1=300_000))
     r_ohm, x_ohm = 0.0024, 0.012 * sqrt(1 - 0.2**2)
@@ -165,8 +167,8 @@ def test_transformer_impedance_and_loading() -> None:
     assert flow.loading_percent[0, 0] == pytest.approx(100 * 0.3 / vm_pu / (0.8 * 0.8), rel=1e-9)
 
 
-def test_no_load_losses_are_where_the_circuit_puts_them() -> None:
-    """At no load the T circuit drives its current through half the impedance, and so does pi."""
+def test_no_load_losses_in_the_t_and_pi_models() -> None:
+    """In both the T and the pi model, the no-load current passes half the series impedance."""
     for circuit in EquivalentCircuit:
         unit = transformer(pfe_kw=0.9, i0_percent=0.4, circuit=circuit)
         net = substation(unit)
@@ -175,12 +177,12 @@ def test_no_load_losses_are_where_the_circuit_puts_them() -> None:
         assert flow.vm_pu[0, 1] == pytest.approx(1 - 0.06 * 0.0033 / 2, abs=3e-5)
 
 
-def test_shunts_take_what_their_voltage_says() -> None:
+def test_shunt_power_is_quadratic_in_voltage() -> None:
     shunts = (
         Shunt("s", "b1", 0.05, 0.02, in_service=True),
         Shunt("off", "b1", 5.0, 0.0, in_service=False),
     )
-    net = replace(chain(2, **FREE_LINE), shunts=shunts)
+    net = replace(chain(2, **NO_CAPACITANCE), shunts=shunts)
     flow = power_flow(net, load_at(net))
     taken_w = 0.05 * (400 * flow.vm_pu[0, 1]) ** 2
     assert flow.p_to_mw[0, 0] == pytest.approx(-taken_w / 1e6, rel=1e-9)
@@ -199,7 +201,7 @@ def test_shunts_take_what_their_voltage_says() -> None:
 )
 def test_stored_results_of_pandapower(case: str, reference: str) -> None:
     net = load_network(reference, CASES / case)
-    flow, results = power_flow(net, *nominal_load(net)), expected(case)
+    flow, results = power_flow(net, *nominal_load(net)), load_expected(case)
     lines = len(net.lines)
     assert flow.converged.all()
     np.testing.assert_array_equal(np.isnan(flow.vm_pu[0]), np.isnan(results["vm_pu"]))
@@ -222,7 +224,7 @@ def test_stored_results_of_pandapower(case: str, reference: str) -> None:
 @pytest.mark.parametrize("file", ["input.json", "compact.json"])
 def test_stored_results_of_power_grid_model(file: str) -> None:
     net = load_network(f"pgm:{file}", CASES / "power_grid_model")
-    flow, results = power_flow(net, *nominal_load(net)), expected("power_grid_model")
+    flow, results = power_flow(net, *nominal_load(net)), load_expected("power_grid_model")
     lines = len(net.lines)
     np.testing.assert_allclose(flow.vm_pu[0], results["u_pu"], atol=1e-8)
     np.testing.assert_allclose(np.radians(flow.va_degree[0]), results["u_angle"], atol=1e-8)
@@ -234,7 +236,7 @@ def test_stored_results_of_power_grid_model(file: str) -> None:
     np.testing.assert_allclose(flow.p_external_mw[0] * 1e6, results["source_p"], atol=1)
 
 
-def test_a_line_around_a_closed_switch_carries_its_charging_only() -> None:
+def test_bypassed_line_carries_only_charging_current() -> None:
     switch = Switch("s", "b1", SwitchKind.BUS, "b2", closed=True)
     lines = (cable("l1", "b0", "b1"), cable("around", "b1", "b2", 0.2))
     flow = power_flow(net := network(3, lines, (switch,)), load_at(net, b2=40_000))
@@ -259,7 +261,7 @@ def test_a_line_that_ends_open_at_its_own_busbar() -> None:
         assert (flow.q_from_mvar if end == "b0" else flow.q_to_mvar)[0, 0] == 0
 
 
-def test_buses_without_supply_are_nan_and_their_load_is_left_out() -> None:
+def test_de_energised_buses_have_nan_voltage_and_no_load() -> None:
     net = network(4, (cable("l1", "b0", "b1"), cable("l3", "b2", "b3")))
     flow = power_flow(net, load_at(net, b1=10_000, b3=99_000))
     assert flow.supplied.tolist() == [True, True, False, False]
@@ -287,7 +289,7 @@ def test_one_bus_and_no_branch() -> None:
 
 
 def test_snapshots_do_not_depend_on_each_other() -> None:
-    """A batch, with threads or without, gives each snapshot the bits it gets alone."""
+    """Each snapshot's result is bit-identical alone, in a batch, and with several threads."""
     net = chain(8)
     model = GridModel(net)
     load_w = np.random.default_rng(1).uniform(-20_000, 20_000, (50, 8))
@@ -299,13 +301,13 @@ def test_snapshots_do_not_depend_on_each_other() -> None:
             assert np.array_equal(getattr(alone, name)[0], getattr(threads, name)[row])
 
 
-def test_no_snapshots_is_no_problem() -> None:
+def test_empty_batch_is_accepted() -> None:
     flow = power_flow(chain(3), np.zeros((0, 3)))
     assert flow.vm_pu.shape == (0, 3)
     assert flow.losses_w.shape == (0,)
 
 
-def test_large_batches_are_solved_in_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_batches_are_solved_in_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
     model = GridModel(chain(3))
     load_w = np.linspace(0, 30_000, 21).reshape(7, 3)
     whole = model.flow(load_w)
@@ -331,7 +333,7 @@ def test_bad_loads(p_w: object, q_var: object, words: str) -> None:
     assert words in str(caught.value)
 
 
-def test_the_caller_keeps_its_arrays() -> None:
+def test_input_arrays_are_not_modified() -> None:
     net = network(3, (cable("l1", "b0", "b1"),))
     load_w = load_at(net, b1=1_000, b2=2_000)
     flow = power_flow(net, load_w)
@@ -347,9 +349,9 @@ def test_threads_are_at_least_one() -> None:
 # Collapse
 
 
-def test_good_snapshots_survive_a_collapse() -> None:
-    """The closed form has no root beyond 1.48 MW; snapshots before and after are as if alone."""
-    net = chain(2, km=0.1, **FREE_LINE)
+def test_collapse_does_not_affect_other_snapshots() -> None:
+    """The closed form has no root above 1.48 MW; the neighbouring snapshots are unaffected."""
+    net = chain(2, km=0.1, **NO_CAPACITANCE)
     load_w = np.array([[0, 20_000], [0, 5_000_000], [0, 40_000], [0, 1e12]])
     flow = power_flow(net, load_w)
     assert flow.converged.tolist() == [True, False, True, False]
@@ -361,16 +363,16 @@ def test_good_snapshots_survive_a_collapse() -> None:
 
 
 def test_collapse_is_explained_by_snapshot_bus_and_share() -> None:
-    """The most that one impedance carries at unity power factor is E^2 / (2 (|z| + r))."""
-    net = chain(3, km=0.1, **FREE_LINE)
+    """Maximum power transfer through an impedance at unity power factor is E^2 / (2 (|z| + r))."""
+    net = chain(3, km=0.1, **NO_CAPACITANCE)
     model = GridModel(net)
     flow = model.flow(np.array([[0, 0, 1_000], [0, 0, 2_000_000]]))
     r_ohm, x_ohm = 0.04134, 0.01608
-    most_w = 400**2 / (2 * (sqrt(r_ohm**2 + x_ohm**2) + r_ohm))
+    max_w = 400**2 / (2 * (sqrt(r_ohm**2 + x_ohm**2) + r_ohm))
     error = explain_collapse(model, flow, 1)
     assert error.snapshot == 1
     assert error.bus == "b2"
-    assert error.share_permille == int(1000 * most_w / 2_000_000)
+    assert error.share_permille == int(1000 * max_w / 2_000_000)
     assert 0.4 < error.vm_pu < 0.6
     assert "snapshot 1: the power flow has no solution" in str(error)
     assert "at bus b2" in str(error)
@@ -379,10 +381,10 @@ def test_collapse_is_explained_by_snapshot_bus_and_share() -> None:
     require_converged(model, model.flow(np.array([[0, 0, 1_000]])))
 
 
-def test_a_network_without_any_solution_says_so() -> None:
-    """A capacitor in resonance with the line: without load no voltage fits."""
+def test_network_unsolvable_at_no_load_is_reported() -> None:
+    """A capacitor in series resonance with the line has no solution even at no load."""
     tuned = Shunt("s", "b1", 0.0, 10.0, in_service=True)
-    line = cable("l1", "b0", "b1", 1.0, r_ohm_per_km=0.0, x_ohm_per_km=0.1, **FREE_LINE)
+    line = cable("l1", "b0", "b1", 1.0, r_ohm_per_km=0.0, x_ohm_per_km=0.1, **NO_CAPACITANCE)
     model = GridModel(network(2, (line,), shunts=(tuned,)))
     flow = model.flow(np.zeros((1, 2)))
     assert not flow.converged[0]
@@ -419,7 +421,7 @@ def test_load_needs_one_row_per_customer() -> None:
         load_at_buses(chain(2), ["b1", "b1"], np.zeros((3, 5)))
 
 
-def test_nominal_load_is_that_of_the_source() -> None:
+def test_nominal_load_separates_voltage_dependent_loads() -> None:
     loads = (NominalLoad("a", "b1", 5.5, 1.0), NominalLoad("b", "b1", -2.0, 0.5))
     heater = NominalLoad("c", "b1", 9.0, 0.0, p_shares=VoltageShares(impedance=1.0))
     p_w, q_var, following = nominal_load(replace(chain(2), loads=(*loads, heater)))
@@ -429,8 +431,8 @@ def test_nominal_load_is_that_of_the_source() -> None:
     assert nominal_load(chain(2))[0].tolist() == [[0, 0]]
 
 
-def test_a_load_that_follows_the_voltage_in_closed_form() -> None:
-    """A resistance behind a resistance, beside a load of constant power in another snapshot."""
+def test_constant_impedance_load_matches_the_closed_form() -> None:
+    """A constant-impedance load forms a voltage divider; snapshot 1 adds a constant-power load."""
     line = cable("l1", "b0", "b1", 1.0, r_ohm_per_km=0.5, x_ohm_per_km=0.0, c_nf_per_km=0.0)
     heater = NominalLoad("c", "b1", 40_000.0, 0.0, p_shares=VoltageShares(impedance=1.0))
     flow = power_flow(network(2, (line,)), np.array([[0, 0], [0, 1_000]]), None, [heater])
@@ -441,8 +443,8 @@ def test_a_load_that_follows_the_voltage_in_closed_form() -> None:
     assert flow.p_load_w[1, 1] == pytest.approx(1_000 + 40_000 * flow.vm_pu[1, 1] ** 2, rel=1e-12)
 
 
-def test_loads_that_follow_the_voltage_are_scaled_in_a_collapse() -> None:
-    """Half of the load is a constant current, which cannot draw without end."""
+def test_collapse_search_scales_voltage_dependent_loads() -> None:
+    """Half of the load is constant-current, and it must be scaled with the rest."""
     model = GridModel(chain(3))
     pump = NominalLoad("c", "b2", 1_000_000.0, 0.0, p_shares=VoltageShares(current=1.0))
     p_w = np.array([[0, 0, 1_000_000.0]])

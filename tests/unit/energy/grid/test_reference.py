@@ -1,4 +1,4 @@
-"""References of networks: the four forms, and what is wrong with others."""
+"""Network references: the four valid forms, and errors for invalid ones."""
 
 from __future__ import annotations
 
@@ -38,18 +38,18 @@ def test_paths_start_at_the_base_folder(tmp_path: Path) -> None:
     ],
 )
 def test_bad_references(reference: str, words: str) -> None:
-    (complaint,) = problems(reference, CASES)
-    assert words in complaint
+    (message,) = problems(reference, CASES)
+    assert words in message
 
 
 def test_a_file_that_is_not_utf8(tmp_path: Path) -> None:
     (tmp_path / "net.json").write_bytes(b"\x80")
-    (complaint,) = problems("pgm:net.json", tmp_path)
-    assert "is not UTF-8; save the file" in complaint
+    (message,) = problems("pgm:net.json", tmp_path)
+    assert "is not UTF-8; save the file" in message
 
 
 def test_other_simbench_grids_name_the_extra_when_it_is_missing() -> None:
-    """In a process in which the package cannot be imported, installed or not."""
+    """The subprocess blocks the import, whether or not the package is installed."""
     code = (
         "import sys\n"
         "from pathlib import Path\n"

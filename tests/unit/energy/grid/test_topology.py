@@ -1,4 +1,4 @@
-"""Busbars, open ends and supply."""
+"""Topology processing: busbars, open branch ends and energised buses."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from gridpact.energy.grid import supplied_buses, unsupplied
 from gridpact.energy.grid.topology import topology_of
 
 
-def joined(switch_id: str, bus: str, other: str, *, closed: bool = True) -> Switch:
+def bus_coupler(switch_id: str, bus: str, other: str, *, closed: bool = True) -> Switch:
     return Switch(switch_id, bus, SwitchKind.BUS, other, closed)
 
 
 def test_a_ring_of_closed_switches_is_one_busbar() -> None:
     switches = (
-        joined("a", "b3", "b2"),
-        joined("b", "b2", "b1"),
-        joined("c", "b1", "b3"),
-        joined("d", "b4", "b3", closed=False),
+        bus_coupler("a", "b3", "b2"),
+        bus_coupler("b", "b2", "b1"),
+        bus_coupler("c", "b1", "b3"),
+        bus_coupler("d", "b4", "b3", closed=False),
     )
     topology = topology_of(network(5, (cable("l1", "b0", "b1"),), switches))
     assert topology.busbar.tolist() == [0, 1, 1, 1, 4]
@@ -46,7 +46,7 @@ def test_a_bus_out_of_service_opens_everything_at_it() -> None:
     net = replace(
         net,
         buses=(net.buses[0], dead, *net.buses[2:]),
-        switches=(joined("s", "b1", "b2"), joined("t", "b2", "b3")),
+        switches=(bus_coupler("s", "b1", "b2"), bus_coupler("t", "b2", "b3")),
     )
     topology = topology_of(net)
     assert topology.supplied.tolist() == [True, False, False, False]
@@ -77,7 +77,7 @@ def test_each_island_is_one_problem_with_its_loads() -> None:
     assert second.message.startswith("no path to an external grid: no supply")
 
 
-def test_long_lists_are_cut() -> None:
+def test_long_bus_lists_are_truncated() -> None:
     net = network(40, tuple(cable(f"l{end}", f"b{end - 1}", f"b{end}") for end in range(2, 40)))
     (problem,) = unsupplied(net)
     assert problem.where.endswith("b10, b11, b12 and 27 more")

@@ -1,4 +1,4 @@
-"""Small networks for the tests of routing, drawn as tables."""
+"""Small networks for the routing tests, defined by branch tables."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ HOUR_S = 3600
 
 
 def network(buses: int, *branches: tuple[str, int, int, int, int]) -> RouteNetwork:
-    """Buses b0, b1, ...; branches as (id, from, to, capacity in W, loss in ppm for each MW)."""
+    """Build buses b0, b1, ... from branches (id, from, to, capacity in W, loss in ppm per MW)."""
     ordered = [RouteBranch(*branch) for branch in sorted(branches)]
     return RouteNetwork({f"b{number}": number for number in range(buses)}, tuple(ordered))
 
@@ -21,16 +21,16 @@ def trade(number: int, seller: int, buyer: int, energy_wh: int) -> BusTrade:
 
 
 def random_case(seed: int) -> tuple[RouteNetwork, list[BusTrade]]:
-    """A network with rings, parallel branches, islands and full branches, and trades on it."""
-    chance = Random(seed)
-    buses = chance.randint(2, 8)
+    """Generate trades on a network with loops, parallel branches, islands and congestion."""
+    rng = Random(seed)
+    buses = rng.randint(2, 8)
     branches = []
-    for number in range(chance.randint(1, 2 * buses)):
-        begin, end = chance.sample(range(buses), 2)
-        capacity_w = chance.choice([0, 300, 900, 2_000, 10_000])
-        branches.append((f"l{number}", begin, end, capacity_w, chance.choice([0, 5, 5, 70, 900])))
+    for number in range(rng.randint(1, 2 * buses)):
+        begin, end = rng.sample(range(buses), 2)
+        capacity_w = rng.choice([0, 300, 900, 2_000, 10_000])
+        branches.append((f"l{number}", begin, end, capacity_w, rng.choice([0, 5, 5, 70, 900])))
     trades = [
-        trade(number, chance.randrange(buses), chance.randrange(buses), chance.randint(0, 1_500))
-        for number in range(chance.randint(0, 12))
+        trade(number, rng.randrange(buses), rng.randrange(buses), rng.randint(0, 1_500))
+        for number in range(rng.randint(0, 12))
     ]
     return network(buses, *branches), trades

@@ -1,4 +1,4 @@
-"""The exact check of paths: sound ones pass, and each fault is found and named."""
+"""Path validation: valid queues pass, and each fault is detected and identified."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def fault(*routed: TradePaths) -> RoutingFault | None:
     return fault_of(NET, TRADES, PathQueue(list(routed)), HOUR_S)
 
 
-def test_sound_paths_pass_also_when_they_deliver_less() -> None:
+def test_valid_paths_pass_even_with_partial_delivery() -> None:
     assert fault(TradePaths(0, [AB, C]), HOME) is None
     assert fault(TradePaths(0, [C]), TradePaths(1, [])) is None
 
@@ -55,50 +55,52 @@ def test_each_trade_is_listed_once_and_in_order() -> None:
         assert fault(*routed) is RoutingFault.TRADES_WRONG
 
 
-def test_nothing_goes_where_there_is_no_supply() -> None:
+def test_path_at_a_de_energised_bus_is_rejected() -> None:
     queue = PathQueue([TradePaths(0, [PathPart(10, [])])])
     assert fault_of(NET, [trade(0, 9, 9, 10)], queue, HOUR_S) is RoutingFault.PATH_BROKEN
 
 
-# Broken twins: routers with one slip each, over the random cases that the right one passes
+# Mutants: routers with one bug each, run on the random cases that the correct router passes.
 
 Router = Callable[[RouteNetwork, list[BusTrade]], PathQueue]
 
 
-def forgets_what_others_took(net: RouteNetwork, trades: list[BusTrade]) -> PathQueue:
+def ignores_used_capacity(net: RouteNetwork, trades: list[BusTrade]) -> PathQueue:
     ways = Ways(net)
     routed = []
-    for one in trades:
+    for request in trades:
         room_wh = ways.room_wh(HOUR_S)
         full = frozenset(arc for arc, room in enumerate(room_wh) if not room)
-        routed.append(TradePaths(one.made, route_trade(ways, one, room_wh, full)[0]))
+        routed.append(TradePaths(request.made, route_trade(ways, request, room_wh, full)[0]))
     return PathQueue(routed)
 
 
 def swaps_seller_and_buyer(net: RouteNetwork, trades: list[BusTrade]) -> PathQueue:
     swapped = [
-        BusTrade(one.trade_id, one.buyer_bus, one.seller_bus, one.energy_wh, one.made)
-        for one in trades
+        BusTrade(
+            request.trade_id, request.buyer_bus, request.seller_bus, request.energy_wh, request.made
+        )
+        for request in trades
     ]
     return route_greedily(Ways(net), swapped, HOUR_S).queue
 
 
-def drops_what_is_not_delivered(net: RouteNetwork, trades: list[BusTrade]) -> PathQueue:
+def omits_undelivered_trades(net: RouteNetwork, trades: list[BusTrade]) -> PathQueue:
     queue = route_greedily(Ways(net), trades, HOUR_S).queue
-    return PathQueue([one for one in queue.trades if one.paths])
+    return PathQueue([entry for entry in queue.trades if entry.paths])
 
 
 @pytest.mark.parametrize(
     ("router", "expected"),
     [
-        (forgets_what_others_took, RoutingFault.BRANCH_OVERLOADED),
+        (ignores_used_capacity, RoutingFault.BRANCH_OVERLOADED),
         (swaps_seller_and_buyer, RoutingFault.PATH_BROKEN),
-        (drops_what_is_not_delivered, RoutingFault.TRADES_WRONG),
+        (omits_undelivered_trades, RoutingFault.TRADES_WRONG),
     ],
 )
-def test_broken_twin_of_routing(router: Router, expected: RoutingFault) -> None:
-    found = set()
+def test_validation_detects_mutant_routers(router: Router, expected: RoutingFault) -> None:
+    faults = set()
     for seed in range(100):
         net, trades = random_case(seed)
-        found.add(fault_of(net, trades, router(net, trades), HOUR_S))
-    assert expected in found
+        faults.add(fault_of(net, trades, router(net, trades), HOUR_S))
+    assert expected in faults
