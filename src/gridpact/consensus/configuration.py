@@ -1,7 +1,7 @@
-"""Who votes with which weight, and how the application's scores become weights.
+"""Voter configurations, and the conversion of application scores into voting weights.
 
-A score may change with every entry; a voting weight changes only through a configuration, which is
-a decision like any other. Weights are equal unless a policy of the scenario says otherwise.
+A score may change with every log entry. A voting weight changes only through a new configuration,
+which is committed like any other entry. Weights are equal unless the scenario sets a weight policy.
 """
 
 from __future__ import annotations
@@ -26,34 +26,34 @@ class Voter(Wire, frozen=True):
 
 
 class Configuration(Wire, frozen=True):
-    """The voting members, by name; joint while `before` is not empty."""
+    """The voting members, sorted by name. The configuration is joint if `before` is not empty."""
 
     number: Natural
-    """One above that of the configuration it follows."""
+    """Sequence number, one higher than that of the previous configuration."""
     voters: list[Voter]
     before: list[Voter]
-    """The members it takes over from: while there are any, both must agree to everything."""
+    """Voters of the outgoing configuration. During joint consensus, both sets need a quorum."""
 
     @property
     def is_joint(self) -> bool:
-        """Whether two memberships share the vote."""
+        """Whether this is a joint configuration of old and new voters."""
         return bool(self.before)
 
 
 class Faults(Enum):
-    """What the members that fail may do."""
+    """The fault model: faulty members either crash or behave arbitrarily."""
 
     CRASH = "crash"
     BYZANTINE = "byzantine"
 
 
 def configuration_of(number: int, weights: Mapping[str, int]) -> Configuration:
-    """Make a configuration that is not joint, its voters by name."""
+    """Build a non-joint configuration with its voters sorted by name."""
     return Configuration(number, voters_of(weights), [])
 
 
 def is_usable(configuration: Configuration) -> bool:
-    """Whether there are voters, each once and by name, and not too many to count."""
+    """Return whether there are voters, and each set is sorted, unique and within `VOTERS_MAX`."""
     for voters in (configuration.voters, configuration.before):
         names = [voter.name for voter in voters]
         if names != sorted(set(names)) or len(names) > VOTERS_MAX:
@@ -62,7 +62,7 @@ def is_usable(configuration: Configuration) -> bool:
 
 
 def are_usable(weights: Mapping[str, int]) -> bool:
-    """Whether a configuration can be made of these weights and be read again."""
+    """Return whether these weights form a valid configuration that survives encoding."""
     configuration = configuration_of(0, weights)
     try:
         return is_usable(decode(Configuration, encode(configuration)))
@@ -71,46 +71,49 @@ def are_usable(weights: Mapping[str, int]) -> bool:
 
 
 def voters_of(weights: Mapping[str, int]) -> list[Voter]:
-    """Voters by name."""
+    """Return the voters for these weights, sorted by name."""
     return [Voter(name, weights[name]) for name in sorted(weights)]
 
 
 def weights_of(voters: Iterable[Voter]) -> dict[str, int]:
-    """Weight by name."""
+    """Return a mapping from voter name to weight."""
     return {voter.name: voter.weight for voter in voters}
 
 
 def levels_for(members: int, faulty: int, faults: Faults) -> int:
-    """How many weights above the base keep `faulty` of the members harmless, whoever they are.
+    """Return how many weight levels above the base still tolerate any `faulty` members.
 
-    The largest L <= 20 with (20 + L) / 20 < n/f - 1 for crashes, half of that for lies.
+    This is the largest L <= 20 with (20 + L) / 20 < n/f - 1 for crash faults. For Byzantine faults
+    the right-hand side is halved.
 
     >>> levels_for(5, 1, Faults.CRASH), levels_for(5, 2, Faults.CRASH)
     (20, 9)
     >>> levels_for(4, 1, Faults.BYZANTINE)
     9
 
-    For a ratio r of the largest weight to the smallest that is f < n / (1 + r), or n / (1 + 2r).
+    With r the ratio of the largest to the smallest weight, the conditions are f < n / (1 + r) and f
+    < n / (1 + 2r).
     """
     if faulty == 0:
         return LEVELS_MAX
     share = 2 if faults is Faults.BYZANTINE else 1
-    room = BASE_WEIGHT * (members - faulty) - BASE_WEIGHT * faulty * share
-    return max(0, min(LEVELS_MAX, (room - 1) // (faulty * share)))
+    headroom = BASE_WEIGHT * (members - faulty) - BASE_WEIGHT * faulty * share
+    return max(0, min(LEVELS_MAX, (headroom - 1) // (faulty * share)))
 
 
 def voting_weights(
     scores: Mapping[str, int], *, score_unit: int, faulty: int, faults: Faults
 ) -> dict[str, int]:
-    """Voting weights of an epoch: base + floor(score x levels / 100).
+    """Return the voting weights of an epoch: base + floor(score x levels / 100).
 
     Args:
-        scores: by member, 0..100 in units of 1 / `score_unit`.
-        score_unit: how many make one point.
-        faulty: how many members may fail.
-        faults: what those may do.
+        scores: Score of each member, 0..100 points in units of 1 / `score_unit`.
+        score_unit: Units per point.
+        faulty: Number of faulty members to tolerate.
+        faults: The fault model.
+
     Returns:
-        integers >= 1; all equal when no ratio of weights would keep `faulty` harmless.
+        Integers >= 1. They are all equal if no unequal weighting tolerates `faulty` members.
     """
     levels = levels_for(len(scores), faulty, faults)
     if levels == 0:
@@ -122,9 +125,10 @@ def voting_weights(
 
 
 def tolerates(weights: Mapping[str, int], faulty: int, faults: Faults) -> bool:
-    """Whether the heaviest `faulty` members together can neither stop nor fool the others.
+    """Return whether safety and liveness hold when the `faulty` heaviest members fail.
 
-    They hold less than half of the total for crashes, less than a third for lies.
+    They must hold less than half of the total weight for crash faults, and less than a third for
+    Byzantine faults.
 
     >>> tolerates({"a": 2, "b": 1, "c": 1}, 1, Faults.CRASH)
     False
@@ -137,16 +141,16 @@ def tolerates(weights: Mapping[str, int], faulty: int, faults: Faults) -> bool:
 
 
 def next_weights(
-    held: Mapping[str, int], proposed: Mapping[str, int], faulty: int, faults: Faults
+    current: Mapping[str, int], proposed: Mapping[str, int], faulty: int, faults: Faults
 ) -> dict[str, int]:
-    """Return the proposed weights, or those held where the proposed ones could fail the others."""
-    return dict(proposed if tolerates(proposed, faulty, faults) else held)
+    """Return the proposed weights if they tolerate `faulty` members, else the current ones."""
+    return dict(proposed if tolerates(proposed, faulty, faults) else current)
 
 
 def ranks(weights: Mapping[str, int]) -> dict[str, int]:
-    """Place of each member by weight, the heaviest 1; unique, equal weights by name.
+    """Return each member's unique rank by weight; the heaviest has rank 1.
 
     Source: [XIONG23], eq. (7), n_i. Ours: ties by name.
     """
     order = sorted(weights, key=lambda name: (-weights[name], name))
-    return {name: place for place, name in enumerate(order, start=1)}
+    return {name: rank for rank, name in enumerate(order, start=1)}

@@ -1,6 +1,6 @@
-"""The engines that may order transactions. This table is the only place that lists them.
+"""The registry of consensus engines, and the only place that lists them.
 
-Importing it loads none of them, so that `--help` can name them all.
+Importing this module loads no engine, so `--help` can list them all cheaply.
 """
 
 from __future__ import annotations
@@ -16,29 +16,33 @@ if TYPE_CHECKING:
 
 
 class Engine(NamedTuple):
-    """What there is to say of an engine before it is loaded."""
+    """Properties of an engine that are known without loading it."""
 
     protocol: str = ""
-    """Its `ConsensusProtocol` as `module:name`, run by `gridpact.node.replica`; empty: the engine
-    has a host of its own."""
+    """Import path (`module:name`) of the `ConsensusProtocol` that `gridpact.node.replica` runs.
+
+    Empty if the engine has its own host.
+    """
     weighted: bool = True
-    """Whether the ledger's voting weights count; where not, the protocol finds out by itself who
-    decides, and block records name all validators alike."""
+    """Whether the ledger's voting weights apply.
+
+    If not, the protocol selects its own committee, and block records weight all validators equally.
+    """
     grows: bool = False
-    """Whether a validator can be added while it runs; it follows the others."""
+    """Whether a validator can be added to a running network, which it joins as a learner."""
     follows: bool = True
-    """Whether a validator without a vote gets what the others decide."""
+    """Whether a non-voting validator receives committed blocks."""
     network: bool = True
-    """Whether there is a process for each validator."""
+    """Whether each validator runs in its own process."""
 
     @property
     def elects(self) -> bool:
-        """Whether members of a chain may elect some validators: those decide, the others follow."""
+        """Whether members can elect some validators as voters, with the rest as learners."""
         return self.weighted and self.follows
 
 
 VALIDATORS = 4
-"""Of a chain that does not say how many, whatever decides it: the fewest of which one may lie."""
+"""Default validator count for all engines: the minimum that tolerates one Byzantine fault."""
 ENGINES = {
     "embedded": Engine(network=False),
     "memory": Engine(network=False),
@@ -53,12 +57,12 @@ ENGINES = {
     "ea-dpos": Engine("gridpact.consensus.dpos.agents.protocol:AGENTS", weighted=False),
     "cometbft": Engine(),
 }
-"""By the name that block records and settings hold."""
-ENGINES |= {name: Engine(place) for name, place in added("protocols", ENGINES).items()}
+"""Engines by the name used in block records and settings."""
+ENGINES |= {name: Engine(import_path) for name, import_path in added("protocols", ENGINES).items()}
 NETWORK_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.network)
-"""Those that start a process for each validator."""
+"""Engines that start one process per validator."""
 REPLICA_ENGINES = tuple(name for name, engine in ENGINES.items() if engine.protocol)
-"""Those whose replicas are ours."""
+"""Engines that run a gridpact replica."""
 
 
 @cache

@@ -1,8 +1,8 @@
-"""Frames: a protocol's message on its way between two replicas, signed and bound to one chain.
+"""Signed frames that carry protocol messages between two replicas of one chain.
 
-What comes in is believed only as far as the frame shows: the right chain, a known sender who is
-the peer on the other end of the link, its signature for this very receiver, and a body in the
-protocol's grammar. Without the receiver, a vote given to one could be handed to another.
+An incoming frame is accepted only if it names this chain, its sender is known and is the connected
+peer, it is signed for this receiver, and its body matches the protocol's message schema. The
+signature covers the receiver so that a vote for one replica cannot be replayed to another.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from gridpact.consensus.state_machine import Reason, Signer, Suspect, Verifier
 
 FRAME_VERSION = 1
 CHAIN_BYTES = 8
-"""Of the chain's name in a frame; the signature covers the whole name."""
+"""Length of the chain ID prefix in a frame. The signature covers the full ID."""
 FRAME_MAX = 1 << 20
-"""Bytes of the largest frame."""
+"""Maximum size of a frame, in bytes."""
 PAYLOAD_MAX = 1 << 18
-"""Bytes of one proposal, which a frame has room for several times."""
+"""Maximum size of a proposal, in bytes. Several fit into one frame."""
 EVIDENCE_MAX = 256
-"""Bytes of a bad frame that are kept."""
+"""Number of bytes of an invalid frame that are kept as evidence."""
 _TAG = b"gridpact/frame/v1"
 
 Message = TypeVar("Message")
 
 
 class Frame(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
-    """What goes over a link."""
+    """The wire envelope of a message."""
 
     version: int
     chain: bytes
@@ -39,50 +39,50 @@ class Frame(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
 
 
 class Framing(Generic[Message]):
-    """Writes and reads the frames of one replica.
+    """Encodes, signs, verifies and decodes the frames of one replica.
 
     Args:
-        chain: name of the chain, 32 bytes.
-        name: of this replica.
-        grammar: all messages of the protocol, as a tagged union.
-        verifier: of everybody's frames.
+        chain: Chain ID, 32 bytes.
+        name: Name of this replica.
+        grammar: Tagged union of all message types of the protocol.
+        verifier: Verifies the signatures of all replicas.
     """
 
     def __init__(
         self, chain: bytes, name: str, grammar: object, signer: Signer, verifier: Verifier
     ) -> None:
-        self._chain, self._mark, self._name = chain, chain[:CHAIN_BYTES], name
+        self._chain, self._chain_prefix, self._name = chain, chain[:CHAIN_BYTES], name
         self._signer, self._verifier = signer, verifier
         self._prefixes: dict[tuple[str, str], bytes] = {}
-        """What a signature covers before the body, by sender and receiver."""
+        """Cached prefix of the signed bytes for each (sender, receiver)."""
         self._encode = msgspec.msgpack.Encoder().encode
         self._open = msgspec.msgpack.Decoder(Frame).decode
         self._decode = msgspec.msgpack.Decoder(grammar).decode
 
     def seal(self, message: Message, peer: str) -> bytes:
-        """Return the frame of a message for one peer, who cannot show it to others as their own."""
+        """Return the signed frame of a message, valid only for the given peer."""
         body = self._encode(message)
-        signature = self._signer.sign(self._signed(self._name, peer, body))
-        return self._encode(Frame(FRAME_VERSION, self._mark, self._name, body, signature))
+        signature = self._signer.sign(self._bytes_to_sign(self._name, peer, body))
+        return self._encode(Frame(FRAME_VERSION, self._chain_prefix, self._name, body, signature))
 
     def signature(self, message: Message, peer: str) -> bytes:
-        """Sign a message for one peer, which may be oneself, without a frame around it."""
-        return self._signer.sign(self._signed(self._name, peer, self._encode(message)))
+        """Return the bare signature of a message for a peer, which may be this replica."""
+        return self._signer.sign(self._bytes_to_sign(self._name, peer, self._encode(message)))
 
     def vouches(self, sender: str, receiver: str, message: Message, signature: bytes) -> bool:
-        """Return whether a signature is the sender's over this message for that receiver.
+        """Return whether `sender` signed this message for `receiver`.
 
-        So whoever hears of a message from others can tell that it was said.
+        This lets a third party verify a relayed message.
         """
-        signed = self._signed(sender, receiver, self._encode(message))
+        signed = self._bytes_to_sign(sender, receiver, self._encode(message))
         return self._verifier.verify(sender, signed, signature)
 
     def open(self, peer: str, data: bytes, known: Collection[str]) -> Message | Suspect:
-        """Read a frame, or return why its peer is suspected.
+        """Return the message in a frame, or a `Suspect` if the frame is invalid.
 
         Args:
-            peer: whose link it came over.
-            known: who may send.
+            peer: The peer whose connection delivered the frame.
+            known: Names of the permitted senders.
         """
         if len(data) > FRAME_MAX:
             return Suspect(peer, Reason.OVERSIZED, data[:EVIDENCE_MAX])
@@ -90,14 +90,15 @@ class Framing(Generic[Message]):
             frame = self._open(data)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
-        # ours: MessagePack has longer forms of the same value; a damaged frame may be one
+        # ours: require the canonical encoding. MessagePack has longer encodings of the same value,
+        # and corruption can produce one.
         if frame.version != FRAME_VERSION or self._encode(frame) != data:
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
-        if frame.chain != self._mark:
+        if frame.chain != self._chain_prefix:
             return Suspect(peer, Reason.FOREIGN_CHAIN, data[:EVIDENCE_MAX])
         if frame.sender not in known:
             return Suspect(peer, Reason.UNKNOWN_SENDER, data[:EVIDENCE_MAX])
-        signed = self._signed(frame.sender, self._name, frame.body)
+        signed = self._bytes_to_sign(frame.sender, self._name, frame.body)
         if frame.sender != peer or not self._verifier.verify(peer, signed, frame.signature):
             return Suspect(peer, Reason.FORGED, data[:EVIDENCE_MAX])
         try:
@@ -106,8 +107,8 @@ class Framing(Generic[Message]):
             return Suspect(peer, Reason.MALFORMED, data[:EVIDENCE_MAX])
         return message
 
-    def _signed(self, sender: str, receiver: str, body: bytes) -> bytes:
-        """See `signed`."""
+    def _bytes_to_sign(self, sender: str, receiver: str, body: bytes) -> bytes:
+        """Return `signed(...)` for this chain, using the cached prefix."""
         prefix = self._prefixes.get((sender, receiver))
         if prefix is None:
             prefix = self._prefixes[sender, receiver] = signed(self._chain, sender, receiver)
@@ -115,13 +116,13 @@ class Framing(Generic[Message]):
 
 
 def signed(chain: bytes, sender: str, receiver: str, body: bytes = b"") -> bytes:
-    """Return what a signature covers; names have no zero byte, so nothing is ambiguous."""
+    """Return the bytes to sign. Names contain no NUL byte, so the encoding is unambiguous."""
     names = (sender.encode(), b"\x00", receiver.encode(), b"\x00")
     return b"".join((_TAG, chain, *names, body))
 
 
 def signature_of(data: bytes) -> bytes:
-    """Return the signature in a frame that `Framing.open` has taken."""
+    """Return the signature of a frame that `Framing.open` has accepted."""
     return _read(data).signature
 
 

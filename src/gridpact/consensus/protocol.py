@@ -1,8 +1,8 @@
-"""What a protocol supplies beside its replica, so that one host runs them all.
+"""The interfaces that let one host run every consensus protocol.
 
-`shape.py` says how a replica is driven. On real machines somebody must also know who leads, what
-the records on the disk promise, which signatures would break a promise, and how a long log is made
-short. A protocol answers in one `ConsensusProtocol`, which `engines.py` names.
+`state_machine.py` defines how a replica is driven. A real deployment must also find the leader,
+recover from the write-ahead log (WAL), prevent double signing and compact the WAL. Each protocol
+provides these through one `ConsensusProtocol`, which is registered in `engines.py`.
 """
 
 from __future__ import annotations
@@ -18,148 +18,148 @@ from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.state_machine import Finality, Replica, Signer, Verifier
 
 Position = Any
-"""How far a replica has bound itself: a small frozen struct of the protocol, kept by the signer."""
+"""A replica's sign state: a small, frozen, protocol-specific struct that the signer stores."""
 
 
 Kept = Callable[[int], bytes]
-"""Gives the first proof that a ledger keeps of a block at this height or later: see `Decide`."""
+"""Returns the first commit proof that the ledger stores at or above a height; see `Decide`."""
 
 
 class Origin(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Everything that a replica begins with; traces begin with it too."""
+    """The initial inputs of a replica, which are also the header of a trace."""
 
     kind: str
     """Name of the engine."""
     chain: bytes
     name: str
     one_way_ms: Annotated[int, Meta(ge=0)]
-    """99th percentile of how long a message takes."""
+    """One-way message delay at the 99th percentile."""
     contacts: list[str]
-    """Who may be or become a member."""
+    """Names of all current and potential members."""
     seed: int
-    """Of its chance."""
+    """Seed of the replica's random number generator."""
     stored: Any
-    """What it has made durable before, in the protocol's own shape."""
+    """State recovered from the WAL, in the protocol's own type."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leadership:
-    """What a replica knows about who leads."""
+    """A replica's knowledge of the current leader."""
 
     term: int
-    """Rises with every change of leader, whatever the protocol calls it."""
+    """Term, view or round number. It increases with every leader change."""
     leader: str
-    """Who takes transactions; empty: nobody known."""
+    """Name of the replica that accepts transactions; empty if unknown."""
     ready: bool
-    """It leads itself and may propose: everything before is decided."""
+    """Whether this replica leads and may propose, because all earlier proposals are committed."""
     weights: tuple[tuple[str, int], ...] = ()
-    """Of those who vote, by name."""
+    """Name and weight of each voter, sorted by name."""
 
 
 class View(Protocol):
-    """What a host reads of one replica after each step."""
+    """The replica status that the host reads after each step."""
 
     def leadership(self) -> Leadership:
-        """Who leads now."""
+        """Return the current leader, term and voting weights."""
 
     def has_news(self) -> bool:
-        """Whether the others wait to hear something that only a timer will make it say."""
+        """Return whether peers await an update that only the next timer would send."""
         return False
 
     def hurried(self) -> str:
-        """Return the timer to fire early, so that the others hear news; empty when they have."""
+        """Return the timer to fire early to send that update, or "" if none is needed."""
         return ""
 
 
 class Promises(Protocol):
-    """The rules of what may be signed. Pure, applied by the signer's own process.
+    """Double-sign protection: pure rules that the signer applies in its own process.
 
-    What was signed and what is durable are both positions; the signer never lets them go back.
+    The signer tracks a position for signed messages and one for durable records. Neither may
+    regress.
     """
 
     none: Position
-    """Of a replica that has promised nothing."""
+    """Position of a replica that has signed nothing."""
     grammar: object
-    """All messages, as a tagged union."""
+    """Tagged union of all message types."""
 
     def passed(self, position: Position, records: Iterable[bytes]) -> Position:
-        """Return where a replica is once these records are durable."""
+        """Return the position once these WAL records are durable."""
 
     def place(self, position: Position) -> tuple[int, int]:
-        """Return (term, how far) of a position, for people; of two logs the later has more."""
+        """Return (term, progress) of a position for display. A later log compares greater."""
 
     def breaks(self, held: Position, signed: Position, to: Position) -> str:
-        """Say which promise a log at `to` goes against; empty: none.
+        """Describe how a WAL at `to` conflicts with the sign state; return "" if it does not.
 
         Args:
-            held: durable at the signer.
-            signed: the same with what was signed since.
-            to: what the host's log promises.
+            held: The signer's durable position.
+            signed: That position, advanced by the messages signed since.
+            to: The position of the host's WAL.
         """
 
     def lacks(self, held: Position, to: Position) -> bool:
-        """Return whether a log that is read again misses what was confirmed to the others."""
+        """Return whether a recovered WAL lacks entries that were acknowledged to peers."""
 
     def joined(self, held: Position, to: Position) -> Position:
-        """Return the position that keeps both promises; `to` may also be the earlier one."""
+        """Merge two positions into one that honours both. `to` may be the older one."""
 
     def owed(self, log: Position, signed: Position) -> tuple[bytes, ...]:
-        """Return the records that a log lacks to promise what was signed."""
+        """Return the records that bring a WAL up to the signed position."""
 
     def said(self, signed: Position, message: Any, sender: str, receiver: str) -> Position | str:
-        """Return the position after a message was signed, or why it must not be."""
+        """Return the position after signing a message, or the reason to refuse signing it."""
 
     def weighs(self, message: Any) -> bool:
-        """Whether somebody may come to lead, or something be decided, by this message.
+        """Return whether this message can contribute to an election or a commit.
 
-        A replica that was restored from an older copy says nothing of the kind before it has
-        caught up.
+        A replica restored from an old backup must send no such message until it has caught up.
         """
 
     def confirmed(self, said: Any) -> int:
-        """Return how far a message or a position confirms the log to the others; -1: not at all."""
+        """Return how far a message or position acknowledges the log, or -1 if it does not."""
 
 
 class ConsensusProtocol(Protocol):
-    """All that the host, the signer and the traces know of a protocol.
+    """A consensus protocol as seen by the host, the signer and trace replay.
 
-    One whose members take each other's word proves nothing, and leaves out `completed` and
-    `proves`.
+    A protocol whose members trust each other has no commit proofs and does not override `completed`
+    and `proves`.
     """
 
     name: str
-    """Of the engine."""
+    """Name of the engine."""
     family: str
-    """Engine whose signer and log it shares; its own name where there is no other."""
+    """Name of the engine whose sign state and WAL format it shares; otherwise its own name."""
     finality: Finality
-    """What its decisions are worth."""
+    """Finality guarantee of its commits."""
     promises: Promises
     stored: type[Any]
-    """Of what a replica begins with."""
+    """Type of the recovered state."""
 
     def recover(self, first: Configuration, records: Sequence[bytes]) -> tuple[Any, Position]:
-        """Return what a replica begins with after these records, and what they promise.
+        """Return the replica state and the position recovered from a WAL.
 
         Args:
-            first: members of the chain's start.
-            records: all that is durable, in order.
+            first: The genesis configuration.
+            records: All durable records, in order.
         """
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> Replica:
-        """Make the replica that begins so."""
+        """Create a replica from its initial inputs."""
 
     def view(self, replica: Any) -> View:
-        """Return what the host reads of a replica."""
+        """Return the host's view of a replica."""
 
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
-        """Return as few records as say the same to a replica, and promise no more."""
+        """Compact a WAL into records that recover the same state and no higher position."""
 
     def completed(self, height: int, kept: Kept) -> bytes:
-        """Return the proof of a block so that it needs no other one; empty where one is missing.
+        """Return a self-contained commit proof of a block, or b"" if a needed proof is missing.
 
         Args:
-            height: of the block, which has a proof.
-            kept: what the ledger has.
+            height: Height of a block that has a proof.
+            kept: Looks up proofs in the ledger.
         """
         return kept(height)
 
@@ -171,14 +171,14 @@ class ConsensusProtocol(Protocol):
         members: Configuration,
         verifier: Verifier,
     ) -> bool:
-        """Return whether this proof, from anybody, shows that a subject was decided.
+        """Return whether an untrusted proof shows that a subject was committed.
 
         Args:
-            proof: see `Decide`.
-            subject: see `Judged`.
-            members: who could decide.
+            proof: See `Decide`.
+            subject: See `Judged`.
+            members: The voters that were entitled to commit it.
         """
         return False
 
     def state_hash(self, replica: Any) -> bytes:
-        """Return a hash of everything that a replica remembers."""
+        """Return a hash of the replica's state, for comparing a replay with its trace."""

@@ -1,6 +1,6 @@
-"""How much weight is enough: integers only, compared by cross-multiplication.
+"""Quorum thresholds over voting weights, in exact integer arithmetic.
 
-Everything else asks here; no other file compares weights.
+All protocols use these functions; no other module compares weights.
 """
 
 from __future__ import annotations
@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import Protocol
 
 STEPS_MAX = 1_000_000
-"""Of one exact check; a leader must not fall silent over it."""
+"""Work limit of one quorum intersection check, so that it cannot stall a leader's heartbeats."""
 
 
 def majority(weight: int, total: int) -> bool:
-    """More than half of the total: any two such sets share a member.
+    """Return whether `weight` is more than half of the total. Any two such sets intersect.
 
     >>> majority(2, 3), majority(2, 4)
     (True, False)
@@ -23,7 +23,7 @@ def majority(weight: int, total: int) -> bool:
 
 
 def half(weight: int, total: int) -> bool:
-    """At least half of the total: two such sets need not share anybody, where the total is even.
+    """Return whether `weight` is at least half of the total. Two such sets can be disjoint.
 
     >>> half(2, 3), half(2, 4)
     (True, True)
@@ -34,7 +34,7 @@ def half(weight: int, total: int) -> bool:
 
 
 def byzantine_quorum(weight: int, total: int, faulty: int) -> bool:
-    """Any two such sets share more than `faulty` weight, so an honest member.
+    """Return whether any two such sets share more than `faulty` weight, hence a correct member.
 
     >>> byzantine_quorum(3, 4, 1), byzantine_quorum(2, 4, 1)
     (True, False)
@@ -45,73 +45,73 @@ def byzantine_quorum(weight: int, total: int, faulty: int) -> bool:
 
 
 class QuorumRule(Protocol):
-    """When the replicas that said yes are enough."""
+    """Defines the election and commit quorums."""
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
-        """Whether votes of this weight, from this many of the members, make a leader."""
+        """Return whether `count` votes of this combined weight elect a leader."""
 
     def commits(self, weight: int, count: int, total: int, members: int) -> bool:
-        """Whether an entry that replicas of this weight hold durably is decided."""
+        """Return whether an entry that is durable on replicas of this weight is committed."""
 
     def meets(self, old: Mapping[str, int], new: Mapping[str, int]) -> bool:
-        """Whether every set that decides under one of two weightings meets those of the other."""
+        """Return whether every quorum under `old` intersects every quorum under `new`."""
 
 
 @dataclass(frozen=True, slots=True)
 class WeightMajority:
-    """More than half of the weight, for both. With equal weights this is plain Raft's rule.
+    """Weighted majority for elections and commits. Equal weights give standard Raft.
 
     Source: [XIONG23], section 4.1.1.
     """
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.elects`."""
+        """Return whether the votes carry more than half of the weight."""
         return majority(weight, total)
 
     def commits(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.commits`."""
+        """Return whether the acknowledgements carry more than half of the weight."""
         return majority(weight, total)
 
     def meets(self, old: Mapping[str, int], new: Mapping[str, int]) -> bool:
-        """See `QuorumRule.meets`."""
+        """Return whether the majorities of the two weightings always intersect."""
         return always_meet(old, new)
 
 
 @dataclass(frozen=True, slots=True)
 class CountedQuorum:
-    """So many acknowledgements commit, whatever they weigh; the rest and one more elect.
+    """Flexible quorums that ignore weights: q acknowledgements commit, n - q + 1 votes elect.
 
-    So every election meets every commit. A baseline without weights: commits wait for fewer,
-    elections for more.
+    Every election quorum therefore intersects every commit quorum. This is an unweighted baseline
+    that trades smaller commit quorums for larger election quorums.
 
     Source: [HOWARD16], flexible quorums.
     """
 
     acknowledgements: int
-    """The leader's included, 1..members."""
+    """Size q of a commit quorum, including the leader; 1..members."""
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.elects`; at least a majority, so that a term has one leader."""
-        return count + self._needed(members) > members and majority(count, members)
+        """Require n - q + 1 votes, and also a majority so that a term has at most one leader."""
+        return count + self._commit_quorum(members) > members and majority(count, members)
 
     def commits(self, weight: int, count: int, total: int, members: int) -> bool:
-        """See `QuorumRule.commits`."""
-        return count >= self._needed(members)
+        """Return whether at least q replicas have acknowledged."""
+        return count >= self._commit_quorum(members)
 
     def meets(self, old: Mapping[str, int], new: Mapping[str, int]) -> bool:
-        """See `QuorumRule.meets`: weights do not count, members do."""
+        """Return whether the members are the same; weights are irrelevant."""
         return old.keys() == new.keys()
 
-    def _needed(self, members: int) -> int:
+    def _commit_quorum(self, members: int) -> int:
         return min(self.acknowledgements, members)
 
 
 def always_meet(old: Mapping[str, int], new: Mapping[str, int]) -> bool:
-    """Whether every majority of weight under `old` shares a member with every one under `new`.
+    """Return whether every weighted majority under `old` intersects every one under `new`.
 
-    Exact: the lightest set under `new` among those that are a majority under `old` is found by
-    dynamic programming over the old weight; the two meet always iff what remains is no majority.
-    False, which is the safe answer, where that would take more than `STEPS_MAX` steps.
+    The check is exact. Dynamic programming over the old weight finds the majority under `old` that
+    is lightest under `new`. The quorums always intersect iff its complement is no majority under
+    `new`. If that would exceed `STEPS_MAX` steps, the safe answer False is returned.
 
     >>> always_meet({"a": 1, "b": 1, "c": 1}, {"a": 2, "b": 1, "c": 1})
     True
@@ -122,13 +122,13 @@ def always_meet(old: Mapping[str, int], new: Mapping[str, int]) -> bool:
     if needed * len(old) > STEPS_MAX:
         return False
     total_new = sum(new.values())
-    beyond = total_new + 1
-    lightest = [0] + [beyond] * needed
-    """By old weight, capped at `needed`: least new weight of a set that has it."""
+    unreachable = total_new + 1
+    lightest = [0] + [unreachable] * needed
+    """Minimum new weight of a set, indexed by its old weight (capped at `needed`)."""
     for name, weight in old.items():
         cost = new.get(name, 0)
         for reached in range(needed - 1, -1, -1):
-            if lightest[reached] < beyond:
+            if lightest[reached] < unreachable:
                 target = min(needed, reached + weight)
                 lightest[target] = min(lightest[target], lightest[reached] + cost)
     return not majority(total_new - lightest[needed], total_new)

@@ -1,8 +1,8 @@
-"""The shape that all protocols share: events go in, effects come out, in order.
+"""The events, effects and replica interface that all protocols share.
 
-A replica is a pure state machine, `step(event, now_ms) -> list[Effect]`. The host does the effects
-in list order and finishes each before the next: what stands after a `Persist` happens only once its
-records are durable. The simulator and the real node drive the same objects.
+A replica is a pure state machine, `step(event, now_ms) -> list[Effect]`. The host executes the
+effects in list order and finishes each before the next, so an effect that follows a `Persist`
+happens only once those records are durable. The simulator and the real node drive the same objects.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from typing import Protocol
 
 import msgspec
 
-# Events. Like effects, they have tags for the traces that hosts write.
+# Events. Events and effects are tagged because hosts write them to traces.
 
 
 class Received(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Bytes that came over the link of a peer; nothing about them is known to be true."""
+    """Untrusted bytes arrived on a peer's connection."""
 
     peer: str
     data: bytes
 
 
 class TimerFired(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A timer that was set has run out."""
+    """A timer expired."""
 
     timer: str
 
@@ -35,54 +35,56 @@ class Persisted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True
 
 
 class Propose(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A client wants this decided. The answer is a `Decide` with its payload, or `Refused`."""
+    """A client request to commit a payload. The response is a `Decide` with it, or `Refused`."""
 
     token: int
-    """Chosen by the host; names the request in answers."""
+    """Request ID, chosen by the host and echoed in the response."""
     payload: bytes
 
 
 class ReadRequest(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A client wants to read what is decided now. The answer is `ReadReady` or `Refused`."""
+    """A client request for a linearizable read. The response is `ReadReady` or `Refused`."""
 
     token: int
 
 
 class TransferLeadership(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host wants somebody else to lead."""
+    """The host requests a leadership transfer to `target`."""
 
     target: str
 
 
 class Reconfigure(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The application has computed other voting weights; the leader lets them be decided."""
+    """The application requests new voting weights, which the leader then proposes."""
 
     token: int
     weights: tuple[tuple[str, int], ...]
-    """(member, weight), by name."""
+    """Pairs of (member, weight), sorted by name."""
 
 
 class Overdue(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Transactions or reads wait here, and nothing has come of them for a while."""
+    """Transactions or reads have been pending on this replica for a while without progress."""
 
 
 class Judged(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The application has looked at a proposal: the answer to `Judge`."""
+    """The application's validation result for a proposal, in response to `Judge`."""
 
     token: int
     subject: bytes
-    """What the application calls the proposal, so that a proof of its decision can be read without
-    it; empty: no honest replica votes for it."""
+    """The application's ID of the proposal; with it, a commit proof needs no payload.
+
+    Empty if the proposal is invalid; no correct replica votes for it then.
+    """
 
 
 class Met(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host can reach one more replica, which follows the others and may join them."""
+    """The host can reach a new replica, which starts as a learner and may become a voter."""
 
     peer: str
 
 
 class Compact(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host has taken a snapshot of everything decided up to a height."""
+    """The host has taken a snapshot of the committed state up to a height."""
 
     height: int
     data: bytes
@@ -92,96 +94,97 @@ class Compact(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
 
 
 class Persist(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Make records durable, in this order, before anything that follows."""
+    """Make records durable, in this order, before executing any later effect."""
 
     records: tuple[bytes, ...]
     token: int
 
 
 class Send(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Bytes for one peer; they may be lost, delayed, doubled."""
+    """Send bytes to a peer. They may be lost, delayed or duplicated."""
 
     peer: str
     data: bytes
 
 
 class SetTimer(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Start a timer, or start it again from now."""
+    """Start or restart a timer."""
 
     timer: str
     delay_ms: int
 
 
 class CancelTimer(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Stop a timer; one that does not run stays so."""
+    """Stop a timer if it is running."""
 
     timer: str
 
 
 class Finality(Enum):
-    """What a decision is worth; settlement never treats one as another."""
+    """The guarantee behind a commit. Settlement never treats one kind as another."""
 
     CRASH = "crash"
-    """holds while less than the tolerated weight of replicas crashes; none may lie."""
+    """Final if faults stay within the tolerated weight and are all crashes."""
     BYZANTINE = "byzantine"
-    """comes with a proof that holds whatever a tolerated weight of replicas does."""
+    """Final, with a proof, if arbitrary faults stay within the tolerated weight."""
     SYNCHRONOUS = "synchronous"
-    """holds while messages between honest replicas take no longer than a stated bound."""
+    """Final if message delays between correct replicas stay within a stated bound."""
     PROBABILISTIC = "probabilistic"
-    """becomes the firmer the more decisions follow."""
+    """Less likely to be reverted with every later commit."""
 
 
 class Decide(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """This payload is decided at this height.
+    """A payload is committed at this height.
 
-    Heights rise; those in between belong to entries of the protocol itself.
+    Heights increase. Skipped heights belong to the protocol's internal entries.
     """
 
     height: int
     payload: bytes
     finality: Finality
     proof: bytes = b""
-    """What shows others that it was decided, in the protocol's own form; empty: the members take
-    each other's word."""
+    """Commit proof in the protocol's own format; empty if the members trust each other."""
     acknowledged: tuple[str, ...] = ()
-    """Whose acknowledgements the leader waited for, by name, itself left out; empty on all others,
-    and where the protocol does not count them."""
+    """Followers whose acknowledgements formed the commit quorum, sorted by name.
+
+    Empty except on the leader, and in protocols that do not track acknowledgements.
+    """
 
 
 class Judge(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Ask the application whether to vote for a proposal, and for those who decide it.
+    """Ask the application to validate a proposal and the voter set that will commit it.
 
-    The answer comes once everything before the proposal has been executed here, which may take a
-    while: "not yet" is no answer. A question that no longer matters is simply forgotten.
+    The response comes only after all earlier blocks have been executed locally, which may take a
+    while; there is no "not yet" response. An obsolete request is dropped.
     """
 
     token: int
     payload: bytes
-    """Empty: who decides is the whole question."""
+    """The proposal; empty if only the voter set is to be validated."""
     weights: tuple[tuple[str, int], ...] = ()
-    """(member, weight) of those who will have decided, by name; empty where they never change."""
+    """Pairs of (member, weight) of the voter set, sorted by name; empty if it never changes."""
 
 
 class Restore(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Everything decided up to a height, as a snapshot: it takes the place of the state."""
+    """Replace the application state with a snapshot taken at this height."""
 
     height: int
     data: bytes
 
 
 class ReadReady(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """Reading what is decided up to this height is linearizable for this request."""
+    """The read is linearizable once the state is applied up to this height."""
 
     token: int
     height: int
 
 
 class Refused(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A request that this replica cannot serve now."""
+    """This replica cannot serve the request now."""
 
     token: int
     leader: str
-    """Who might; empty when not known."""
+    """Leader hint for a retry; empty if unknown."""
 
 
 class Reason(Enum):
@@ -194,26 +197,26 @@ class Reason(Enum):
     """The signature is not the stated sender's, or the sender is not the peer."""
     UNKNOWN_SENDER = "unknown sender"
     FUTURE_TERM = "future term"
-    """Further ahead than any honest replica can be."""
+    """The term is further ahead than that of any correct replica can be."""
     CONTRADICTION = "contradiction"
-    """What no replica that follows the protocol can have sent."""
+    """No correct replica can have sent the message."""
 
 
 class Suspect(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A peer broke the protocol; what it sent was dropped and nothing else changed."""
+    """A peer violated the protocol. Its message was dropped and the state is unchanged."""
 
     peer: str
     reason: Reason
     evidence: bytes
-    """What it sent, cut to a stated length."""
+    """The offending bytes, truncated to `EVIDENCE_MAX`."""
 
 
 class Late(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """A message took longer than the protocol assumes: if somebody lies too, decisions may fork."""
+    """A message exceeded the synchrony bound. With a Byzantine replica, a fork is possible."""
 
     peer: str
     took_ms: int
-    """Counted from a message that made the peer answer."""
+    """Time since the message that prompted the peer's response."""
     bound_ms: int
 
 
@@ -246,7 +249,7 @@ Effect = (
 
 
 class Replica(Protocol):
-    """What a host drives."""
+    """A protocol instance that a host drives with events."""
 
     @property
     def leader(self) -> str:
@@ -254,31 +257,31 @@ class Replica(Protocol):
 
     @property
     def term(self) -> int:
-        """A number that rises with every change of leader."""
+        """Term or view number, which increases with every leader change."""
 
     def start(self, now_ms: int) -> list[Effect]:
-        """Begin from what was durable; the first call, once."""
+        """Start from the recovered state. Call this once, before `step`."""
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """Take one event.
+        """Process one event and return its effects.
 
-        Never raises on anything that a peer sent: it is dropped with a `Suspect`.
+        Invalid peer input never raises; it is dropped and reported with a `Suspect`.
 
         Args:
-            event: what happened.
-            now_ms: the host's clock; it may jump, and only timeouts depend on it.
+            event: The event to process.
+            now_ms: The host's clock. It may jump, and only timeouts depend on it.
         """
 
 
 class Signer(Protocol):
-    """Vouches for what a replica sends. The simulator's uses keyed hashes, the node's Ed25519."""
+    """Signs a replica's messages: with keyed hashes in the simulator, Ed25519 in the node."""
 
     def sign(self, data: bytes) -> bytes:
         """Return a signature over the data."""
 
 
 class Verifier(Protocol):
-    """Checks what others vouch for."""
+    """Verifies the signatures of replicas."""
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """Tell whether the signature is the sender's over the data."""
+        """Return whether `sender` signed the data."""

@@ -1,11 +1,11 @@
-"""Traces: what a replica began with, what it was given, and what it did, so that it does it again.
+"""Trace format for the deterministic replay of a replica.
 
-A trace begins with a mark and an `Origin`; then comes a `Step` for each event, in order, and an
-`End` when the host was closed. Each of them is a frame with its length and checksums, so that a
-crash leaves a whole trace but for the last frame. A step holds what the signer and the verifier
-answered: playing it needs no key. Here are bytes only; who writes has the file and the clock.
+A trace holds a magic string, an `Origin`, one `Step` per event, and an `End` if the host shut down
+cleanly. Each is framed with its length and checksums, so a crash can damage only the last frame. A
+step records the results of the signer and the verifier, so replay needs no keys. This module only
+encodes and decodes; the caller owns the file and the clock.
 
-`replica_of` is how validators make their replicas too: what is played is what ran.
+Validators also create their replicas with `replica_of`, so a replay runs the same code.
 """
 
 from __future__ import annotations
@@ -31,32 +31,32 @@ from gridpact.consensus.state_machine import (
 from gridpact.core.errors import InputError, Problem
 
 TRACE = "trace"
-"""Name of the first trace in a validator's folder; each start makes one more, `trace-1` and on."""
+"""File name of a validator's first trace. Later starts write `trace-1`, `trace-2` and so on."""
 DIGEST_BYTES = 8
-"""Enough to see a difference; nobody gains by a collision."""
-_MARK = b"gridpact trace 1\n"
+"""Length of an effect digest. It only detects divergence and need not resist collisions."""
+_MAGIC = b"gridpact trace 1\n"
 _SIZES = struct.Struct("<II")
-"""Length of a frame's body and its checksum."""
+"""Length and checksum of a frame's body."""
 _CHECK = struct.Struct("<I")
-"""Checksum of those two: what is cut off is told from what is damaged."""
+"""Checksum of the frame header, which distinguishes truncation from corruption."""
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=1):
-    """One event and what came of it."""
+    """One event and the digests of its effects."""
 
     now_ms: int
     event: Event | None
-    """None: the replica was started."""
+    """The event, or None for the call to `start`."""
     signatures: list[bytes]
-    """That the signer gave, in order."""
+    """Signatures that the signer returned, in order."""
     verdicts: list[bool]
-    """Of the verifier, in order."""
+    """Results that the verifier returned, in order."""
     digests: list[bytes] | None
-    """Of each effect, in order; None: the step raised something."""
+    """Digest of each effect, in order; None if the step raised an exception."""
 
 
 class End(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=2):
-    """The host was closed."""
+    """Marks a clean shutdown of the host."""
 
     state: bytes
     """See `ConsensusProtocol.state_hash`."""
@@ -68,98 +68,104 @@ _frame = msgspec.msgpack.Decoder(Step | End).decode
 
 
 def replica_of(origin: Origin, signer: Signer, verifier: Verifier) -> Replica:
-    """Make the replica that begins so."""
+    """Create a replica from its initial inputs."""
     return protocol_of(origin.kind).replica(origin, signer, verifier)
 
 
-class _Unproved(msgspec.Struct, frozen=True, array_like=True, tag="Decide"):
-    """A `Decide` as it was written before decisions carried proofs: old traces have its digest."""
+class _DecideWithoutProof(msgspec.Struct, frozen=True, array_like=True, tag="Decide"):
+    """The encoding of a `Decide` without a proof, kept so that old traces' digests match."""
 
     height: int
     payload: bytes
     finality: Finality
 
 
-class _Proved(_Unproved, frozen=True, array_like=True, tag="Decide"):
-    """The same with a proof."""
+class _DecideWithProof(_DecideWithoutProof, frozen=True, array_like=True, tag="Decide"):
+    """The encoding of a `Decide` with a proof."""
 
     proof: bytes
 
 
 def digest(effect: Effect) -> bytes:
-    """Tell one effect from another; of a `Decide` old traces do not know who acknowledged."""
-    said: Effect | _Unproved = effect
+    """Return a short hash of an effect. `Decide.acknowledged` is excluded: old traces lack it."""
+    hashed: Effect | _DecideWithoutProof = effect
     if type(effect) is Decide:
-        plain = effect.height, effect.payload, effect.finality
-        said = _Proved(*plain, effect.proof) if effect.proof else _Unproved(*plain)
-    return hashlib.sha256(_encode(said)).digest()[:DIGEST_BYTES]
+        fields = effect.height, effect.payload, effect.finality
+        hashed = (
+            _DecideWithProof(*fields, effect.proof)
+            if effect.proof
+            else _DecideWithoutProof(*fields)
+        )
+    return hashlib.sha256(_encode(hashed)).digest()[:DIGEST_BYTES]
 
 
 def begin_bytes(origin: Origin) -> bytes:
-    """Return how a trace begins."""
-    return _MARK + frame_bytes(origin)
+    """Return the encoded header of a trace."""
+    return _MAGIC + frame_bytes(origin)
 
 
 def frame_bytes(frame: Origin | Step | End) -> bytes:
-    """Return the bytes of one step, or of the end."""
+    """Encode one frame with its length and checksums."""
     body = _encode(frame)
     sizes = _SIZES.pack(len(body), zlib.crc32(body))
     return b"".join((sizes, _CHECK.pack(zlib.crc32(sizes)), body))
 
 
 def read_trace(data: bytes | memoryview, where: str) -> tuple[Origin, Iterator[Step | End]]:
-    """Read a trace; a last frame that was cut is left out.
+    """Read a trace, ignoring a truncated last frame.
 
     Args:
-        where: name of the trace, for messages.
+        where: Name of the trace, for error messages.
+
     Raises:
-        InputError: no trace, or a damaged one; the latter also while the frames are read.
+        InputError: The data is not a trace or is corrupt. The iterator also raises it on
+            corruption.
     """
     view = memoryview(data)
-    if view[: len(_MARK)] != _MARK:
+    if view[: len(_MAGIC)] != _MAGIC:
         text = (
             "is no trace that this release reads; name a file `trace` of a validator, and "
             "remove it when it is empty"
         )
         raise InputError([Problem(where, text)])
-    bodies = _bodies(view, where)
-    place, body = next(bodies, (len(_MARK), memoryview(b"")))
+    bodies = _split_frames(view, where)
+    offset, body = next(bodies, (len(_MAGIC), memoryview(b"")))
     try:
         origin = _origin(body)
         if origin.kind not in REPLICA_ENGINES:
             known = ", ".join(REPLICA_ENGINES)
-            raise _damaged(where, place, f"{origin.kind!r} is not one of: {known}")
+            raise _corruption_error(where, offset, f"{origin.kind!r} is not one of: {known}")
         stored = msgspec.convert(origin.stored, protocol_of(origin.kind).stored)
     except msgspec.MsgspecError as error:
-        raise _damaged(where, place, str(error)) from error
-    return msgspec.structs.replace(origin, stored=stored), _frames(bodies, where)
+        raise _corruption_error(where, offset, str(error)) from error
+    return msgspec.structs.replace(origin, stored=stored), _decode_frames(bodies, where)
 
 
-def _frames(bodies: Iterator[tuple[int, memoryview]], where: str) -> Iterator[Step | End]:
-    for place, body in bodies:
+def _decode_frames(bodies: Iterator[tuple[int, memoryview]], where: str) -> Iterator[Step | End]:
+    for offset, body in bodies:
         try:
             yield _frame(body)
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-            raise _damaged(where, place, str(error)) from error
+            raise _corruption_error(where, offset, str(error)) from error
 
 
-def _bodies(data: memoryview, where: str) -> Iterator[tuple[int, memoryview]]:
-    """Give place and body of every whole frame."""
-    place = len(_MARK)
-    while (first := place + _SIZES.size + _CHECK.size) <= len(data):
-        size, checksum = _SIZES.unpack_from(data, place)
-        (check,) = _CHECK.unpack_from(data, place + _SIZES.size)
-        if zlib.crc32(data[place : place + _SIZES.size]) != check:
-            raise _damaged(where, place, "wrong checksum")
-        body = data[first : first + size]
+def _split_frames(data: memoryview, where: str) -> Iterator[tuple[int, memoryview]]:
+    """Yield the offset and body of every complete frame."""
+    offset = len(_MAGIC)
+    while (body_start := offset + _SIZES.size + _CHECK.size) <= len(data):
+        size, checksum = _SIZES.unpack_from(data, offset)
+        (check,) = _CHECK.unpack_from(data, offset + _SIZES.size)
+        if zlib.crc32(data[offset : offset + _SIZES.size]) != check:
+            raise _corruption_error(where, offset, "wrong checksum")
+        body = data[body_start : body_start + size]
         if len(body) < size:
             return
         if zlib.crc32(body) != checksum:
-            raise _damaged(where, first, "wrong checksum")
-        yield place, body
-        place = first + size
+            raise _corruption_error(where, body_start, "wrong checksum")
+        yield offset, body
+        offset = body_start + size
 
 
-def _damaged(where: str, place: int, why: str) -> InputError:
-    text = f"damaged at byte {place}: {why}; copy it again from its validator, or leave it out"
+def _corruption_error(where: str, offset: int, reason: str) -> InputError:
+    text = f"damaged at byte {offset}: {reason}; copy it again from its validator, or leave it out"
     return InputError([Problem(where, text)])

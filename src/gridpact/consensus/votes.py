@@ -1,7 +1,7 @@
-"""Votes that others can check: who has signed the same message for the same receiver.
+"""Verification of quorum certificates: signatures of one message for one receiver.
 
-A frame's signature is made out to one receiver. Whoever collects enough of them has a certificate:
-with the receiver's name anybody can check it again.
+A frame's signature is bound to its receiver. A replica that collects a quorum of them has a
+certificate, which anyone can verify given the collector's name.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ from gridpact.consensus.state_machine import Verifier
 Number = Annotated[int, Meta(ge=0, le=2**62)]
 Digest = Annotated[bytes, Meta(min_length=32, max_length=32)]
 Subject = Annotated[bytes, Meta(min_length=1, max_length=64)]
-"""What the application calls a block."""
+"""The application's ID of a block."""
 Payload = Annotated[bytes, Meta(min_length=1, max_length=PAYLOAD_MAX)]
 Signatures = Annotated[list[tuple[str, bytes]], Meta(max_length=VOTERS_MAX)]
-"""(voter, its signature), by name."""
+"""Pairs of (voter, signature), sorted by name."""
 
 Vouches = Callable[[str, str, Any, bytes], bool]
-"""Whether a sender has signed this message for a receiver: see `Framing.vouches`."""
+"""Checks that a sender signed a message for a receiver; see `Framing.vouches`."""
 
 
 def vouching(chain: bytes, verifier: Verifier) -> Vouches:
-    """Return `Framing.vouches` for somebody who is no replica."""
+    """Return the equivalent of `Framing.vouches` for a verifier that is not a replica."""
 
     def vouches(sender: str, receiver: str, message: object, signature: bytes) -> bool:
         body = msgspec.msgpack.encode(message)
@@ -45,13 +45,14 @@ def signers(
     members: Container[str],
     vouches: Vouches,
 ) -> set[str]:
-    """Return the members who have signed a message for a receiver.
+    """Return the members that validly signed a message for a receiver.
 
     Args:
-        message: what they should have signed.
-        signatures: names and signatures, from anybody.
-        vouches: checks one of them.
+        message: The message that should have been signed.
+        signatures: Untrusted pairs of (name, signature).
+        vouches: Verifies one signature.
     """
+    # A set, so that a repeated signature counts only once towards a quorum.
     return {
         name
         for name, signature in signatures

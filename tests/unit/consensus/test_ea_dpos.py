@@ -19,10 +19,10 @@ from gridpact.consensus.dpos.agents.credit import (
     UNIT,
     Merit,
     draw,
-    ranked,
+    sort_by_right,
     wins,
 )
-from gridpact.consensus.dpos.agents.members import Elected, Words
+from gridpact.consensus.dpos.agents.members import ElectedCommittee, Words
 from gridpact.consensus.dpos.agents.messages import AgentMessage, Round, Word
 from gridpact.consensus.dpos.agents.protocol import AGENTS
 from gridpact.consensus.dpos.agents.replica import AgentVoting
@@ -39,9 +39,9 @@ def framing(name: str) -> Framing[AgentMessage]:
     return Framing(CHAIN, name, AgentMessage, KeyedHash(name), KeyedHash())
 
 
-def elected(world: World, host: int = 0) -> Elected:
+def elected(world: World, host: int = 0) -> ElectedCommittee:
     members = world.hosts[host].replica.state.members
-    assert isinstance(members, Elected)
+    assert isinstance(members, ElectedCommittee)
     return members
 
 
@@ -93,15 +93,15 @@ def test_agents_are_drawn_by_what_they_have_earned() -> None:
     assert not wins(SEEDS[0], "stranger", 0, held)
 
 
-def word(name: str, members: Elected, named: str = "", absent: str = "") -> Word:
+def word(name: str, members: ElectedCommittee, named: str = "", absent: str = "") -> Word:
     nonce = draw(members.seed, name, members.merits)
     return Word(0, 0, members.seed, nonce, list(named), list(absent))
 
 
-def members_of(names: str, held: Mapping[str, Merit], seed: bytes) -> Elected:
+def members_of(names: str, held: Mapping[str, Merit], seed: bytes) -> ElectedCommittee:
     merits = sorted(held.items())
-    first = Elected(dict.fromkeys(names, 1))
-    return Elected(dict.fromkeys(first.names, 1), Round(first.queue, merits, seed, "", []))
+    first = ElectedCommittee(dict.fromkeys(names, 1))
+    return ElectedCommittee(dict.fromkeys(first.names, 1), Round(first.queue, merits, seed, "", []))
 
 
 @given(st.sampled_from(SEEDS), st.sets(st.sampled_from("abcdefgh")))
@@ -120,7 +120,7 @@ def test_supervisors_have_earned_most_and_most_of_them_must_agree() -> None:
     held = {name: Merit(100 * place, place) for place, name in enumerate("abcd")}
     members = members_of("abcd", held, SEEDS[1])
     assert members.supervisors == ["d", "c", "b"]
-    assert members.supervisors == ranked("abcd", held, SEEDS[1])[:3]
+    assert members.supervisors == sort_by_right("abcd", held, SEEDS[1])[:3]
     told: Words = [(name, word(name, members, absent="c"), b"") for name in "abd"]
     assert members.absent(told) == {"c"}
     assert members.absent(told[:2]) == set(), "a does not supervise, so b is alone"
@@ -143,7 +143,7 @@ def test_a_forged_ticket_is_suspected_and_changes_nothing() -> None:
 
 def test_a_leader_that_forges_words_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
     """It says that all supervisors miss `b`; without their signatures nobody believes it."""
-    honest, judge = AgentVoting._ended, AgentVoting._is_right
+    honest, judge = AgentVoting._derive_change, AgentVoting._is_valid_change
 
     def forge(voting, shown, holder, words):  # type: ignore[no-untyped-def]
         if voting._state.name == "a" and holder == "a":
@@ -153,9 +153,9 @@ def test_a_leader_that_forges_words_is_replaced(monkeypatch: pytest.MonkeyPatch)
             ]
         return honest(voting, shown, holder, words)
 
-    monkeypatch.setattr(AgentVoting, "_ended", forge)
+    monkeypatch.setattr(AgentVoting, "_derive_change", forge)
     monkeypatch.setattr(
-        AgentVoting, "_is_right", lambda v, change: v._state.name == "a" or judge(v, change)
+        AgentVoting, "_is_valid_change", lambda v, change: v._state.name == "a" or judge(v, change)
     )
     world, _ = world_of("abcd", protocol=AGENTS)
     decide(world, 1)

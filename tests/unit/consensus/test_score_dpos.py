@@ -12,7 +12,7 @@ from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.consensus.dpos.hardened.queue import (
     BANNED_ELECTIONS,
     FOR_GOOD,
-    Doubled,
+    Equivocation,
     Proposers,
     Queue,
     is_proved,
@@ -124,12 +124,12 @@ def test_a_proposer_that_forges_the_queue_loses_its_turns(monkeypatch: pytest.Mo
 
 def approve_own(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let `a` stand by whatever it proposes."""
-    honest = QueueVoting._is_right
+    honest = QueueVoting._is_valid_change
 
     def is_right(voting: QueueVoting, change: Change) -> bool:
         return voting._state.name == "a" or honest(voting, change)
 
-    monkeypatch.setattr(QueueVoting, "_is_right", is_right)
+    monkeypatch.setattr(QueueVoting, "_is_valid_change", is_right)
 
 
 def clings_to_its_turn() -> None:
@@ -181,7 +181,7 @@ def test_nobody_is_banned_without_two_votes_of_its_own(monkeypatch: pytest.Monke
         other = msgspec.structs.replace(vote, digest=digest_of(b"other"))
         forged = (other, "a", framing("a").signature(other, "a"))
         if voting._state.name == "a":
-            voting._doubled["b"] = Doubled("b", (signed, forged))
+            voting._doubled["b"] = Equivocation("b", (signed, forged))
         return honest(voting, weights)
 
     monkeypatch.setattr(QueueVoting, "_change", accuse)

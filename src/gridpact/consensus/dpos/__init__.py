@@ -1,1 +1,1 @@
-"""Delegated proof of stake: elected delegates decide, and propose in the order of a queue."""
+"""Delegated proof of stake (DPoS): elected delegates take turns proposing and commit blocks."""

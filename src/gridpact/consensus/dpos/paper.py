@@ -1,7 +1,7 @@
-"""Composite-score DPoS as its paper has it: half of the approvals make a block.
+"""Composite-score DPoS as published, where approvals from half of the delegates commit a block.
 
-Source: [WANG24], 3.3.2. Producing, checking and approving go as in SDBFT, [AEPS22]; `PROTOCOL.md`
-says what follows from half being enough.
+Source: [WANG24], 3.3.2. Proposal, validation and approval work as in SDBFT, [AEPS22]. `PROTOCOL.md`
+shows why this threshold is unsafe.
 """
 
 from __future__ import annotations
@@ -11,6 +11,6 @@ from gridpact.consensus.sdbft import SdbftReplica
 
 
 class PaperScoreReplica(SdbftReplica):
-    """One of the delegates."""
+    """An SDBFT delegate whose quorum is half of the delegates."""
 
     enough = staticmethod(half)

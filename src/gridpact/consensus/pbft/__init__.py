@@ -1,4 +1,4 @@
-"""Practical Byzantine fault tolerance: safe whatever less than a third of the replicas does."""
+"""Practical Byzantine Fault Tolerance: safe while less than a third of the weight is faulty."""
 
 from gridpact.consensus.pbft.messages import PbftMessage
 from gridpact.consensus.pbft.records import Stored, recover

@@ -1,4 +1,4 @@
-"""Checking what others show: blocks that were prepared or decided, checkpoints, new views."""
+"""Verification of prepared and commit certificates, stable checkpoints and new views."""
 
 from __future__ import annotations
 
@@ -28,58 +28,64 @@ read_proof = msgspec.msgpack.Decoder(Proof).decode
 
 
 class Checker:
-    """Knows who decides when, and their signatures."""
+    """Verifies certificates against the membership of the view in which they were formed."""
 
     def __init__(self, succession: Succession, vouches: Vouches) -> None:
         self._succession, self._vouches = succession, vouches
 
-    def is_committed(self, shown: Certificate) -> bool:
-        """Return whether a quorum has committed this block, so that it is decided."""
-        members = self._succession.members_in(shown.view)
-        vote = Commit(shown.view, shown.height, shown.digest, shown.subject)
-        return members is not None and members.is_quorum(self._signers(vote, shown, members))
+    def is_committed(self, certificate: Certificate) -> bool:
+        """Return whether this is a valid commit certificate."""
+        members = self._succession.members_in(certificate.view)
+        vote = Commit(certificate.view, certificate.height, certificate.digest, certificate.subject)
+        return members is not None and members.is_quorum(self._signers(vote, certificate, members))
 
-    def is_prepared(self, shown: Certificate) -> bool:
-        """Return whether a quorum has prepared this block.
+    def is_prepared(self, certificate: Certificate) -> bool:
+        """Return whether this is a valid prepared certificate.
 
-        A leader that does not vote counts without a signature of its own: no honest replica
-        prepares what it has not from the leader, and a leader with all liars is no quorum.
+        A leader that sends no `Prepare` counts without a signature. Correct replicas prepare only
+        the leader's proposal, and the faulty replicas plus the leader are no quorum.
         """
-        members = self._succession.members_in(shown.view)
+        members = self._succession.members_in(certificate.view)
         if members is None:
             return False
-        vote = Prepare(shown.view, shown.height, shown.digest, shown.subject)
-        found = self._signers(vote, shown, members)
+        vote = Prepare(
+            certificate.view, certificate.height, certificate.digest, certificate.subject
+        )
+        voters = self._signers(vote, certificate, members)
         if not members.leaders_prepare:
-            found.add(members.leader(shown.view, shown.height))
-        return members.is_quorum(found)
+            voters.add(members.leader(certificate.view, certificate.height))
+        return members.is_quorum(voters)
 
-    def _signers(self, vote: Prepare | Commit, shown: Certificate, members: Members) -> set[str]:
-        return signers(vote, shown.signatures, shown.holder, members.weights, self._vouches)
-
-    def follows(self, shown: Answer) -> bool:
-        """Return whether the latest members that are known have decided who comes after them."""
-        latest, held = self._succession.latest, shown.certificate
-        return (
-            (held.view, held.height) == (shown.view, shown.height)
-            and held.height > latest.height
-            and epoch_of(held.view) == epoch_of(latest.first_view)
-            and held.digest == digest_of(shown.payload)
-            and read_change(shown.payload) is not None
-            and self.is_committed(held)
+    def _signers(
+        self, vote: Prepare | Commit, certificate: Certificate, members: Members
+    ) -> set[str]:
+        return signers(
+            vote, certificate.signatures, certificate.holder, members.weights, self._vouches
         )
 
-    def is_stable(self, shown: Summary) -> bool:
-        """Return whether a quorum stands by this state, and the block that led to it is decided."""
-        members = self._succession.members_in(shown.certificate.view)
-        if members is None or shown.certificate.height != shown.height:
+    def follows(self, change: Answer) -> bool:
+        """Return whether this is a membership change committed by the latest known members."""
+        latest, certificate = self._succession.latest, change.certificate
+        return (
+            (certificate.view, certificate.height) == (change.view, change.height)
+            and certificate.height > latest.height
+            and epoch_of(certificate.view) == epoch_of(latest.first_view)
+            and certificate.digest == digest_of(change.payload)
+            and read_change(change.payload) is not None
+            and self.is_committed(certificate)
+        )
+
+    def is_stable(self, summary: Summary) -> bool:
+        """Return whether a quorum signed this checkpoint and its last block is committed."""
+        members = self._succession.members_in(summary.certificate.view)
+        if members is None or summary.certificate.height != summary.height:
             return False
-        vote = Checkpoint(0, shown.height, digest_of(shown.data))
-        found = signers(vote, shown.signatures, shown.holder, members.weights, self._vouches)
-        return members.is_quorum(found) and self.is_committed(shown.certificate)
+        vote = Checkpoint(0, summary.height, digest_of(summary.data))
+        voters = signers(vote, summary.signatures, summary.holder, members.weights, self._vouches)
+        return members.is_quorum(voters) and self.is_committed(summary.certificate)
 
     def is_sound(self, change: ViewChange) -> bool:
-        """Return whether a replica can prove where it left the earlier views."""
+        """Return whether a view-change message proves its last commit and its prepared block."""
         tip, locked = change.tip, change.locked
         if (tip.height if tip else 0) != change.height or (tip and not self.is_committed(tip)):
             return False
@@ -90,28 +96,35 @@ class Checker:
         )
 
     def begins(self, message: NewView) -> bool:
-        """Return whether a quorum has left for this view, each with proofs."""
+        """Return whether a new-view message holds valid view-change messages from a quorum."""
         members = self._succession.members_in(message.view)
         if members is None:
             return False
         leader = members.starter(message.view)
-        left = {
+        senders = {
             name
             for name, change, signature in message.changes
             if change.view == message.view
             and self._vouches(name, leader, change, signature)
             and self.is_sound(change)
         }
-        return len(left) == len(message.changes) and members.is_quorum(left)
+        # Every message must be valid, not just a quorum of them, because `start_of` reads them all.
+        return len(senders) == len(message.changes) and members.is_quorum(senders)
 
 
 def start_of(changes: Iterable[ViewChange]) -> tuple[int, Certificate | None]:
-    """Return the last decision before a new view, and the block that must follow it, if any.
+    """Return the last height committed before a new view, and the block that must follow it.
 
-    Who decided or committed something in an earlier view is in every quorum, so it is found here.
-    Source: [CASTRO99], 4.4, min-s and the set O, for one block in play.
+    The block is None if the new leader is free to choose.
+
+    Source: [CASTRO99], 4.4, min-s and the set O, for a single block in flight.
     """
-    left = list(changes)
-    height = max(change.height for change in left)
-    locked = [c.locked for c in left if c.locked is not None and c.locked.height == height + 1]
-    return height, max(locked, key=lambda found: found.view, default=None)
+    view_changes = list(changes)
+    height = max(change.height for change in view_changes)
+    # Safety across views: a block that may have committed was prepared by a quorum, which shares a
+    # correct replica with this one. Its certificate therefore appears here, and any certificate of
+    # a later view is for the same block.
+    locked = [
+        c.locked for c in view_changes if c.locked is not None and c.locked.height == height + 1
+    ]
+    return height, max(locked, key=lambda certificate: certificate.view, default=None)

@@ -1,4 +1,4 @@
-"""Who votes, who leads, and how much weight is enough when some of it lies."""
+"""PBFT membership: leader selection and weighted Byzantine quorums."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from gridpact.consensus.state_machine import Finality
 
 
 class Members:
-    """Those who decide, less than a third of whom may lie.
+    """The voting replicas, of which fewer than a third may be Byzantine.
 
-    A protocol that tolerates others has a class that goes on from this one.
+    A protocol with a different fault model subclasses this.
 
     Args:
-        weights: of each, by name.
+        weights: Voting weight of each member.
     """
 
     finality = Finality.BYZANTINE
     leaders_prepare = False
-    """Whether leaders vote for their blocks; where not, to propose one counts as a vote."""
+    """Whether the leader sends a `Prepare`. If not, its `PrePrepare` counts as its vote."""
 
     def __init__(self, weights: Mapping[str, int]) -> None:
         self.weights = dict(sorted(weights.items()))
@@ -29,36 +29,36 @@ class Members:
         self.total = sum(self.weights.values())
         heaviest = sorted(self.weights.values(), reverse=True)
         self.faulty = sum(heaviest[: self.liars(len(heaviest))])
-        """What those that lie weigh together, whichever they are."""
+        """Maximum combined weight of the Byzantine members: that of the f heaviest."""
 
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
-        """Return who decides after a change: see `Change`."""
+        """Return the membership that results from a `Change`."""
         return self if weights == self.weights else type(self)(weights)
 
     def liars(self, members: int) -> int:
-        """Return how many of so many members may lie."""
+        """Return f, the number of Byzantine replicas tolerated among this many members."""
         return (members - 1) // 3
 
     def starter(self, view: int) -> str:
-        """Return who begins a view. Source: [CASTRO99], 4.1, p = v mod |R|."""
+        """Return the primary that starts a view. Source: [CASTRO99], 4.1, p = v mod |R|."""
         return self.names[place_of(view) % len(self.names)]
 
     def leader(self, view: int, height: int) -> str:
-        """Return who proposes the block at a height of a view."""
+        """Return the proposer of a height in a view."""
         return self.starter(view)
 
     def term(self, view: int, height: int) -> int:
-        """Return a number that rises with every change of leader."""
+        """Return a number that increases with every leader change."""
         return term_of(view)
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """Return whether any other quorum shares an honest member with these."""
+        """Return whether these replicas share a correct member with every other quorum."""
         return byzantine_quorum(self.weight(names), self.total, self.faulty)
 
     def has_honest(self, names: Iterable[str]) -> bool:
-        """Return whether these weigh more than all that may lie."""
+        """Return whether these replicas must include a correct one (the f + 1 threshold)."""
         return self.weight(names) > self.faulty
 
     def weight(self, names: Iterable[str]) -> int:
-        """Return what these weigh together."""
+        """Return the combined weight of these replicas. Non-members count as 0."""
         return sum(self.weights.get(name, 0) for name in names)

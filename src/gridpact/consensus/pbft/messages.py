@@ -1,4 +1,4 @@
-"""What replicas say to each other. Views only grow; each has one leader."""
+"""PBFT messages and certificates. View numbers only increase, and each view has one leader."""
 
 from __future__ import annotations
 
@@ -13,117 +13,117 @@ from gridpact.consensus.frames import PAYLOAD_MAX
 from gridpact.consensus.votes import Digest, Number, Signatures, Subject
 
 AnyPayload = Annotated[bytes, Meta(max_length=PAYLOAD_MAX)]
-"""A block, or nothing: then the leader only shows that it leads."""
+"""A block, or b"" for a null request that only shows that the leader is alive."""
 
 
 def digest_of(payload: bytes) -> bytes:
-    """Return the hash by which replicas vote on a block."""
+    """Return the block digest that votes refer to."""
     return sha256(payload).digest()
 
 
 class Certificate(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """A quorum that has said `Prepare`, or `Commit`, to one block of one view."""
+    """A quorum of `Prepare` or of `Commit` signatures for one block in one view."""
 
     view: Number
     height: Number
     digest: Digest
     subject: Subject
     holder: str
-    """To whom the votes were made out."""
+    """The replica that collected the votes, and for which they were signed."""
     signatures: Signatures
 
 
 class Proof(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What shows a decision to somebody who knows the first members."""
+    """A commit proof that can be verified from the genesis membership."""
 
     certificate: Certificate
     changes: list[Answer]
-    """Of the members until then; a ledger's proof leaves out those that an earlier one has."""
+    """Preceding membership changes. The ledger omits those that an earlier proof contains."""
 
 
 class HeightMessage(
     msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False
 ):
-    """About one height, in one view."""
+    """Base class of messages about one height in one view."""
 
     view: Number
     height: Number
-    """Of the decision that this is about, from 1."""
+    """The sequence number, counted from 1."""
 
 
 class PrePrepare(HeightMessage, frozen=True, tag=1):
-    """The leader's block."""
+    """The leader's proposal of a block."""
 
     payload: AnyPayload
 
 
 class Prepare(HeightMessage, frozen=True, tag=2):
-    """The sender has checked the leader's block, and takes no other one in this view."""
+    """A vote for the validated proposal, and a promise to vote for no other in this view."""
 
     digest: Digest
     subject: Subject
 
 
 class Commit(HeightMessage, frozen=True, tag=3):
-    """A quorum has prepared the block; later views will find it."""
+    """The sender holds a prepared certificate, which it will carry into later views."""
 
     digest: Digest
     subject: Subject
 
 
 class ViewChange(HeightMessage, frozen=True, tag=4):
-    """The sender votes in no earlier view any more. `height`: its last decision."""
+    """The sender stops voting in earlier views. `height` is its last committed height."""
 
     tip: Certificate | None
-    """Of that decision; None before the first."""
+    """Commit certificate of that height; None at height 0."""
     locked: Certificate | None
-    """Of the block after it that a quorum has prepared, in the latest view."""
+    """The prepared certificate with the highest view for the next height, if any."""
 
 
 class NewView(HeightMessage, frozen=True, tag=5):
-    """A quorum has left for this view; it begins after the decision at this height."""
+    """Starts a view after the commit at `height`, justified by a quorum of view changes."""
 
     changes: Annotated[list[tuple[str, ViewChange, bytes]], Meta(max_length=VOTERS_MAX)]
-    """(sender, its message to the leader, its signature), by name of the sender."""
+    """Triples of (sender, view-change message, signature for the leader), sorted by sender."""
 
 
 class Carried(HeightMessage, frozen=True, tag=6):
-    """A block that the sender has voted for, for a leader that may have to propose it again."""
+    """A block that the sender voted for, sent to a new leader that may have to re-propose it."""
 
     payload: AnyPayload
 
 
 class Question(HeightMessage, frozen=True, tag=7):
-    """The sender lacks the decision at this height, and knows of no later view."""
+    """A catch-up request for the block at `height`. `view` is the sender's current view."""
 
     waits: bool
-    """Whether transactions wait for it."""
+    """Whether the sender has pending transactions."""
 
 
 class Answer(HeightMessage, frozen=True, tag=8):
-    """A decision with its proof, for who lacks it."""
+    """A catch-up response: a committed block with its commit certificate."""
 
     payload: AnyPayload
     certificate: Certificate
 
 
 class Checkpoint(HeightMessage, frozen=True, tag=9):
-    """The hash of everything up to a height."""
+    """A vote for the digest of the state at a height."""
 
     digest: Digest
 
 
 class Summary(HeightMessage, frozen=True, tag=10):
-    """Everything up to a height, for who lacks decisions that are no longer kept."""
+    """State transfer: a stable checkpoint, for a replica that needs garbage-collected blocks."""
 
     data: bytes
     certificate: Certificate
-    """Of the decision at this height."""
+    """Commit certificate of the block at this height."""
     holder: str
     signatures: Signatures
-    """Of a quorum of checkpoints, made out to the holder."""
+    """Signatures of a quorum of `Checkpoint` messages, signed for `holder`."""
     changes: list[Answer]
-    """Of the members until then, in order."""
+    """The membership changes up to this height, in order."""
 
 
 PbftMessage = (

@@ -1,4 +1,4 @@
-"""PBFT as the host knows it."""
+"""Host adapter for PBFT and the protocols derived from it."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from gridpact.consensus.state_machine import Signer, Verifier
 from gridpact.consensus.votes import vouching
 
 PATIENCE_MS = 2_000
-"""See `PbftProtocol`. Too little costs a change of the leader, never a block."""
+"""Default view-change timeout. Too short a value costs a leader change but never safety."""
 PATIENCE_PER_MESSAGE = 50
-"""The same as a multiple of how long a message takes."""
+"""Minimum view-change timeout as a multiple of the one-way message delay."""
 
 
 class PbftProtocol:
-    """See `ConsensusProtocol`.
+    """The `ConsensusProtocol` of PBFT or a derived protocol.
 
     Args:
-        name: of the engine.
-        replica_kind: `PbftReplica`, or one with the same steps.
-        grammar: all its messages.
-        patience_ms: least time that a decision may take.
+        name: Name of the engine.
+        replica_kind: `PbftReplica` or a subclass.
+        grammar: Tagged union of its message types.
+        patience_ms: Minimum view-change timeout.
     """
 
     stored = Stored
@@ -63,11 +63,11 @@ class PbftProtocol:
     def recover(
         self, first: Configuration, records: Sequence[bytes]
     ) -> tuple[Stored, PbftPosition]:
-        """See `ConsensusProtocol.recover`."""
+        """Return the state and position recovered from a WAL."""
         return recover(first, records), self.promises.passed(PbftPosition(), records)
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> PbftReplica:
-        """See `ConsensusProtocol.replica`."""
+        """Create a replica whose view-change timeout is scaled to the network delay."""
         framing: Framing[Any] = Framing(
             origin.chain, origin.name, self.promises.grammar, signer, verifier
         )
@@ -75,43 +75,47 @@ class PbftProtocol:
         return self.replica_kind(origin.name, origin.stored, origin.contacts, patience_ms, framing)
 
     def view(self, replica: PbftReplica) -> PbftView:
-        """See `ConsensusProtocol.view`."""
+        """Return the host's view of a replica."""
         return PbftView(replica)
 
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
-        """See `ConsensusProtocol.shortened`."""
+        """Compact a WAL into membership changes, checkpoint, later commits and current votes."""
         stored = recover(first, records)
-        kept: list[PbftRecord] = []
+        compacted: list[PbftRecord] = []
         if stored.base is not None:
             succession = Succession(
                 self.replica_kind.members_kind(weights_of(first.voters)), stored.changes
             )
-            kept += [
-                Decided(one.view, one.height, one.payload, one.certificate)
-                for one in succession.changes_until(stored.base.height)
+            compacted += [
+                Decided(change.view, change.height, change.payload, change.certificate)
+                for change in succession.changes_until(stored.base.height)
             ]
-            kept.append(stored.base)
-        kept += stored.decided
+            compacted.append(stored.base)
+        compacted += stored.decided
         if stored.locked is not None:
+            # Order matters: `recover` pairs a lock with the `Accepted` record before it.
             if stored.prepared is not None:
-                kept.append(stored.prepared)
-            kept.append(Locked(stored.locked.view, stored.locked.height, stored.locked))
+                compacted.append(stored.prepared)
+            compacted.append(Locked(stored.locked.view, stored.locked.height, stored.locked))
         if stored.view:
-            kept.append(stored.entered or Left(stored.view, stored.height))
+            compacted.append(stored.entered or Left(stored.view, stored.height))
         if stored.accepted is not None and stored.accepted != stored.prepared:
-            kept.append(stored.accepted)
-        return [record_bytes(record) for record in kept]
+            compacted.append(stored.accepted)
+        return [record_bytes(record) for record in compacted]
 
     def completed(self, height: int, kept: Kept) -> bytes:
-        """See `ConsensusProtocol.completed`: the first proof of an epoch says how it began."""
-        held = read_proof(kept(height))
-        changes = held.changes
-        while epoch := epoch_of((changes[0] if changes else held.certificate).view):
-            earlier = _first_of(epoch, height, kept).changes
+        """Return a block's proof with all earlier membership changes, or b"" if one is missing.
+
+        The first proof of each epoch holds the change that started it.
+        """
+        proof = read_proof(kept(height))
+        changes = proof.changes
+        while epoch := epoch_of((changes[0] if changes else proof.certificate).view):
+            earlier = _find_first_proof(epoch, height, kept).changes
             if not earlier:
                 return b""
             changes = [*earlier, *changes]
-        return proof_bytes(Proof(held.certificate, changes))
+        return proof_bytes(Proof(proof.certificate, changes))
 
     def proves(
         self,
@@ -121,23 +125,23 @@ class PbftProtocol:
         members: Configuration,
         verifier: Verifier,
     ) -> bool:
-        """See `ConsensusProtocol.proves`."""
+        """Verify the chain of membership changes, and then the subject's commit certificate."""
         try:
-            held = read_proof(proof)
+            decoded = read_proof(proof)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
         succession = Succession(self.replica_kind.members_kind(weights_of(members.voters)))
         checker = Checker(succession, vouching(chain, verifier))
-        for change in held.changes:
+        for change in decoded.changes:
             if not checker.follows(change):
                 return False
             succession.add(change)
-        return held.certificate.subject == subject and checker.is_committed(held.certificate)
+        return decoded.certificate.subject == subject and checker.is_committed(decoded.certificate)
 
     def state_hash(self, replica: PbftReplica) -> bytes:
-        """See `ConsensusProtocol.state_hash`."""
+        """Hash the view, votes, checkpoint, commits and membership changes."""
         held = replica.state
-        state = (
+        fields = (
             held.view,
             held.entered,
             held.accepted,
@@ -146,26 +150,26 @@ class PbftProtocol:
             held.decided,
             held.succession.changes_until(held.height),
         )
-        return hashlib.sha256(msgspec.msgpack.encode(state)).digest()
+        return hashlib.sha256(msgspec.msgpack.encode(fields)).digest()
 
 
-def _first_of(epoch: int, height: int, kept: Kept) -> Proof:
-    """Return the first proof in an epoch, or after it, that a ledger keeps up to a height."""
+def _find_first_proof(epoch: int, height: int, kept: Kept) -> Proof:
+    """Return the ledger's first proof in or after an epoch, searching up to `height`."""
 
-    def epoch_at(place: int) -> int:
-        return epoch_of(read_proof(kept(place)).certificate.view)
+    def epoch_at(block_height: int) -> int:
+        return epoch_of(read_proof(kept(block_height)).certificate.view)
 
     return read_proof(kept(bisect_left(range(height), epoch, lo=1, key=epoch_at)))
 
 
 class PbftView(View):
-    """See `View`."""
+    """The `View` of a PBFT replica."""
 
     def __init__(self, replica: PbftReplica) -> None:
         self._replica = replica
 
     def leadership(self) -> Leadership:
-        """See `View.leadership`."""
+        """Return the current leader, term and voting weights."""
         replica = self._replica
         voters = replica.state.members.voters
         return Leadership(replica.term, replica.leader, replica.may_propose, voters)

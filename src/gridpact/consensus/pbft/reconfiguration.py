@@ -1,8 +1,8 @@
-"""Who decides when: the first members, and each change that the members before it have decided.
+"""Membership history: the genesis members and each change committed by its predecessors.
 
-A change is a block of the protocol's own. Whoever decides it goes on in views that begin with it,
-so no view belongs to two memberships: what the old members still say decides nothing for the new
-ones. Ours.
+Ours. A change is a protocol-internal block. A replica that commits it moves to a new range of
+views, so no view belongs to two memberships and votes of the old members cannot commit a block for
+the new ones.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ from gridpact.consensus.pbft.messages import Answer
 from gridpact.consensus.pbft.views import epoch_of, first_of_epoch, first_of_turn
 
 OWN = b"\xc1"
-"""With this byte own blocks begin; no MessagePack has it, so no application's block does."""
+"""Prefix of internal blocks. MessagePack never uses this byte, so no application block has it."""
 
 
 class Change(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Who decides from the next height on."""
+    """A membership change, effective from the next height."""
 
     voters: list[tuple[str, int]]
-    """(member, weight), by name."""
+    """Pairs of (member, weight), sorted by name."""
     notes: bytes = b""
-    """What a protocol remembers of its members."""
+    """Protocol-specific data about the members, such as their scores."""
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -35,17 +35,17 @@ _decode = msgspec.msgpack.Decoder(Change).decode
 
 
 def change_bytes(change: Change) -> bytes:
-    """Return the block that makes a change."""
+    """Encode a membership change as an internal block."""
     return OWN + _encode(change)
 
 
 def is_own(payload: bytes) -> bool:
-    """Return whether a block is of the protocol, and no application sees it."""
+    """Return whether a block is internal to the protocol and hidden from the application."""
     return not payload or payload.startswith(OWN)
 
 
 def read_change(payload: bytes) -> Change | None:
-    """Return the change that a block makes; None when it makes none that can come into force."""
+    """Decode a membership change; return None if the block holds no valid one."""
     if not payload.startswith(OWN):
         return None
     try:
@@ -59,24 +59,24 @@ def read_change(payload: bytes) -> Change | None:
 
 @dataclass(frozen=True, slots=True)
 class Office:
-    """Members, and since when they decide."""
+    """A membership and the point from which it is in force."""
 
     members: Members
     height: int
-    """Of the decision before the first of theirs."""
+    """Height of the last block committed before this membership."""
     first_view: int
     shown: Answer | None
-    """What has put them into office, with its proof; None: they are the first."""
+    """The committed change that installed it; None for the genesis membership."""
     is_new: bool
-    """Whether they are others than those before, or weigh otherwise."""
+    """Whether the members or weights differ from the previous ones."""
 
 
 class Succession:
-    """All members that one replica or reader knows of, in order.
+    """The sequence of memberships known to a replica or proof verifier.
 
     Args:
-        first: members of the chain's start.
-        changes: since then, each decided by those before.
+        first: The genesis membership.
+        changes: Later changes, each committed by the membership before it.
     """
 
     def __init__(self, first: Members, changes: Iterable[Answer] = ()) -> None:
@@ -84,44 +84,50 @@ class Succession:
         for change in changes:
             self.add(change)
 
-    def add(self, shown: Answer) -> None:
-        """Note a change whose proof was checked."""
-        held = self._offices[-1]
-        change = read_change(shown.payload)
-        if change is None or shown.height <= held.height:
+    def add(self, committed: Answer) -> None:
+        """Append a change whose certificate has been verified."""
+        previous = self._offices[-1]
+        change = read_change(committed.payload)
+        if change is None or committed.height <= previous.height:
             return
         weights: Mapping[str, int] = dict(change.voters)
-        is_new = weights != held.members.weights
-        members = held.members.after(weights, change.notes)
-        first_view = first_of_epoch(shown.view) if is_new else first_of_turn(shown.view)
-        self._offices.append(Office(members, shown.height, first_view, shown, is_new))
+        is_new = weights != previous.members.weights
+        members = previous.members.after(weights, change.notes)
+        # New members start a new epoch. Old and new quorums need not intersect, so they must never
+        # vote in the same view.
+        first_view = first_of_epoch(committed.view) if is_new else first_of_turn(committed.view)
+        self._offices.append(Office(members, committed.height, first_view, committed, is_new))
 
     def changes_until(self, height: int) -> list[Answer]:
-        """Return what a replica has to know that begins at a height, in order.
+        """Return the changes, in order, that a replica needs to start at a height.
 
-        Of changes that left the members as they were the last one counts.
+        A change that kept the same members is included only if it is the latest.
         """
-        known = [one for one in self._offices if one.height <= height]
+        known = [office for office in self._offices if office.height <= height]
         return [
-            one.shown for one in known if one.shown is not None and (one.is_new or one is known[-1])
+            office.shown
+            for office in known
+            if office.shown is not None and (office.is_new or office is known[-1])
         ]
 
     @property
     def new_members(self) -> list[Answer]:
-        """Those of the changes after which others decide: a proof needs no more."""
-        return [one.shown for one in self._offices if one.shown is not None and one.is_new]
+        """The changes that altered members or weights. A proof needs only these."""
+        return [
+            office.shown for office in self._offices if office.shown is not None and office.is_new
+        ]
 
     @property
     def latest(self) -> Office:
-        """The last one that is known."""
+        """The latest known membership."""
         return self._offices[-1]
 
     def after(self, height: int) -> Office:
-        """Return who decides the next height after this one."""
-        return next(one for one in reversed(self._offices) if one.height <= height)
+        """Return the membership that commits the block after this height."""
+        return next(office for office in reversed(self._offices) if office.height <= height)
 
     def members_in(self, view: int) -> Members | None:
-        """Return who decides in a view; None when that is not known here."""
+        """Return the members of a view, or None if its epoch is unknown."""
         for office in reversed(self._offices):
             if office.first_view <= view:
                 return office.members if epoch_of(office.first_view) == epoch_of(view) else None

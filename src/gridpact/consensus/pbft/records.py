@@ -1,4 +1,4 @@
-"""What a replica makes durable, and how it begins again from that."""
+"""PBFT's write-ahead log records, and recovery from them."""
 
 from __future__ import annotations
 
@@ -18,49 +18,49 @@ class _Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_field
 
 
 class Accepted(_Record, frozen=True, tag=1):
-    """The replica stands by this block at this height in this view, and by no other."""
+    """The replica votes for this block, and no other, at this height in this view."""
 
     digest: bytes
     subject: bytes
-    """Empty in a record that only says what was signed: see `PbftPromises.owed`."""
+    """Empty in a record that was reconstructed from the sign state; see `PbftPromises.owed`."""
     payload: bytes
 
 
 class Locked(_Record, frozen=True, tag=2):
-    """A quorum has prepared a block; later views must hear of it."""
+    """A prepared certificate, which must be reported in later view changes."""
 
     certificate: Certificate
 
 
 class Decided(_Record, frozen=True, tag=3):
-    """A decision with the votes that make it one."""
+    """A committed block with its commit certificate."""
 
     payload: bytes
-    """Empty on the disk where the replica had accepted the same block before."""
+    """Empty on disk if an earlier `Accepted` record holds the same block."""
     certificate: Certificate
 
 
 class Left(_Record, frozen=True, tag=4):
-    """No vote leaves in a view before this one any more."""
+    """The replica has started a view change and no longer votes in earlier views."""
 
 
 class Entered(_Record, frozen=True, tag=5):
-    """The view has begun, after the decision at this height."""
+    """The replica has entered the view, which starts after the commit at this height."""
 
     digest: bytes
-    """Of the block that must come first; empty: the leader is free."""
+    """Digest of the block that must be proposed first; empty if the leader may choose."""
     subject: bytes
 
 
 class Base(_Record, frozen=True, tag=6):
-    """Takes the place of all decisions up to a height."""
+    """A stable checkpoint, which replaces all blocks up to its height."""
 
     data: bytes
     certificate: Certificate
-    """Of the decision at this height."""
+    """Commit certificate of the block at this height."""
     holder: str
     signatures: Signatures
-    """Of a quorum of checkpoints, made out to the holder."""
+    """Signatures of a quorum of `Checkpoint` messages, signed for `holder`."""
 
 
 PbftRecord = Accepted | Locked | Decided | Left | Entered | Base
@@ -69,39 +69,39 @@ open_record = msgspec.msgpack.Decoder(PbftRecord).decode
 
 
 class Stored(msgspec.Struct, array_like=True, forbid_unknown_fields=True):
-    """What a replica knows when it begins."""
+    """The recovered state that a replica starts from."""
 
     members: Configuration
-    """The first."""
+    """The genesis configuration."""
     view: int = 0
     entered: Entered | None = Entered(0, 0, b"", b"")
-    """How the view began; None: the replica has left for it, and it has not."""
+    """How the current view started; None during a view change."""
     accepted: Accepted | None = None
     locked: Certificate | None = None
-    """Both of the block after the last decision."""
+    """The prepared certificate. Like `accepted`, it concerns the next uncommitted height."""
     prepared: Accepted | None = None
-    """The vote that `locked` followed; a later vote may be for another block."""
+    """The vote that led to `locked`. A later vote may be for a different block."""
     base: Base | None = None
     decided: list[Decided] = []
-    """Those after the base, in order."""
+    """Committed blocks after the checkpoint, in order."""
     changes: list[Answer] = []
-    """Of the members, in order; also those that the base has taken the place of."""
+    """All membership changes in order, including those before the checkpoint."""
 
     @property
     def height(self) -> int:
-        """Of the last decision."""
+        """The last committed height."""
         if self.decided:
             return self.decided[-1].height
         return self.base.height if self.base else 0
 
 
 def answer_of(decided: Decided) -> Answer:
-    """Return a decision as others are told of it."""
+    """Convert a commit record into a catch-up response."""
     return Answer(decided.view, decided.height, decided.payload, decided.certificate)
 
 
 def recover(members: Configuration, records: Iterable[bytes]) -> Stored:
-    """Return what a replica knows after these records, all that are durable, in order."""
+    """Rebuild a replica's state from all its durable records, in order."""
     stored = Stored(members)
     for data in records:
         record = open_record(data)
@@ -114,16 +114,20 @@ def recover(members: Configuration, records: Iterable[bytes]) -> Stored:
         elif isinstance(record, Entered):
             stored.view, stored.entered = record.view, record
         elif isinstance(record, Decided):
-            own = stored.accepted
-            if own is not None and own.digest == record.certificate.digest and own.subject:
-                record = msgspec.structs.replace(record, payload=own.payload)
+            accepted = stored.accepted
+            if (
+                accepted is not None
+                and accepted.digest == record.certificate.digest
+                and accepted.subject
+            ):
+                record = msgspec.structs.replace(record, payload=accepted.payload)
             if record.payload.startswith(OWN):
                 stored.changes.append(answer_of(record))
-            if record.height == stored.height + 1:  # a summary brings changes without the rest
+            if record.height == stored.height + 1:  # state transfer also logs isolated changes
                 stored.decided.append(record)
         else:
             stored.base = record
-            stored.decided = [held for held in stored.decided if held.height > record.height]
+            stored.decided = [block for block in stored.decided if block.height > record.height]
     if stored.accepted is not None and stored.accepted.height <= stored.height:
         stored.accepted = None
     if stored.locked is not None and stored.locked.height <= stored.height:

@@ -1,7 +1,7 @@
-"""One replica of PBFT: gives each message, timer and request to the part that handles it.
+"""A PBFT replica, which dispatches messages, timers and requests to its components.
 
-Source: [CASTRO99]. Ours: one height is in play at a time, since a block names the record before it;
-so a quorum that votes for one has decided everything before.
+Source: [CASTRO99]. Ours: only one height is in flight at a time, because a block refers to the
+previous block record. A replica that votes for a block has therefore committed all earlier ones.
 """
 
 from __future__ import annotations
@@ -47,29 +47,29 @@ from gridpact.consensus.state_machine import (
 )
 
 Receivers = dict[type, Callable[[str, Any, bytes], object]]
-"""Of messages by their type; each is told peer, message and frame."""
+"""Message handlers by message type. Each receives the peer, the message and the frame."""
 EARLY_MAX = 8
-"""Messages of a replica about later members that are kept until these are known here."""
+"""Maximum number of messages buffered per peer for a membership that is not yet known."""
 
 
 class PbftReplica:
-    """One of the members, or one that follows them.
+    """A PBFT replica, either a voter or a learner.
 
-    A protocol with the same steps has a class that goes on from this one, with parts of its own.
+    Derived protocols subclass it and substitute their own components.
 
     Args:
-        name: of this replica.
-        stored: what it has made durable before.
-        contacts: all replicas; those that do not vote follow.
-        patience_ms: how long a decision may take, execution included.
-        framing: writes and reads its frames.
+        name: Name of this replica.
+        stored: State recovered from the WAL.
+        contacts: All replicas, including learners.
+        patience_ms: View-change timeout: the time allowed for a commit, including execution.
+        framing: Encodes and decodes its frames.
     """
 
     members_kind = Members
     voting_kind = Voting
     changing_kind = Changing
     of_a_turn: tuple[type, ...] = (PrePrepare, Prepare, Commit, ViewChange, NewView)
-    """Messages that mean something to those alone who know the members of their view."""
+    """Message types that can be handled only once the membership of their view is known."""
 
     def __init__(
         self,
@@ -100,26 +100,26 @@ class PbftReplica:
         }
 
     def _other_receivers(self) -> Receivers:
-        """Return who handles the messages that PBFT does not have."""
+        """Return the handlers of messages that a derived protocol adds."""
         return {}
 
     @property
     def leader(self) -> str:
-        """Who leads the view; empty while it has not begun here."""
+        """The leader of the current view; empty during a view change."""
         return self.state.leader
 
     @property
     def term(self) -> int:
-        """See `Members.term`."""
+        """A number that increases with every leader change."""
         return self.state.members.term(self.state.view, self.state.height)
 
     @property
     def may_propose(self) -> bool:
-        """Whether it leads, and nothing is under way."""
+        """Whether this replica leads and has no block in flight."""
         return self._voting.may_propose
 
     def start(self, _now_ms: int) -> list[Effect]:
-        """See `Replica.start`."""
+        """Replay the checkpoint and committed blocks to the host, and start catching up."""
         state = self.state
         if state.base is not None:
             state.effects.append(Restore(state.base.height, state.base.data))
@@ -129,10 +129,10 @@ class PbftReplica:
             self._catching_up.begin()
         if state.accepted is not None or state.entered is None:
             state.wait()
-        return self._taken()
+        return self._drain_effects()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process one event and return its effects."""
         self.state.now_ms = now_ms
         height, turn = self.state.height, turn_of(self.state.view)
         if isinstance(event, Received):
@@ -155,19 +155,19 @@ class PbftReplica:
             self.state.meet(event.peer)
         while turn_of(self.state.view) > turn:
             turn = turn_of(self.state.view)
-            self._hear_again()
+            self._dispatch_buffered()
         self._settle()
         if self.state.height > height:
             self._catching_up.rest()
-        return self._taken()
+        return self._drain_effects()
 
     def _settle(self) -> None:
-        """Do what an event has left to do."""
+        """Do deferred work after an event: start a view change if the proposal was invalid."""
         if self._voting.objects:
             self._voting.objects = False
             self._changing.refuse()
 
-    def _taken(self) -> list[Effect]:
+    def _drain_effects(self) -> list[Effect]:
         effects, self.state.effects = self.state.effects, []
         return effects
 
@@ -176,10 +176,10 @@ class PbftReplica:
         if isinstance(message, Suspect):
             self.state.effects.append(message)
         else:
-            self._hear(peer, message, data)
+            self._dispatch(peer, message, data)
 
-    def _hear(self, peer: str, message: Any, data: bytes) -> None:
-        """Give a message to who handles it; one about later members waits until they are known."""
+    def _dispatch(self, peer: str, message: Any, data: bytes) -> None:
+        """Dispatch a message, or buffer it if it belongs to a later membership."""
         turn = turn_of(self.state.view)
         if type(message) not in self.of_a_turn:
             self._receivers[type(message)](peer, message, data)
@@ -196,15 +196,15 @@ class PbftReplica:
         elif message.view > self.state.view_of(message.height):
             self._catching_up.help(peer, message.height)
 
-    def _hear_again(self) -> None:
-        """Take what came before its time."""
+    def _dispatch_buffered(self) -> None:
+        """Dispatch the buffered messages again after a membership change."""
         early, self._early = self._early, {}
-        for peer, kept in early.items():
-            for message, data in kept:
-                self._hear(peer, message, data)
+        for peer, buffered in early.items():
+            for message, data in buffered:
+                self._dispatch(peer, message, data)
 
     def _on_vote(self, peer: str, message: PrePrepare | Prepare | Commit, data: bytes) -> None:
-        """Count votes on the next heights; who votes on a decided one gets the decision."""
+        """Handle a proposal or vote within the window, and trigger catch-up for either side."""
         state = self.state
         if message.height <= state.height:
             if message.view > state.view_of(message.height):
@@ -229,7 +229,7 @@ class PbftReplica:
         self._changing.on_view_change(peer, message, data)
 
     def _on_carried(self, peer: str, message: Carried, _data: bytes) -> None:
-        """Keep a block that may have to be proposed again."""
+        """Store a block that may have to be re-proposed."""
         if message.height == self.state.height + 1:
             self._voting.keep(peer, message.payload)
             self._voting.go_on()
@@ -266,7 +266,7 @@ class PbftReplica:
             self._changing.on_patience()
 
     def _on_overdue(self) -> None:
-        """Ours: tell all that transactions wait here, and replace a leader that decides nothing."""
+        """Ours: announce pending transactions, and start the timer that replaces an idle leader."""
         if self.state.entered:
             self.state.complaints.add(self.name)
             self.state.wait()

@@ -1,4 +1,4 @@
-"""What a replica is bound to: one block for each height of a view, and no view before the last."""
+"""Double-sign protection for PBFT: one block per view and height, and no view regression."""
 
 from __future__ import annotations
 
@@ -31,25 +31,25 @@ _Count = Annotated[int, Meta(ge=0)]
 
 
 class PbftPosition(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """How far a replica has bound itself."""
+    """The latest view, vote, lock and commit that a replica has signed or persisted."""
 
     view: _Count = 0
-    """No vote in an earlier one."""
+    """The current view. Votes in earlier views are refused."""
     height: _Count = 0
-    """Of the last vote in this view."""
+    """Height of the last vote in this view."""
     digest: bytes = b""
-    """Of the block that it was for; empty: none so far."""
+    """Digest of the block voted for; empty if there was no vote yet."""
     decided: _Count = 0
     locked_height: _Count = 0
-    """Of the last block that a quorum had prepared."""
+    """Height of the latest prepared certificate."""
     locked_view: _Count = 0
 
 
 class PbftPromises:
-    """See `Promises`.
+    """The `Promises` of PBFT and the protocols derived from it.
 
     Args:
-        grammar: all messages of a protocol with the same steps.
+        grammar: Tagged union of the protocol's message types.
     """
 
     none = PbftPosition()
@@ -58,13 +58,13 @@ class PbftPromises:
         self.grammar = grammar
 
     def passed(self, position: PbftPosition, records: Iterable[bytes]) -> PbftPosition:
-        """See `Promises.passed`."""
+        """Return the position once these records are durable."""
         for data in records:
             record = open_record(data)
             if isinstance(record, Accepted):
-                position = _voted(position, record.view, record.height, record.digest)
+                position = _record_vote(position, record.view, record.height, record.digest)
             elif isinstance(record, Left | Entered):
-                position = _turned(position, record.view)
+                position = _advance_view(position, record.view)
             elif isinstance(record, Locked):
                 position = msgspec.structs.replace(
                     position, locked_height=record.height, locked_view=record.view
@@ -75,11 +75,11 @@ class PbftPromises:
         return position
 
     def place(self, position: PbftPosition) -> tuple[int, int]:
-        """See `Promises.place`."""
+        """Return the view and the last committed height."""
         return position.view, position.decided
 
     def breaks(self, held: PbftPosition, signed: PbftPosition, to: PbftPosition) -> str:
-        """See `Promises.breaks`."""
+        """Describe a regressed view or a changed vote; return "" if there is neither."""
         if to.view < held.view:
             return f"view {to.view} after view {held.view}"
         for known in (held, signed):
@@ -89,13 +89,15 @@ class PbftPromises:
         return ""
 
     def lacks(self, held: PbftPosition, to: PbftPosition) -> bool:
-        """See `Promises.lacks`."""
+        """Return whether the recovered WAL lacks committed blocks."""
         return to.decided < held.decided
 
     def joined(self, held: PbftPosition, to: PbftPosition) -> PbftPosition:
-        """See `Promises.joined`."""
-        later = max(held, to, key=lambda one: (one.view, one.height, one.digest))
-        locked = max(held, to, key=lambda one: (one.locked_height, one.locked_view))
+        """Merge two positions, keeping the later vote, lock and commit."""
+        later = max(
+            held, to, key=lambda position: (position.view, position.height, position.digest)
+        )
+        locked = max(held, to, key=lambda position: (position.locked_height, position.locked_view))
         return PbftPosition(
             later.view,
             later.height,
@@ -106,27 +108,27 @@ class PbftPromises:
         )
 
     def owed(self, log: PbftPosition, signed: PbftPosition) -> tuple[bytes, ...]:
-        """See `Promises.owed`: a vote, or a view left for, that a crash has cut from the log."""
+        """Return the records of a signed vote or view change that a crash cut from the WAL."""
         if (signed.view, signed.height, signed.digest) == (log.view, log.height, log.digest):
             return ()
-        owed = []
+        missing = []
         if signed.view > log.view:
-            owed.append(record_bytes(Left(signed.view, signed.decided)))
+            missing.append(record_bytes(Left(signed.view, signed.decided)))
         if signed.digest:
             vote = Accepted(signed.view, signed.height, signed.digest, b"", b"")
-            owed.append(record_bytes(vote))
-        return tuple(owed)
+            missing.append(record_bytes(vote))
+        return tuple(missing)
 
     def said(
         self, signed: PbftPosition, message: PbftMessage, sender: str, receiver: str
     ) -> PbftPosition | str:
-        """See `Promises.said`: to propose a block is to vote for it."""
+        """Return the position after signing, or the reason to refuse. A proposal is a vote."""
         if isinstance(message, PrePrepare):
             digest = digest_of(message.payload)
         elif isinstance(message, Prepare | Commit):
             digest = message.digest
         elif isinstance(message, ViewChange):
-            return _said_left(signed, message)
+            return _sign_view_change(signed, message)
         else:
             return signed
         if message.view < signed.view:
@@ -134,34 +136,35 @@ class PbftPromises:
         if message.view == signed.view:
             if message.height < signed.height:
                 return f"votes at height {message.height} after height {signed.height}"
+            # No equivocation: at most one block is signed per view and height.
             if message.height == signed.height and signed.digest not in (b"", digest):
                 return f"view {message.view}, height {message.height}: voted for another block"
-        return _voted(signed, message.view, message.height, digest)
+        return _record_vote(signed, message.view, message.height, digest)
 
     def weighs(self, message: PbftMessage) -> bool:
-        """See `Promises.weighs`."""
+        """Return whether this is a proposal, vote, view change or checkpoint."""
         return isinstance(
             message, PrePrepare | Prepare | Commit | ViewChange | NewView | Checkpoint
         )
 
     def confirmed(self, said: PbftMessage | PbftPosition) -> int:
-        """See `Promises.confirmed`. Decisions carry their votes, so the log speaks."""
+        """Return a position's committed height. No PBFT message acknowledges the log."""
         return said.decided if isinstance(said, PbftPosition) else -1
 
 
-def _voted(position: PbftPosition, view: int, height: int, digest: bytes) -> PbftPosition:
+def _record_vote(position: PbftPosition, view: int, height: int, digest: bytes) -> PbftPosition:
     return msgspec.structs.replace(position, view=view, height=height, digest=digest)
 
 
-def _turned(position: PbftPosition, view: int) -> PbftPosition:
-    return position if view <= position.view else _voted(position, view, 0, b"")
+def _advance_view(position: PbftPosition, view: int) -> PbftPosition:
+    return position if view <= position.view else _record_vote(position, view, 0, b"")
 
 
-def _said_left(signed: PbftPosition, message: ViewChange) -> PbftPosition | str:
-    """Refuse to hide what a quorum had prepared: the next view would decide something else."""
+def _sign_view_change(signed: PbftPosition, message: ViewChange) -> PbftPosition | str:
+    """Refuse a view change that omits the lock, which would let the next view fork."""
     if message.view < signed.view:
         return f"leaves for view {message.view} after view {signed.view}"
-    shown = message.locked.view if message.locked else -1
-    if signed.locked_height == message.height + 1 and shown < signed.locked_view:
+    reported_view = message.locked.view if message.locked else -1
+    if signed.locked_height == message.height + 1 and reported_view < signed.locked_view:
         return f"hides the block that was prepared at height {signed.locked_height}"
-    return _turned(signed, message.view)
+    return _advance_view(signed, message.view)

@@ -1,4 +1,4 @@
-"""What the parts of a replica share: where it is, what waits, and the effects of a step."""
+"""The state that a PBFT replica's components share: view, log, votes and pending effects."""
 
 from __future__ import annotations
 
@@ -36,33 +36,33 @@ from gridpact.consensus.state_machine import (
 )
 
 WINDOW = 16
-"""Heights after the last decision whose messages are kept; later ones are dropped."""
+"""Number of heights beyond the last commit for which messages are buffered."""
 PATIENCE = "patience"
-"""Runs while a decision is missing, or a view that was left for."""
+"""The view-change timer. It runs while a commit or a new view is outstanding."""
 DOUBLINGS_MAX = 10
 
 
 @dataclass(slots=True)
 class Slot:
-    """What was said about one height; of each replica the latest view counts."""
+    """The message log of one height. Only each replica's latest view is retained."""
 
     proposals: dict[str, PrePrepare] = field(default_factory=dict)
-    """By leader, so that none can displace the block of another."""
+    """Proposals by leader, so that no leader can displace another's block."""
     prepares: dict[str, tuple[Prepare | Commit, bytes]] = field(default_factory=dict)
-    """Vote and signature, by replica; also in `commits`."""
+    """Vote and signature of each replica. `commits` has the same layout."""
     commits: dict[str, tuple[Prepare | Commit, bytes]] = field(default_factory=dict)
 
 
 class State:
-    """One replica between two steps.
+    """The shared state of a replica.
 
     Args:
-        name: of the replica.
-        stored: what it has made durable before.
-        members: who decides, with their weights, as the protocol counts them.
-        contacts: all replicas, also those that do not vote.
-        patience_ms: how long a decision may take.
-        framing: writes and reads its frames.
+        name: Name of the replica.
+        stored: State recovered from the WAL.
+        members: The protocol's membership class.
+        contacts: All replicas, including learners.
+        patience_ms: The initial view-change timeout.
+        framing: Encodes and decodes its frames.
     """
 
     def __init__(
@@ -77,128 +77,133 @@ class State:
         self.name, self.framing, self.patience_ms = name, framing, patience_ms
         first = weights_of(stored.members.voters)
         self.first = tuple(first)
-        """Validators of the chain's start."""
+        """Names of the genesis validators."""
         self.succession = Succession(members(first), stored.changes)
         self.office = self.succession.after(stored.height)
-        """Who decides the next height, and since when."""
+        """The membership that commits the next height."""
         self.contacts = frozenset((*contacts, *self.members.names))
         self.peers = sorted(self.contacts - {name})
         self.checker = Checker(self.succession, framing.vouches)
         self.view, self.entered = stored.view, stored.entered
-        """`entered`: how the view began; None while it has not."""
+        """`entered` records how the view started, and is None during a view change."""
         self.accepted, self.locked = stored.accepted, stored.locked
-        """Of the next height: the own vote, and what a quorum has prepared."""
+        """This replica's vote and prepared certificate for the next height."""
         self.prepared = stored.prepared
-        """The vote that `locked` followed: its block must stay, whatever is voted for later."""
+        """The vote that led to `locked`. Its block is retained even after a vote for another."""
         self.base, self.decided = stored.base, list(stored.decided)
         self.height = stored.height
         self.slots: dict[int, Slot] = {}
         self.filled = self.height
-        """Of the last decision with anything in it, that was made since the start."""
+        """Height of the last application block committed, or the height at startup."""
         self.complaints: set[str] = set()
-        """Who has said since then that transactions wait."""
+        """Replicas that have reported overdue transactions since `filled`."""
         self.changes = 0
-        """Views left since then: each next one gets twice the time."""
+        """Number of view changes since `filled`. Each one doubles the timeout."""
         self.waits = False
-        """Whether `PATIENCE` runs."""
+        """Whether the `PATIENCE` timer is running."""
         self.now_ms = 0
         """The host's clock at the last step."""
         self.effects: list[Effect] = []
         self._token = 0
-        self._shown = 0
-        """Height of the last change of the members that was handed out with a proof."""
-        self._take_office()
+        self._delivered_change_height = 0
+        """Height of the last membership change that was delivered inside a proof."""
+        self._adopt_membership()
 
-    # What it knows
+    # Queries
 
     @property
     def leader(self) -> str:
-        """Who leads the view; empty while it has not begun here."""
+        """The leader of the current view; empty during a view change."""
         return self.members.leader(self.view, self.height + 1) if self.entered else ""
 
     @property
     def members(self) -> Members:
-        """Those who decide the next height."""
+        """The members that commit the next height."""
         return self.office.members
 
     @property
     def tip(self) -> Certificate | None:
-        """The proof of the last decision."""
+        """The certificate of the last commit."""
         if self.decided:
             return self.decided[-1].certificate
         return self.base.certificate if self.base else None
 
     @property
     def next_slot(self) -> Slot:
-        """What was said about the next height."""
+        """The message log of the next height."""
         return self.slots.setdefault(self.height + 1, Slot())
 
     @property
     def votes(self) -> bool:
-        """Whether this replica is one of those who decide; the others follow."""
+        """Whether this replica is a voter rather than a learner."""
         return self.name in self.members.weights
 
     def meet(self, peer: str) -> None:
-        """Tell one more replica what is decided."""
+        """Add a replica to the recipients of broadcasts."""
         if peer != self.name:
             self.contacts |= {peer}
             self.peers = sorted(self.contacts - {self.name})
 
     def has_voted(self) -> bool:
-        """Return whether it stands by a block of this view at the next height."""
+        """Return whether this replica has voted at the next height in the current view."""
         return self.accepted is not None and self.accepted.view == self.view
 
     def view_of(self, height: int) -> int:
-        """Return the view in which a height was decided; that of the base where it is forgotten."""
+        """Return the view in which a height committed; the checkpoint's view if it is compacted."""
         if self.decided and height >= self.decided[0].height:
             return self.decided[height - self.decided[0].height].view
         return self.base.view if self.base else 0
 
-    # What it does
+    # Effects
 
     def persist(self, record: PbftRecord) -> None:
-        """Make a record durable before whatever follows."""
+        """Make a record durable before all later effects."""
         self._token += 1
         self.effects.append(Persist((record_bytes(record),), self._token))
 
     def send(self, peer: str, message: msgspec.Struct) -> None:
-        """Tell one replica."""
+        """Send a message to one replica."""
         self.effects.append(Send(peer, self.framing.seal(message, peer)))
 
     def send_all(self, message: msgspec.Struct) -> None:
-        """Tell all others."""
+        """Broadcast a message to all other replicas, including learners."""
         for peer in self.peers:
             self.send(peer, message)
 
     def send_voters(self, message: msgspec.Struct) -> None:
-        """Tell the others who decide, if this replica does."""
+        """Broadcast a message to the other voters, unless this replica is a learner."""
         if self.votes:
             for peer in self.members.names:
                 if peer != self.name:
                     self.send(peer, message)
 
     def suspect(self, peer: str, data: bytes) -> None:
-        """Report what no replica that follows the protocol can have sent."""
+        """Report a message that no correct replica can have sent."""
         self.effects.append(Suspect(peer, Reason.CONTRADICTION, data[:EVIDENCE_MAX]))
 
     def wait(self) -> None:
-        """Leave the view unless there is a decision in time."""
+        """Start the view-change timer, with exponential backoff, unless it is running."""
         if not self.waits:
             self.waits = True
             delay_ms = self.patience_ms << min(self.changes, DOUBLINGS_MAX)
             self.effects.append(SetTimer(PATIENCE, delay_ms))
 
     def wait_no_more(self) -> None:
-        """Count the time anew from the next thing that is missing."""
+        """Cancel the view-change timer."""
         if self.waits:
             self.waits = False
             self.effects.append(CancelTimer(PATIENCE))
 
     def decide(self, payload: bytes, certificate: Certificate) -> None:
-        """Take the decision at the next height, whoever has shown it."""
+        """Commit the block at the next height, given a verified commit certificate."""
         decided = Decided(certificate.view, certificate.height, payload, certificate)
-        own = self.accepted
-        is_written = own is not None and own.digest == certificate.digest and bool(own.subject)
+        accepted = self.accepted
+        is_written = (
+            accepted is not None
+            and accepted.digest == certificate.digest
+            and bool(accepted.subject)
+        )
+        # The commit is durable before the host executes the block.
         self.persist(msgspec.structs.replace(decided, payload=b"") if is_written else decided)
         self.decided.append(decided)
         self.succession.add(answer_of(decided))
@@ -206,49 +211,52 @@ class State:
         self._begin_after(decided.height, is_empty=is_own(payload))
 
     def hand_out(self, decided: Decided) -> None:
-        """Give the host a decision, unless it is of the protocol's own.
+        """Deliver a committed block to the host, unless it is an internal block.
 
-        The first after a start, or after a summary, is proved by itself; later ones without the
-        changes of the members that were handed out before.
+        The first proof after a start or a state transfer is self-contained. Later proofs omit the
+        membership changes that were already delivered.
         """
         if is_own(decided.payload):
             return
         changes = [
-            one for one in self.succession.new_members if self._shown < one.height < decided.height
+            change
+            for change in self.succession.new_members
+            if self._delivered_change_height < change.height < decided.height
         ]
         if changes:
-            self._shown = changes[-1].height
+            self._delivered_change_height = changes[-1].height
         proof = proof_bytes(Proof(decided.certificate, changes))
         effect = Decide(decided.height, decided.payload, self.members.finality, proof)
         self.effects.append(effect)
 
     def take_base(self, base: Base) -> None:
-        """Let a summary take the place of what led to it."""
+        """Replace the log prefix with a stable checkpoint."""
         self.base = base
-        self.decided = [held for held in self.decided if held.height > base.height]
+        self.decided = [block for block in self.decided if block.height > base.height]
         self.persist(base)
         if base.height > self.height:
-            self._shown = 0
+            self._delivered_change_height = 0
             self.effects.append(Restore(base.height, base.data))
             self._begin_after(base.height, is_empty=False)
 
     def _begin_after(self, height: int, *, is_empty: bool) -> None:
         self.height = height
         self.accepted = self.prepared = self.locked = None
-        self._take_office()
-        for old in [held for held in self.slots if held <= height]:
+        self._adopt_membership()
+        for old in [slot_height for slot_height in self.slots if slot_height <= height]:
             del self.slots[old]
-        # ours: a leader that decides nothing but empty blocks while others wait does not lead
+        # ours: internal blocks are not progress. Otherwise a leader could censor all transactions
+        # and keep its view by committing empty blocks.
         if not is_empty:
             self.filled, self.changes = height, 0
             self.complaints.clear()
         if not self.members.has_honest(self.complaints):
             self.wait_no_more()
         if self.entered is None:
-            self.wait()  # for the view that was left for, whatever is decided meanwhile
+            self.wait()  # a commit does not end a view change that is in progress
 
-    def _take_office(self) -> None:
-        """Go on in the views of those who decide the next height."""
+    def _adopt_membership(self) -> None:
+        """Move to the first view of the next height's membership, if that is a later one."""
         self.office = office = self.succession.after(self.height)
         if office.first_view > self.view:
             self.view, self.changes = office.first_view, 0

@@ -1,6 +1,6 @@
-"""Send decisions and checkpoints to replicas that lack them, and take them after checking votes.
+"""Checkpoints, garbage collection and state transfer to lagging replicas.
 
-Source: [CASTRO99], section 4.3, for checkpoints. Lines that it does not have: `ours:`.
+Source: [CASTRO99], section 4.3, for checkpoints. Additions are marked `ours:`.
 """
 
 from __future__ import annotations
@@ -14,64 +14,64 @@ from gridpact.consensus.pbft.state import State
 from gridpact.consensus.state_machine import SetTimer
 
 CATCH_UP = "catch-up"
-"""Runs while nothing is decided."""
+"""The timer that polls peers for missed commits while nothing commits locally."""
 CATCH_UP_MS = 500
 DOUBLINGS_MAX = 5
 DOUBLINGS_AFTER_DECISION = 2
-"""Of the time until somebody asks who has just decided: usually the next decision is sooner."""
+"""Initial backoff after a commit, chosen so that the next commit usually precedes the poll."""
 
 
 class CatchingUp:
-    """What one replica asks others, and answers them."""
+    """The catch-up and checkpoint logic of one replica."""
 
     def __init__(self, state: State) -> None:
         self._state = state
         self._tries = 0
-        """Times that `CATCH_UP` was set."""
-        self._asked = (0, "")
-        """(height, peer) of the last question to one replica."""
+        """Backoff exponent of the `CATCH_UP` timer."""
+        self._last_request = (0, "")
+        """Height and peer of the last direct request, used to suppress duplicates."""
         self._checkpoints: dict[str, tuple[Checkpoint, bytes]] = {}
-        """The latest of each replica, with its signature for this one."""
+        """The latest checkpoint of each replica, with its signature for this replica."""
         self._summary = b""
-        """What the own checkpoint is of."""
+        """The snapshot data of this replica's latest checkpoint."""
 
-    # Asking
+    # Requests
 
     def begin(self) -> None:
-        """Ours: ask all for the next decision, and again later.
+        """Ours: request the next block from all peers, and schedule a retry.
 
-        No link may be up after a start; and who missed the last decision hears of it from nobody
-        until there is another one.
+        Retries are needed because connections may not be up after a start, and because a replica
+        that missed the latest commit would otherwise learn of it only with the next one.
         """
         self.ask_all(waits=False)
-        self._ask_later()
+        self._schedule_poll()
 
     def rest(self) -> None:
-        """Ask nobody for a while: a decision was made here."""
+        """Postpone polling after a local commit."""
         if self._state.peers:
             self._tries = DOUBLINGS_AFTER_DECISION
-            self._ask_later()
+            self._schedule_poll()
 
-    def _ask_later(self) -> None:
+    def _schedule_poll(self) -> None:
         delay_ms = CATCH_UP_MS << min(self._tries, DOUBLINGS_MAX)
         self._state.effects.append(SetTimer(CATCH_UP, delay_ms))
         self._tries += 1
 
     def ask_all(self, *, waits: bool) -> None:
-        """Ask everybody for the next decision."""
+        """Request the next block from all peers."""
         self._state.send_all(Question(self._state.view, self._state.height + 1, waits))
 
     def ask(self, peer: str) -> None:
-        """Ask one replica, once, for the next decision or the beginning of a later view."""
+        """Request the next block or a missed `NewView` from one peer, without repeating."""
         question = (self._state.height + 1, peer)
-        if self._asked != question:
-            self._asked = question
+        if self._last_request != question:
+            self._last_request = question
             self._state.send(peer, Question(self._state.view, question[0], waits=False))
 
-    # Answering
+    # Responses
 
     def help(self, peer: str, height: int) -> None:
-        """Give a decision, or everything up to the base."""
+        """Send the block at a height, or the stable checkpoint if that block is compacted."""
         state, base = self._state, self._state.base
         if base is not None and 0 < height <= base.height:
             message = Summary(
@@ -85,27 +85,30 @@ class CatchingUp:
             )
             state.send(peer, message)
         elif 0 < height <= state.height:
-            held = state.decided[height - state.decided[0].height]
-            state.send(peer, Answer(held.view, held.height, held.payload, held.certificate))
+            block = state.decided[height - state.decided[0].height]
+            state.send(peer, Answer(block.view, block.height, block.payload, block.certificate))
 
     def on_answer(self, peer: str, message: Answer, data: bytes) -> bool:
-        """Take a decision that a quorum has committed; False when it brings nothing."""
-        state, shown = self._state, message.certificate
-        if shown.height != state.height + 1:
+        """Commit a block that has a valid certificate; return whether the height advanced."""
+        state, certificate = self._state, message.certificate
+        if certificate.height != state.height + 1:
             return False
-        if shown.digest != digest_of(message.payload) or not state.checker.is_committed(shown):
+        # The sender is not trusted: the certificate must be valid and match the payload.
+        if certificate.digest != digest_of(message.payload) or not state.checker.is_committed(
+            certificate
+        ):
             state.suspect(peer, data)
             return False
-        state.decide(message.payload, shown)
+        state.decide(message.payload, certificate)
         self.ask(peer)
         return True
 
     def on_summary(self, peer: str, message: Summary, data: bytes) -> bool:
-        """Take a state that a quorum stands by; False when it brings nothing."""
+        """Install a stable checkpoint; return whether the height advanced."""
         state = self._state
         if message.height <= state.height:
             return False
-        if not self._follow(message.changes) or not state.checker.is_stable(message):
+        if not self._learn_changes(message.changes) or not state.checker.is_stable(message):
             state.suspect(peer, data)
             return False
         base = Base(
@@ -120,8 +123,8 @@ class CatchingUp:
         self.ask(peer)
         return True
 
-    def _follow(self, changes: Iterable[Answer]) -> bool:
-        """Learn who decides after those who are known; False where a proof is missing."""
+    def _learn_changes(self, changes: Iterable[Answer]) -> bool:
+        """Verify and record new membership changes; return False if one is invalid."""
         state = self._state
         for change in changes:
             if change.height <= state.succession.latest.height:
@@ -132,27 +135,30 @@ class CatchingUp:
             state.succession.add(change)
         return True
 
-    # Forgetting
+    # Garbage collection
 
     def on_compact(self, height: int, summary: bytes) -> None:
-        """Offer to let a summary take the place of decisions; all hosts offer the same ones."""
+        """Broadcast a checkpoint of the host's snapshot. All hosts snapshot the same heights."""
         state = self._state
         if (state.base.height if state.base else 0) < height <= state.height:
-            own = Checkpoint(0, height, digest_of(summary))
+            checkpoint = Checkpoint(0, height, digest_of(summary))
             self._summary = summary
-            self._checkpoints[state.name] = (own, state.framing.signature(own, state.name))
-            state.send_all(own)
-            self._settle()
+            self._checkpoints[state.name] = (
+                checkpoint,
+                state.framing.signature(checkpoint, state.name),
+            )
+            state.send_all(checkpoint)
+            self._stabilize_checkpoint()
 
     def on_checkpoint(self, peer: str, message: Checkpoint, data: bytes) -> None:
-        """Count the latest checkpoint of a replica."""
-        held = self._checkpoints.get(peer)
-        if held is None or held[0].height < message.height:
+        """Record a replica's latest checkpoint."""
+        previous = self._checkpoints.get(peer)
+        if previous is None or previous[0].height < message.height:
             self._checkpoints[peer] = (message, signature_of(data))
-            self._settle()
+            self._stabilize_checkpoint()
 
-    def _settle(self) -> None:
-        """Forget what a quorum has summed up alike."""
+    def _stabilize_checkpoint(self) -> None:
+        """Discard the log prefix once a quorum has signed this replica's checkpoint."""
         state = self._state
         own, _ = self._checkpoints.get(state.name, (None, b""))
         if own is None or own.height <= (state.base.height if state.base else 0):
@@ -160,6 +166,7 @@ class CatchingUp:
         signatures = sorted((name, s) for name, (c, s) in self._checkpoints.items() if c == own)
         last = state.decided[own.height - state.decided[0].height]
         members = state.succession.members_in(last.view)
+        # Blocks may be discarded only when a quorum's signatures can prove the state instead.
         if members is None or not members.is_quorum(name for name, _ in signatures):
             return
         state.take_base(

@@ -1,6 +1,6 @@
-"""Leaving a view whose leader does not lead, and beginning the next one.
+"""The PBFT view change, which replaces a faulty or slow leader.
 
-Source: [CASTRO99], section 4.4. Lines that it does not have: `ours:`.
+Source: [CASTRO99], section 4.4. Additions are marked `ours:`.
 """
 
 from __future__ import annotations
@@ -14,56 +14,59 @@ from gridpact.consensus.pbft.voting import Voting
 
 
 class Changing:
-    """The view changes of one replica."""
+    """The view-change logic of one replica."""
 
     def __init__(self, state: State, voting: Voting) -> None:
         self._state, self._voting = state, voting
         self._left: dict[str, tuple[ViewChange, bytes]] = {}
-        """The latest of each replica, with its signature for this one."""
+        """The latest view-change message of each replica, with its signature for this replica."""
         self._begun: NewView | None = None
-        """What this leader has begun its view with, for who missed it."""
+        """The `NewView` that this replica sent as leader, retained for retransmission."""
         self._timed = -1
-        """The last view whose leader got its time."""
+        """The last view for which the timer was restarted on seeing a view-change quorum."""
         self._excused = self._asked = (-1, 0)
-        """(view, last decision) that got more time: for the own judging, for asking others."""
+        """The (view, height) at which the timeout was extended for validation, or for catch-up."""
 
     def is_patient(self) -> bool:
-        """Return whether the view gets more time although a decision is missing.
+        """Return whether to extend an expired timeout instead of starting a view change.
 
-        Ours: who does not vote leaves no view. While the own application judges, nobody else is
-        late; and before a view is left all are asked, as the decision may only have been lost on
-        its way here. Both hold once until something is decided.
+        Ours: learners never start a view change. A voter extends once while its own application is
+        still validating, and once to poll its peers in case it only missed the commit. Both
+        allowances reset when an application block commits.
         """
-        state, place = self._state, (self._state.view, self._state.filled)
+        state, progress = self._state, (self._state.view, self._state.filled)
         if not state.votes:
             return True
         if state.entered is None:
             return False
-        if self._voting.is_judging and self._excused != place:
-            self._excused = place
+        if self._voting.is_judging and self._excused != progress:
+            self._excused = progress
             return True
-        was_asked, self._asked = self._asked == place, place
+        was_asked, self._asked = self._asked == progress, progress
         return not was_asked
 
     def on_patience(self) -> None:
-        """Go on to the next view; where no quorum has left for this one, say so again."""
+        """Move to the next view, or retransmit if the current view change lacks a quorum."""
         state = self._state
-        together = [name for name, (left, _) in self._left.items() if left.view >= state.view]
-        if state.entered is not None or state.members.is_quorum(together):
+        supporters = [name for name, (change, _) in self._left.items() if change.view >= state.view]
+        # Liveness: advance only behind a quorum, so that no replica runs ahead through views alone.
+        if state.entered is not None or state.members.is_quorum(supporters):
             self.leave(state.view + 1)
         else:
             self._say()
             state.wait()
 
     def refuse(self) -> None:
-        """Go on to the next view, as the leader's block is a bad one."""
+        """Start a view change because the leader proposed an invalid block."""
         self.leave(self._state.view + 1)
 
     def leave(self, view: int) -> None:
-        """Vote in no earlier view any more, and say what must not be lost."""
+        """Stop voting in earlier views, and broadcast a `ViewChange` with the current lock."""
         state = self._state
         state.view, state.entered = view, None
         state.changes += 1
+        # Durable before the `ViewChange` is sent. A vote in the old view after a restart could
+        # commit a block that the new view does not know of.
         state.persist(Left(view, state.height))
         self._voting.forget_question()
         self._voting.refuse_reads()
@@ -74,23 +77,23 @@ class Changing:
 
     def _say(self) -> None:
         state = self._state
-        left = ViewChange(state.view, state.height, state.tip, state.locked)
-        self._left[state.name] = (left, state.framing.signature(left, state.name))
-        state.send_voters(left)
+        change = ViewChange(state.view, state.height, state.tip, state.locked)
+        self._left[state.name] = (change, state.framing.signature(change, state.name))
+        state.send_voters(change)
         leader = state.members.leader(state.view, state.height + 1)
         if leader == state.name:
             return
-        # A later vote may be for another block than the last prepared one, which `left` names.
+        # The latest vote may be for a different block than the locked one, so send both blocks.
         votes = [vote for vote in (state.prepared, state.accepted) if vote and vote.subject]
         for payload in dict.fromkeys(vote.payload for vote in votes):
             state.send(leader, Carried(state.view, state.height + 1, payload))
 
     def on_view_change(self, peer: str, message: ViewChange, data: bytes) -> None:
-        """Follow when some honest replica has left, and begin the view that one leads."""
+        """Record a view change, join it at f + 1 senders, and start the view at a quorum."""
         state = self._state
-        held = self._left.get(peer)
-        if held is None or held[0] != message:
-            if held is not None and held[0].view > message.view:
+        previous = self._left.get(peer)
+        if previous is None or previous[0] != message:
+            if previous is not None and previous[0].view > message.view:
                 return
             if not state.checker.is_sound(message):
                 state.suspect(peer, data)
@@ -98,18 +101,25 @@ class Changing:
             self._left[peer] = (message, signature_of(data))
         self.tell(peer, message.view)
         later = {
-            name: left.view for name, (left, _) in self._left.items() if left.view > state.view
+            name: change.view
+            for name, (change, _) in self._left.items()
+            if change.view > state.view
         }
+        # With f + 1 senders one is correct, so Byzantine replicas alone cannot force a change.
         if state.members.has_honest(later):
             self.leave(min(later.values()))
         else:
             self._begin()
 
     def _begin(self) -> None:
-        """Lead the view once a quorum has left for it; others give its leader time from then on."""
+        """On a view-change quorum, send `NewView` as the leader or else restart the timer."""
         state = self._state
-        left = {name: held for name, held in self._left.items() if held[0].view == state.view}
-        if state.entered is not None or not state.members.is_quorum(left):
+        messages = {
+            name: signed_change
+            for name, signed_change in self._left.items()
+            if signed_change[0].view == state.view
+        }
+        if state.entered is not None or not state.members.is_quorum(messages):
             return
         if state.members.starter(state.view) != state.name:
             if self._timed < state.view:
@@ -117,7 +127,7 @@ class Changing:
                 state.wait_no_more()
                 state.wait()
         else:
-            changes = [(name, *left[name]) for name in sorted(left)]
+            changes = [(name, *messages[name]) for name in sorted(messages)]
             height, _ = start_of(change for _, change, _ in changes)
             self._begun = NewView(state.view, height, changes)
             self._enter(self._begun)
@@ -125,13 +135,18 @@ class Changing:
             self._voting.go_on()
 
     def tell(self, peer: str, view: int) -> None:
-        """Show who is behind how the view began that this replica leads."""
-        state, begun = self._state, self._begun
-        if begun is not None and state.entered and begun.view == state.view and view <= state.view:
-            state.send(peer, begun)
+        """As the leader, retransmit `NewView` to a replica that may have missed it."""
+        state, new_view = self._state, self._begun
+        if (
+            new_view is not None
+            and state.entered
+            and new_view.view == state.view
+            and view <= state.view
+        ):
+            state.send(peer, new_view)
 
     def on_new_view(self, peer: str, message: NewView, data: bytes) -> None:
-        """Enter a view, once its leader shows that a quorum is with it."""
+        """Enter a view whose `NewView` is justified by a quorum of valid view changes."""
         state = self._state
         is_new = message.view > state.view or (message.view == state.view and not state.entered)
         if not is_new:
@@ -146,6 +161,7 @@ class Changing:
 
     def _enter(self, message: NewView) -> None:
         state = self._state
+        # Each replica derives the starting point itself instead of trusting the leader's claim.
         height, locked = start_of(change for _, change, _ in message.changes)
         digest, subject = (locked.digest, locked.subject) if locked else (b"", b"")
         state.view = message.view

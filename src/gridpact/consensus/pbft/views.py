@@ -1,15 +1,15 @@
-"""Numbers of views: epoch of the members, turn of the leaders, leaders replaced in that turn.
+"""View numbers, which pack an epoch, a turn and a count of view changes into one integer.
 
-All three are in one number, so that later views have higher ones. Ours: the paper counts views
-alone, since its members never change.
+Later views always have higher numbers. Ours: the paper needs only the count, because its membership
+is static.
 """
 
 from __future__ import annotations
 
 _TURN = 1 << 20
-"""Views of a turn, which begins with each own block that changes no member."""
+"""Views per turn. A turn starts with each change block that keeps the same members and weights."""
 _EPOCH = 1 << 40
-"""The same of an epoch, which begins with each one that does."""
+"""Views per epoch. An epoch starts with each change of members or weights."""
 
 
 def first_of_turn(view: int) -> int:
@@ -23,22 +23,22 @@ def first_of_epoch(view: int) -> int:
 
 
 def epoch_of(view: int) -> int:
-    """Return a number that is the same as long as the same members decide, and rises then."""
+    """Return the epoch of a view, which increases with each change of members or weights."""
     return view // _EPOCH
 
 
 def turn_of(view: int) -> int:
-    """Return a number that is the same in all views of a turn, and rises with it."""
+    """Return the turn of a view, counted across epochs."""
     return view // _TURN
 
 
 def replaced_in(view: int) -> int:
-    """Return how many leaders were replaced in this turn."""
+    """Return the number of view changes since the start of this view's turn."""
     return view % _TURN
 
 
 def term_of(view: int) -> int:
-    """Return a view as people read it: as it is until the members change or take turns.
+    """Return a view number in decimal form for display: epoch, turn and view changes.
 
     >>> term_of(3), term_of(first_of_turn(3) + 1), term_of(first_of_epoch(3))
     (3, 1001, 1000000)
@@ -47,7 +47,7 @@ def term_of(view: int) -> int:
 
 
 def place_of(view: int) -> int:
-    """Return a number by which members take turns in leading.
+    """Return the position of a view in the round-robin order of leaders.
 
     >>> place_of(0), place_of(2), place_of(first_of_turn(2)), place_of(first_of_epoch(2) + 1)
     (0, 2, 1, 1)

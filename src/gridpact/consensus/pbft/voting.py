@@ -1,6 +1,6 @@
-"""One height after the other: the leader's block, two rounds of votes, the decision.
+"""PBFT's normal case, one height at a time: pre-prepare, prepare and commit.
 
-Source: [CASTRO99], section 4.2. Lines that it does not have: `ours:`.
+Source: [CASTRO99], section 4.2. Additions are marked `ours:`.
 """
 
 from __future__ import annotations
@@ -13,63 +13,63 @@ from gridpact.consensus.pbft.state import Slot, State
 from gridpact.consensus.state_machine import Judge, ReadReady, Refused
 
 OWN_SUBJECT = b"\x00"
-"""What blocks of the protocol are called."""
+"""The subject of all internal blocks."""
 
 
 class Voting:
-    """The normal case of one replica."""
+    """The normal-case logic of one replica."""
 
     def __init__(self, state: State) -> None:
         self._state = state
         self._asked = 0
         self.objects = False
-        """Whether the leader has proposed a bad block, so that another one must lead."""
+        """Whether the leader proposed an invalid block, which calls for a view change."""
         self._judging: PrePrepare | None = None
-        """What the application is looking at."""
+        """The proposal that the application is validating."""
         self._committed = (-1, 0)
-        """(view, height) of the last own commit."""
+        """View and height of the last `Commit` that this replica sent."""
         self._reads: list[int] = []
-        """Tokens of reads that wait for a block to be proposed."""
+        """Tokens of reads that wait for the next proposal."""
         self._reading: tuple[int, int, list[int]] = (0, 0, [])
-        """(view, height, tokens) of those that wait for its decision."""
+        """View, height and tokens of the reads that wait for that proposal to commit."""
         self._kept: dict[str, list[bytes]] = {}
-        """Blocks from earlier views, by who has sent them: see `Carried`."""
+        """Blocks of earlier views by sender; see `Carried`."""
 
     @property
     def may_propose(self) -> bool:
-        """Whether it leads, and nothing is under way."""
+        """Whether this replica leads and has no block in flight."""
         return self._state.leader == self._state.name and self._is_free and not self._carried
 
     @property
     def is_judging(self) -> bool:
-        """Whether the own application is looking at a block."""
+        """Whether the application is validating a proposal."""
         return self._judging is not None
 
     @property
     def _is_free(self) -> bool:
-        """Whether it may vote for a block of this view at the next height."""
+        """Whether this replica may still vote at the next height in the current view."""
         state, entered = self._state, self._state.entered
         begun = entered is not None and state.height >= entered.height
         return begun and state.votes and not state.has_voted() and self._judging is None
 
     @property
     def _carried(self) -> bytes:
-        """Hash of the one block that may come next, since an earlier view may have decided it."""
+        """Digest of the block that must come next because it may have committed; else empty."""
         entered = self._state.entered
         is_next = entered is not None and entered.height == self._state.height
         return entered.digest if entered is not None and is_next else b""
 
-    # The leader
+    # Leader
 
     def on_propose(self, token: int, payload: bytes) -> None:
-        """Propose a block to the others."""
+        """Propose a block, or reject the request."""
         if self.may_propose and len(payload) <= PAYLOAD_MAX and not is_own(payload):
             self._propose(payload)
         else:
             self._state.effects.append(Refused(token, self._state.leader))
 
     def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
-        """Ours: propose other members, or other weights."""
+        """Ours: propose a change of members or weights."""
         change = change_bytes(self._change(weights))
         if self.may_propose and read_change(change) and weights != self._state.members.voters:
             self._propose(change)
@@ -77,25 +77,26 @@ class Voting:
             self._state.effects.append(Refused(token, self._state.leader))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
-        """Return the change that lets these decide, as all work it out."""
+        """Build the change to these weights. All replicas must derive the same one."""
         return Change(list(weights))
 
     def _propose(self, payload: bytes) -> None:
         state = self._state
-        own = PrePrepare(state.view, state.height + 1, payload)
-        state.next_slot.proposals[state.name] = own
+        proposal = PrePrepare(state.view, state.height + 1, payload)
+        state.next_slot.proposals[state.name] = proposal
         state.wait()
         self.go_on()
 
     def show(self) -> None:
-        """Ours: decide an empty block, so that all see who leads and that nothing is held back."""
+        """Ours: propose an empty block, to show that the leader is alive and has no backlog."""
         if self.may_propose:
             self._propose(b"")
 
     def on_read(self, token: int) -> None:
-        """Ours: read after a decision that was proposed after the question.
+        """Ours: serve a read once a block proposed after the request has committed.
 
-        Whoever votes for it has not left this view, so no later one has decided anything before.
+        A quorum was then still in this view after the request, so no later view had committed
+        anything.
         """
         if self._state.leader == self._state.name:
             self._reads.append(token)
@@ -106,49 +107,49 @@ class Voting:
     # Votes
 
     def on_proposal(self, peer: str, message: PrePrepare, data: bytes) -> None:
-        """Keep what the leader of a view proposes, and look at it when its time has come."""
+        """Store a leader's proposal, and report a wrong proposer or an equivocation."""
         state = self._state
         slot = state.slots.setdefault(message.height, Slot())
-        held = slot.proposals.get(peer)
+        previous = slot.proposals.get(peer)
         if peer != state.members.leader(message.view, message.height):
             state.suspect(peer, data)
-        elif held is None or held.view < message.view:
+        elif previous is None or previous.view < message.view:
             slot.proposals[peer] = message
             if message.view == state.view:
                 state.wait()
             self.go_on()
-        elif held.view == message.view and held.payload != message.payload:
+        elif previous.view == message.view and previous.payload != message.payload:
             state.suspect(peer, data)
 
     def on_vote(self, peer: str, message: Prepare | Commit, data: bytes) -> None:
-        """Count a vote; of two in one view the first."""
+        """Count a vote. Of two conflicting votes in one view, only the first counts."""
         state = self._state
         leads = peer == state.members.leader(message.view, message.height)
-        is_odd = leads and isinstance(message, Prepare) and not state.members.leaders_prepare
-        if is_odd or not self._count(peer, message, signature_of(data)):
+        is_unexpected = leads and isinstance(message, Prepare) and not state.members.leaders_prepare
+        if is_unexpected or not self._count(peer, message, signature_of(data)):
             state.suspect(peer, data)
         else:
             self.go_on()
 
     def _count(self, peer: str, vote: Prepare | Commit, signature: bytes) -> bool:
-        """Keep the latest vote of a replica; False when it contradicts one of the same view."""
+        """Store a replica's latest vote; return False if it equivocates."""
         slot = self._state.slots.setdefault(vote.height, Slot())
         votes = slot.prepares if isinstance(vote, Prepare) else slot.commits
-        held, _ = votes.get(peer, (None, b""))
-        if held is None or held.view < vote.view:
+        previous, _ = votes.get(peer, (None, b""))
+        if previous is None or previous.view < vote.view:
             votes[peer] = (vote, signature)
             return True
-        return held.view > vote.view or held == vote
+        return previous.view > vote.view or previous == vote
 
-    # What follows from them
+    # Phase transitions
 
     def go_on(self) -> None:
-        """Do whatever the next heights allow now."""
+        """Run the prepare, commit and decide phases as far as the received messages allow."""
         state = self._state
         while True:
             height, slot = state.height, state.next_slot
             self._consider(slot)
-            if state.height > height:  # who decides alone may have done so already
+            if state.height > height:  # a sole voter may already have committed
                 continue
             self._lock(slot)
             self._commit()
@@ -156,18 +157,20 @@ class Voting:
                 return
 
     def _consider(self, slot: Slot) -> None:
-        """Vote for the leader's block, after the application has."""
+        """Have the leader's proposal validated, or accept a block carried over from a lock."""
         state, proposal = self._state, slot.proposals.get(self._state.leader)
+        # At most one vote per view and height, so two blocks cannot both be prepared.
         if not self._is_free:
             return
         if proposal is not None and proposal.view < state.view:
             proposal = None
+        # A block that may have committed in an earlier view is the only acceptable proposal.
         if state.entered is not None and self._carried:
             payload = proposal.payload if proposal else self._found(self._carried)
             if payload is not None and digest_of(payload) == self._carried:
                 self._accept(payload, state.entered.subject)
         elif proposal is not None and proposal.view == state.view:
-            state.wait()  # the block may have come before the view began
+            state.wait()  # the proposal may have arrived before the view started
             if not proposal.payload:
                 self._accept(b"", OWN_SUBJECT)
                 return
@@ -179,12 +182,12 @@ class Voting:
                 self._judge_block(proposal)
 
     def _judge_block(self, proposal: PrePrepare) -> None:
-        """Let the application look at a block."""
+        """Ask the application to validate a block."""
         judge = Judge(self._asked, proposal.payload, self._state.members.voters)
         self._state.effects.append(judge)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """Look at a block that changes the members: the application says who they should be."""
+        """Validate a membership change: its form here, and its weights in the application."""
         state, change = self._state, read_change(proposal.payload)
         weights = () if change is None else tuple(change.voters)
         if change != self._change(weights) or weights == state.members.voters:
@@ -193,7 +196,7 @@ class Voting:
             state.effects.append(Judge(self._asked, b"", weights))
 
     def _found(self, digest: bytes) -> bytes | None:
-        """Return a block of an earlier view that this leader has to propose again."""
+        """Return the block with this digest if this replica is the leader and has it."""
         state = self._state
         if state.leader != state.name:
             return None
@@ -203,12 +206,12 @@ class Voting:
         return next((payload for payload in known if digest_of(payload) == digest), None)
 
     def keep(self, peer: str, payload: bytes) -> None:
-        """Keep a block that may have to be proposed again: of each replica the last two."""
-        others = [held for held in self._kept.get(peer, []) if held != payload]
+        """Store a block that may have to be re-proposed, keeping the last two per sender."""
+        others = [block for block in self._kept.get(peer, []) if block != payload]
         self._kept[peer] = [*others[-1:], payload]
 
     def on_judged(self, token: int, subject: bytes) -> None:
-        """Take the application's answer."""
+        """Vote for the proposal if the application accepted it, or else object to the leader."""
         proposal = self._judging
         if token != self._asked or proposal is None:
             return
@@ -220,17 +223,19 @@ class Voting:
             self.objects = True
 
     def forget_question(self) -> None:
-        """Ask anew about whatever is proposed next."""
+        """Abandon the pending validation, so that its result is ignored."""
         self._judging = None
 
     def _accept(self, payload: bytes, subject: bytes) -> None:
-        """Stand by a block: the leader sends it, the others their first vote.
+        """Vote for a block: the leader sends `PrePrepare`, and the backups send `Prepare`.
 
-        The own vote counts at once, since whatever comes of it waits for the same record.
+        The local vote counts at once, because every effect that depends on it follows its
+        `Persist`.
         """
         state = self._state
         view, height, digest = state.view, state.height + 1, digest_of(payload)
         state.accepted = Accepted(view, height, digest, subject, payload)
+        # Durable before the vote is sent, so that a restart cannot lead to a second vote.
         state.persist(state.accepted)
         if state.leader == state.name:
             self._reading, self._reads = (view, height, self._reads), []
@@ -241,31 +246,39 @@ class Voting:
             self._count(state.name, vote, state.framing.signature(vote, state.name))
 
     def _lock(self, slot: Slot) -> None:
-        """Keep the proof that a quorum has prepared the block that this replica stands by."""
-        state, own = self._state, self._state.accepted
-        if own is None or own.view != state.view or not own.subject or not state.entered:
+        """Lock on the accepted block once a quorum has prepared it."""
+        state, accepted = self._state, self._state.accepted
+        if (
+            accepted is None
+            or accepted.view != state.view
+            or not accepted.subject
+            or not state.entered
+        ):
             return
-        if state.locked is not None and state.locked.view == own.view:
+        if state.locked is not None and state.locked.view == accepted.view:
             return
-        vote = Prepare(own.view, own.height, own.digest, own.subject)
-        signatures = sorted((name, s) for name, (held, s) in slot.prepares.items() if held == vote)
+        vote = Prepare(accepted.view, accepted.height, accepted.digest, accepted.subject)
+        signatures = sorted(
+            (name, s) for name, (received, s) in slot.prepares.items() if received == vote
+        )
         names = {name for name, _ in signatures}
         if not state.members.leaders_prepare:
-            names.add(state.members.leader(own.view, own.height))
+            names.add(state.members.leader(accepted.view, accepted.height))
         if state.members.is_quorum(names):
-            locked = Certificate(*_content(vote), state.name, signatures)
-            state.locked, state.prepared = locked, own
-            state.persist(Locked(own.view, own.height, locked))
+            locked = Certificate(*_vote_fields(vote), state.name, signatures)
+            state.locked, state.prepared = locked, accepted
+            # Durable before `Commit` is sent: every later `ViewChange` must report this lock.
+            state.persist(Locked(accepted.view, accepted.height, locked))
 
     def _commit(self) -> None:
-        """Commit what a quorum has prepared in this view, once."""
+        """Broadcast `Commit` once for a block that was prepared in the current view."""
         state, locked = self._state, self._state.locked
         if locked is None or locked.view != state.view or not state.entered:
             return
-        place = (locked.view, locked.height)
-        if self._committed != place and self.may_commit():
-            self._committed = place
-            commit = Commit(*_content(locked))
+        position = (locked.view, locked.height)
+        if self._committed != position and self.may_commit():
+            self._committed = position
+            commit = Commit(*_vote_fields(locked))
             self._count(state.name, commit, state.framing.signature(commit, state.name))
             state.send_all(commit)
 
@@ -274,7 +287,7 @@ class Voting:
         return True
 
     def _decide(self, slot: Slot) -> bool:
-        """Take a block that a quorum has committed, in whatever view."""
+        """Commit a block that has a quorum of `Commit` votes from any single view."""
         state = self._state
         for vote in dict.fromkeys(vote for vote, _ in slot.commits.values()):
             signatures = sorted((name, s) for name, (v, s) in slot.commits.items() if v == vote)
@@ -282,28 +295,29 @@ class Voting:
                 continue
             payload = self._payload(slot, vote.digest)
             if payload is None:
-                return False  # it is asked for when patience ends
-            certificate = Certificate(*_content(vote), state.name, signatures)
+                return False  # it is requested when the timer expires
+            certificate = Certificate(*_vote_fields(vote), state.name, signatures)
             state.decide(payload, certificate)
             self.after_decision()
             return True
         return False
 
     def _payload(self, slot: Slot, digest: bytes) -> bytes | None:
-        """Return the block with this hash, if it has come."""
-        own = self._state.accepted
-        known = [own.payload] if own else []
+        """Return the block with this digest, if it has been received."""
+        accepted = self._state.accepted
+        known = [accepted.payload] if accepted else []
         known += [proposal.payload for proposal in slot.proposals.values()]
         return next((payload for payload in known if digest_of(payload) == digest), None)
 
     def after_decision(self) -> None:
-        """Answer the reads that waited for it, and forget what was asked about the height."""
+        """Answer the reads that waited for this commit, and reset the per-height state."""
         state = self._state
         self._judging = None
         self._kept.clear()
         view, height, tokens = self._reading
         if tokens and state.height >= height:
             tip = state.tip
+            # Only this leader's own proposal proves that it still led after the read request.
             is_own = tip is not None and (tip.view, tip.height) == (view, height)
             for token in tokens:
                 answer = ReadReady(token, height) if is_own else Refused(token, state.leader)
@@ -317,12 +331,12 @@ class Voting:
             self.refuse_reads()
 
     def refuse_reads(self) -> None:
-        """Send readers to the next leader."""
+        """Reject all pending reads, so that clients retry with the next leader."""
         state = self._state
         for token in (*self._reading[2], *self._reads):
             state.effects.append(Refused(token, ""))
         self._reading, self._reads = (0, 0, []), []
 
 
-def _content(vote: Prepare | Commit | Certificate) -> tuple[int, int, bytes, bytes]:
+def _vote_fields(vote: Prepare | Commit | Certificate) -> tuple[int, int, bytes, bytes]:
     return vote.view, vote.height, vote.digest, vote.subject

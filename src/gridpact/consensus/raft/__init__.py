@@ -1,4 +1,4 @@
-"""Raft, plain and weighted: one replica, composed of a quorum rule, timeouts and a change rule."""
+"""Standard and weighted Raft: one replica with pluggable quorum, timeout and change rules."""
 
 from gridpact.consensus.raft.membership import ChangeAtApply, JointChange, Membership
 from gridpact.consensus.raft.messages import RaftMessage

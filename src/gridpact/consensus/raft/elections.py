@@ -1,4 +1,4 @@
-"""Who leads next: waiting for a leader, standing, asking for votes and giving them."""
+"""Raft leader election: election timeouts, pre-vote, and requesting and granting votes."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from gridpact.consensus.state_machine import SetTimer
 
 
 class Elections:
-    """One replica's part in all elections.
+    """The election logic of one replica.
 
     Args:
-        state: of the replica.
-        random: draws its timeouts.
-        become_follower: of a later term.
-        become_leader: once it is elected.
+        state: The replica's shared state.
+        random: Source of the election timeouts.
+        become_follower: Called on seeing a later term.
+        become_leader: Called on winning an election.
     """
 
     def __init__(
@@ -31,14 +31,14 @@ class Elections:
         self._state, self._random = state, random
         self._become_follower, self._become_leader = become_follower, become_leader
         self.votes: set[str] = set()
-        """Who has given its vote, or would give it."""
+        """Replicas that granted their vote or pre-vote."""
         self._vote_token = 0
-        """Of the `Persist` with the vote for oneself."""
+        """Token of the `Persist` that holds the candidate's vote for itself."""
         self.timeout_ms = 0
         self.deadline_ms = 0
         self._heard_leader_ms: int | None = None
 
-    # Waiting
+    # Election timeout
 
     def wait_for_leader(self) -> None:
         """Start the election timeout from now."""
@@ -49,16 +49,19 @@ class Elections:
         state.effects.append(SetTimer(ELECTION, self.timeout_ms))
 
     def heard_leader(self) -> None:
-        """Move the deadline; the timer that runs is set again when it comes."""
+        """Extend the election deadline. The running timer is re-armed when it fires."""
         self._heard_leader_ms = self._state.now_ms
         self.deadline_ms = self._state.now_ms + self.timeout_ms
 
     def begin_term(self) -> None:
-        """Nobody has led it yet."""
+        """Forget the previous term's leader contact."""
         self._heard_leader_ms = None
 
     def keeps_to_leader(self, message: RaftMessage) -> bool:
-        """Whether a request is ignored because the leader is alive. [ONGARO14], section 6.2."""
+        """Return whether to ignore a vote request because the leader is alive.
+
+        This is leader stickiness. Source: [ONGARO14], section 6.2.
+        """
         state = self._state
         if not state.rules.trial_votes or not isinstance(message, VoteRequest) or message.asked_to:
             return False
@@ -67,10 +70,13 @@ class Elections:
         heard = self._heard_leader_ms
         return heard is not None and state.now_ms - heard < state.rules.timeouts.least_ms
 
-    # SellerChoice
+    # Candidacy
 
     def on_timer(self) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 1: no heartbeat for a set time."""
+        """Start an election if no heartbeat arrived before the deadline.
+
+        Source: [XIONG23], section 4.1.1, election, step 1.
+        """
         state = self._state
         if state.role is LEADER:
             return
@@ -85,20 +91,21 @@ class Elections:
             self.become_candidate(asked_to=False)
 
     def may_stand(self) -> bool:
-        """Whether it is a member, or one that is going whose log may be needed to let it go.
+        """Return whether this replica may become a candidate.
 
-        Source: [ONGARO14], section 4.2.2: it stands until the change is decided.
+        Members may. So may a replica whose removal is not yet committed, since it may have the only
+        log that can win. Source: [ONGARO14], section 4.2.2.
         """
         state = self._state
         if state.name in state.membership.members:
             return True
         index, _ = state.log.configurations[-1]
-        left = state.log.configuration_at(index - 1)
-        voters = (*left.voters, *left.before)
+        previous = state.log.configuration_at(index - 1)
+        voters = (*previous.voters, *previous.before)
         return index > state.commit and any(voter.name == state.name for voter in voters)
 
     def _become_trial(self) -> None:
-        """Ask whether an election would be won. Source: [ONGARO14], section 9.6."""
+        """Start a pre-vote, which leaves the term unchanged. Source: [ONGARO14], section 9.6."""
         state = self._state
         state.role, state.leader = TRIAL, ""
         self.votes = {state.name}
@@ -119,10 +126,13 @@ class Elections:
         self.wait_for_leader()
         self._ask_for_votes(state.term, trial=False, asked_to=asked_to)
         state.save()
-        self._vote_token = state.token  # ours: the own vote counts once it is durable
+        self._vote_token = state.token  # ours: the self-vote counts only once it is durable
 
     def _ask_for_votes(self, term: int, *, trial: bool, asked_to: bool) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 2: requests go out in parallel."""
+        """Request votes from all peers in parallel.
+
+        Source: [XIONG23], section 4.1.1, election, step 2.
+        """
         state = self._state
         request = VoteRequest(term, state.log.last_index, state.log.last_term, trial, asked_to)
         for peer in state.peers:
@@ -132,10 +142,11 @@ class Elections:
     # Votes
 
     def on_vote_request(self, peer: str, request: VoteRequest) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 2: who receives the request replies.
+        """Grant or deny a vote or pre-vote.
 
-        Ours: as in Raft, one vote a term and only for a log that is up to date; a weight that the
-        reply states would be ignored, so it states none.
+        Source: [XIONG23], section 4.1.1, election, step 2. Ours: as in Raft, one vote per term, and
+        only for an up-to-date log. The reply carries no weight, because weights come from the
+        configuration.
         """
         state = self._state
         if request.term < state.term:
@@ -145,6 +156,8 @@ class Elections:
             if request.trial:
                 state.send(peer, VoteReply(state.term, granted=False, trial=True))
             return
+        # Leader Completeness: the candidate's log must be at least as up to date as this one. Every
+        # committed entry is on some voter of each quorum, so the winner has all of them.
         up_to_date = (request.last_term, request.last_index) >= (
             state.log.last_term,
             state.log.last_index,
@@ -154,6 +167,7 @@ class Elections:
             term = request.term if granted else state.term
             state.send(peer, VoteReply(term, granted, trial=True))
             return
+        # Election Safety: at most one vote per term. `send` persists the vote before the reply.
         granted = up_to_date and state.voted_for in ("", peer)
         if granted:
             if not state.voted_for:
@@ -163,9 +177,10 @@ class Elections:
         state.send(peer, VoteReply(state.term, granted, trial=False))
 
     def on_vote_reply(self, peer: str, reply: VoteReply) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 2: more than half of the weight.
+        """Count a granted vote towards a majority of the weight.
 
-        Ours: refusals are not counted; the timeout ends an election that is not won.
+        Source: [XIONG23], section 4.1.1, election, step 2. Ours: denials are not counted; a lost
+        election ends by timeout.
         """
         state = self._state
         if reply.trial:
@@ -175,12 +190,13 @@ class Elections:
                 return
         else:
             expected, role = state.term, CANDIDATE
+        # Votes from an earlier election, and pre-votes, must not count in this election.
         if state.role is role and reply.granted and reply.term == expected:
             self.votes.add(peer)
             self._count_votes()
 
     def on_persisted(self, token: int) -> None:
-        """Ours: the own vote counts once it is durable, like everybody else's."""
+        """Count the self-vote once it is durable. Ours: other votes obey the same rule."""
         if self._state.role is CANDIDATE and token >= self._vote_token:
             self.votes.add(self._state.name)
             self._count_votes()

@@ -1,4 +1,4 @@
-"""What a follower does: compare its log with the leader's, copy, confirm."""
+"""The Raft follower: log consistency check, replication and acknowledgement."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from gridpact.core.errors import invariant
 
 
 class Following:
-    """One replica under all its leaders.
+    """The follower logic of one replica.
 
     Args:
-        state: of the replica.
-        elections: hear when a leader is alive.
-        become_follower: of who leads the term.
+        state: The replica's shared state.
+        elections: Notified of every contact with the leader.
+        become_follower: Called with the term and its leader.
     """
 
     def __init__(self, state: State, elections: Elections, become_follower: BecomeFollower) -> None:
@@ -25,7 +25,10 @@ class Following:
         self._become_follower = become_follower
 
     def on_append(self, peer: str, message: Append) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 2: copy, then confirm."""
+        """Handle AppendEntries: check consistency, append the entries and acknowledge them.
+
+        Source: [XIONG23], section 4.1.1, consensus, step 2.
+        """
         state = self._state
         if message.term < state.term:
             self._refuse(peer, 0, message.question)
@@ -33,29 +36,36 @@ class Following:
         self._follow(peer)
         log, previous = state.log, message.previous_index
         if previous < log.snapshot.index:
-            # what lies before the snapshot is decided: begin to compare behind it
+            # Entries covered by the snapshot are committed and thus match; compare the rest.
             skipped = log.snapshot.index - previous
             if skipped > len(message.entries):
                 self._confirm(peer, log.snapshot.index, message.question)
                 return
             entries, previous = message.entries[skipped:], log.snapshot.index
         elif log.term_at(previous) != message.previous_term:
+            # Log Matching: accept entries only if the preceding entry matches the leader's.
             self._refuse(peer, log.next_try(previous, state.commit), message.question)
             return
         else:
             entries = message.entries
+        # Truncate only at a conflict. A delayed or duplicated message must not remove entries that
+        # were acknowledged since.
         for index, entry in enumerate(entries, start=previous + 1):
             if log.term_at(index) != entry.term:
                 self._copy(index, entries[index - previous - 1 :])
                 break
-        agreed = previous + len(entries)
-        self._confirm(peer, agreed, message.question)
-        decided = min(message.commit, agreed)
-        if decided > state.commit:
-            state.advance(decided)
+        match_index = previous + len(entries)
+        self._confirm(peer, match_index, message.question)
+        # Entries beyond `match_index` may be left over from another leader; never commit them.
+        commit = min(message.commit, match_index)
+        if commit > state.commit:
+            state.advance(commit)
 
     def on_install_snapshot(self, peer: str, message: InstallSnapshot) -> None:
-        """Source: [ONGARO14], section 5.3. Ours: in one message, up to the size of a frame."""
+        """Install the leader's snapshot if it is ahead of the commit index.
+
+        Source: [ONGARO14], section 5.3. Ours: it is sent as one message, limited by the frame size.
+        """
         state = self._state
         if message.term < state.term:
             self._refuse(peer, 0, message.question)
@@ -79,8 +89,9 @@ class Following:
         self._elections.heard_leader()
 
     def _copy(self, index: int, entries: list[Entry]) -> None:
-        """Take the leader's entries in place of whatever stands there: conflicts alone truncate."""
+        """Write the leader's entries at `index`, discarding any conflicting suffix."""
         state = self._state
+        # State Machine Safety: a committed entry is never overwritten.
         invariant(index > state.commit, "what is decided is never replaced")
         state.log.replace_from(index, entries)
         state.durable = min(state.durable, index - 1)

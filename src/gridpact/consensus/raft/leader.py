@@ -1,6 +1,6 @@
-"""What a leader does: send its log to everybody, decide, answer reads, change who votes.
+"""The Raft leader: replication, commitment, linearizable reads and membership changes.
 
-All of it is forgotten when the leader steps down; what stays is in `State`.
+This state is volatile and discarded on stepping down. Anything that outlives it is in `State`.
 """
 
 from __future__ import annotations
@@ -22,64 +22,67 @@ from gridpact.consensus.state_machine import CancelTimer, ReadReady, Refused, Se
 from gridpact.core.codec import encode
 
 UNDECIDED_MAX = 10_000
-"""Entries that a leader takes in beyond what is decided."""
+"""Maximum number of uncommitted entries before the leader rejects proposals."""
 READS_MAX = 10_000
-"""Reads that wait for a quorum's answer."""
+"""Maximum number of reads that wait for confirmation by a quorum."""
 
 
 class Leading:
-    """One replica in all terms that it leads.
+    """The leader logic of one replica.
 
     Args:
-        state: of the replica.
-        become_follower: to step down.
+        state: The replica's shared state.
+        become_follower: Called to step down.
     """
 
     def __init__(self, state: State, become_follower: BecomeFollower) -> None:
         self._state, self._become_follower = state, become_follower
         self.progress: dict[str, Progress] = {}
-        """Of each other member."""
+        """Replication progress of each follower."""
         self._question = 0
         self._reads: list[tuple[int, int, int]] = []
-        """(question, token, height) of reads that wait for a quorum's answer."""
+        """Pending reads as (heartbeat round, token, read index)."""
         self._transferee = ""
         self._transfer_until_ms = 0
 
     def begin(self) -> None:
-        """Lead from now on."""
+        """Take up leadership."""
         state = self._state
         self.progress, self._reads = {}, []
         self._know_peers()
         state.effects.append(SetTimer(HEARTBEAT, state.rules.heartbeat_ms))
-        # ours: an entry of the own term, without which nothing older could be decided
+        # ours: append a no-op. Entries of earlier terms commit only through one of this term.
         self._append(Entry(state.term, configuration=False, payload=b""))
 
     def end(self) -> None:
-        """Lead no longer."""
+        """Give up leadership and reject the pending reads."""
         effects = self._state.effects
         effects.append(CancelTimer(HEARTBEAT))
         effects.extend([Refused(token, "") for _, token, _ in self._reads])
         self._reads, self.progress, self._transferee = [], {}, ""
 
     def _know_peers(self) -> None:
-        """One `Progress` for each other member, and none for anybody else."""
+        """Keep exactly one `Progress` for each other member."""
         state = self._state
         for peer in state.peers:
             if peer not in self.progress:
                 self.progress[peer] = Progress(state.log.last_index + 1, heard_ms=state.now_ms)
-        for gone in self.progress.keys() - state.membership.members:
-            del self.progress[gone]
+        for removed in self.progress.keys() - state.membership.members:
+            del self.progress[removed]
 
-    # Sending
+    # Replication
 
     def on_propose(self, token: int, payload: bytes) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 1: the leader packs and sends."""
+        """Append and replicate a client's payload, or reject it.
+
+        Source: [XIONG23], section 4.1.1, consensus, step 1.
+        """
         state = self._state
-        undecided = state.log.last_index - state.commit
+        uncommitted = state.log.last_index - state.commit
         if (
             state.role is not LEADER
             or self._transferee
-            or undecided >= UNDECIDED_MAX
+            or uncommitted >= UNDECIDED_MAX
             or not 0 < len(payload) <= PAYLOAD_MAX
         ):
             self._refuse(token)
@@ -92,10 +95,11 @@ class Leading:
         state.effects.append(Refused(token, leader))
 
     def _append(self, entry: Entry) -> None:
-        """Add an entry. The sends stand before the own `Persist`: both go on at the same time."""
+        """Append an entry. It is sent before the local `Persist`, so both proceed in parallel."""
         state = self._state
         state.save()
         first = state.log.last_index + 1
+        # Leader Append-Only: a leader never overwrites or removes entries of its own log.
         state.log.replace_from(first, [entry])
         if entry.configuration:
             state.recount()
@@ -105,7 +109,7 @@ class Leading:
         state.unsaved.append(Entries(first, [entry]))
 
     def _send_entries(self, peer: str, progress: Progress) -> None:
-        """Whatever the follower can take now; nothing while an answer is needed first."""
+        """Send as many entries as the follower's flow control allows."""
         log = self._state.log
         while progress.next_index <= log.last_index or progress.probing:
             if not progress.may_send:
@@ -118,7 +122,7 @@ class Leading:
             progress.sent(len(entries))
 
     def _send_append(self, peer: str, progress: Progress, entries: list[Entry]) -> None:
-        """Nothing in it waits for the disk: the own word counts from `Persisted` on."""
+        """Send without waiting for the disk; the leader counts itself only after `Persisted`."""
         state = self._state
         previous = progress.next_index - 1
         term = state.log.term_at(previous)
@@ -143,15 +147,16 @@ class Leading:
     # Heartbeats
 
     def on_timer(self) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 3: heartbeats keep the others followers.
+        """Send heartbeats, or step down if no quorum has responded.
 
-        Ours: as in [ONGARO14], section 6.2, who is not heard by a quorum leads no longer.
+        Source: [XIONG23], section 4.1.1, election, step 3. Ours: the quorum check of [ONGARO14],
+        section 6.2.
         """
         state = self._state
         if state.role is not LEADER:
             return
         if self._transferee and state.now_ms >= self._transfer_until_ms:
-            self._transferee = ""  # ours: who did not take over in time never will
+            self._transferee = ""  # ours: abort a leadership transfer that timed out
         if state.rules.trial_votes and not self._is_heard():
             self._become_follower(state.term, "")
             return
@@ -164,14 +169,14 @@ class Leading:
             progress = self.progress[peer]
             progress.waiting = False
             if progress.next_index <= state.log.snapshot.index:
-                # ours: the entry that a heartbeat would name is gone
+                # ours: the heartbeat's previous entry has been compacted, so send the snapshot.
                 progress.probe()
                 self._send_entries(peer, progress)
             else:
                 self._send_append(peer, progress, [])
 
     def _is_heard(self) -> bool:
-        """Whether a quorum has answered within a timeout. Source: [ONGARO14], section 6.2."""
+        """Return whether a quorum responded within an election timeout ([ONGARO14], 6.2)."""
         state = self._state
         since_ms = state.now_ms - state.rules.timeouts.least_ms
         alive = {
@@ -180,12 +185,13 @@ class Leading:
         alive[state.name] = 1
         return state.membership.reached(alive) == 1
 
-    # Deciding
+    # Commitment
 
     def on_append_reply(self, peer: str, reply: AppendReply) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 4: it goes on until all have the log.
+        """Update a follower's progress, advance the commit index and send further entries.
 
-        Ours: how far back the logs agree is asked for, and so much at a time is sent.
+        Source: [XIONG23], section 4.1.1, consensus, step 4. Ours: probing for the match index, and
+        flow control.
         """
         state = self._state
         progress = self.progress.get(peer)
@@ -195,12 +201,12 @@ class Leading:
         if not reply.accepted:
             more = progress.refused(min(reply.index, state.log.last_index + 1))
         elif reply.index > state.log.last_index:
-            more = False  # ours: an index that the leader does not have confirms nothing
+            more = False  # ours: ignore an acknowledgement beyond the end of the log
         else:
             more = True
             if progress.accepted(reply.index) and reply.index > state.commit:
                 self.decide()
-        # a decision may have let the peer go, or this leader
+        # The commit may have removed the peer, or this leader, from the configuration.
         if more and peer in self.progress:
             self._send_entries(peer, progress)
         if self._reads:
@@ -209,31 +215,37 @@ class Leading:
             self._hand_over(peer)
 
     def decide(self) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 3: more than half of the weight.
+        """Advance the commit index to the highest entry that is durable on a quorum.
 
-        Ours: as in Raft, only entries of the own term by counting; older ones follow from them.
+        Source: [XIONG23], section 4.1.1, consensus, step 3. Ours: Raft's current-term restriction.
         """
         state = self._state
         matched = {peer: progress.matched for peer, progress in self.progress.items()}
+        # The leader counts towards the quorum only for entries on its own disk.
         matched[state.name] = min(state.durable, state.log.last_index)
         reached = state.membership.reached(matched)
+        # Only entries of the current term commit by counting replicas. An older entry can still be
+        # overwritten although a quorum stores it; it commits with a later one of this term.
         if reached > state.commit and state.log.term_at(reached) == state.term:
             self._advance(reached)
 
     def _advance(self, commit: int) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 3: the leader's log comes first."""
+        """Apply entries up to `commit`. Source: [XIONG23], section 4.1.1, consensus, step 3."""
         membership = self._state.membership
-        there = [peer for peer, progress in self.progress.items() if progress.matched >= commit]
-        self._state.advance(commit, tuple(sorted(there)))
+        acknowledged = [
+            peer for peer, progress in self.progress.items() if progress.matched >= commit
+        ]
+        self._state.advance(commit, tuple(sorted(acknowledged)))
         if self._state.membership is not membership:
             self._know_peers()
         self._finish_change()
 
-    # Reading
+    # Linearizable reads
 
     def on_read(self, token: int) -> None:
-        """Linearizable reads without log entries. Source: [ONGARO14], section 6.4."""
+        """Start a ReadIndex read, which needs no log entry. Source: [ONGARO14], section 6.4."""
         state = self._state
+        # The commit index may be stale until the leader has committed an entry of its own term.
         if (
             state.role is not LEADER
             or state.log.term_at(state.commit) != state.term
@@ -241,6 +253,7 @@ class Leading:
         ):
             self._refuse(token)
             return
+        # Only replies to heartbeats sent after the request prove that this replica still leads.
         self._question += 1
         self._reads.append((self._question, token, state.commit))
         self._heartbeat()
@@ -258,31 +271,33 @@ class Leading:
     # Membership
 
     def on_reconfigure(self, token: int, weights: dict[str, int]) -> None:
-        """Source: [ONGARO14], section 4.3. One change at a time, after an own decision."""
+        """Propose new voting weights. Source: [ONGARO14], section 4.3."""
         state = self._state
-        held = state.membership.configuration
+        current = state.membership.configuration
+        # One change at a time, and only after a commit in this term. Otherwise two uncommitted
+        # configurations could have disjoint quorums.
         ready = (
             state.role is LEADER
             and not self._transferee
-            and not held.is_joint
+            and not current.is_joint
             and state.log.configurations[-1][0] <= state.commit
             and state.log.term_at(state.commit) == state.term
         )
         if not ready or not are_usable(weights):
             self._refuse(token)
-        elif weights != weights_of(held.voters):
-            after = state.rules.change.next_step(held, weights, state.rules.quorum)
-            self._append(Entry(state.term, configuration=True, payload=encode(after)))
+        elif weights != weights_of(current.voters):
+            successor = state.rules.change.next_step(current, weights, state.rules.quorum)
+            self._append(Entry(state.term, configuration=True, payload=encode(successor)))
 
     def _finish_change(self) -> None:
-        """Leave a joint configuration once it is decided; step down when no longer in it."""
+        """Leave a committed joint configuration, or step down once removal is committed."""
         state = self._state
         index, last = state.log.configurations[-1]
         if index > state.commit:
             return
         if last.is_joint:
-            after = configuration_of(last.number + 1, weights_of(last.voters))
-            self._append(Entry(state.term, configuration=True, payload=encode(after)))
+            successor = configuration_of(last.number + 1, weights_of(last.voters))
+            self._append(Entry(state.term, configuration=True, payload=encode(successor)))
         elif state.name not in state.membership.members:
             self._heartbeat()
             self._become_follower(state.term, "")
@@ -290,10 +305,10 @@ class Leading:
     # Leadership transfer
 
     def on_transfer(self, target: str) -> None:
-        """Source: [ONGARO14], section 3.10."""
+        """Start a leadership transfer. Source: [ONGARO14], section 3.10."""
         state = self._state
-        heirs = state.membership.rank.keys() - {state.name}  # ours: nobody who is going
-        if state.role is not LEADER or target not in heirs or self._transferee:
+        eligible = state.membership.rank.keys() - {state.name}  # ours: no outgoing voter
+        if state.role is not LEADER or target not in eligible or self._transferee:
             return
         self._transferee = target
         self._transfer_until_ms = state.now_ms + state.rules.timeouts.least_ms
@@ -301,7 +316,7 @@ class Leading:
         self._hand_over(target)
 
     def _hand_over(self, peer: str) -> None:
-        """Let it take over once it has everything."""
+        """Send `TimeoutNow` once the transferee's log is up to date."""
         state = self._state
         progress = self.progress.get(peer)
         if progress is not None and progress.matched == state.log.last_index:

@@ -1,4 +1,4 @@
-"""A replica's log: a snapshot, then entries; with the configurations that are in it."""
+"""The in-memory Raft log: a snapshot, the entries after it, and their configurations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Log:
-    """Indices count from 1; those up to the snapshot's are gone."""
+    """A log indexed from 1. Entries up to the snapshot's index have been compacted."""
 
     __slots__ = ("configurations", "entries", "last_index", "snapshot")
 
@@ -28,37 +28,38 @@ class Log:
         self.snapshot: Snapshot = stored.snapshot
         self.entries: list[Entry] = []
         self.last_index = stored.snapshot.index
-        """Of the last entry, or the snapshot's."""
+        """Index of the last entry, or of the snapshot if there are no entries."""
         self.configurations: list[tuple[int, Configuration]] = [
             (stored.snapshot.index, stored.snapshot.configuration)
         ]
-        """(index, configuration) of the snapshot and of every entry that is one, in order."""
+        """Ordered (index, configuration) pairs of the snapshot and each configuration entry."""
         self.replace_from(stored.snapshot.index + 1, stored.entries)
 
     @property
     def last_term(self) -> int:
-        """Of the last entry, or the snapshot's."""
+        """Term of the last entry, or of the snapshot if there are no entries."""
         return self.entries[-1].term if self.entries else self.snapshot.term
 
     def term_at(self, index: int) -> int:
-        """Term of the entry at an index; -1 where there is none (any more)."""
+        """Return the term of an entry, or -1 if it is compacted or beyond the end."""
         if index > self.last_index:
             return -1
-        place = index - self.snapshot.index - 1
-        if place >= 0:
-            return self.entries[place].term
-        return self.snapshot.term if place == -1 else -1
+        offset = index - self.snapshot.index - 1
+        if offset >= 0:
+            return self.entries[offset].term
+        return self.snapshot.term if offset == -1 else -1
 
     def entry(self, index: int) -> Entry:
-        """Return the entry at an index, which must be there."""
+        """Return the entry at an index, which must be in the log."""
         return self.entries[index - self.snapshot.index - 1]
 
     def replace_from(self, first: int, entries: list[Entry]) -> None:
-        """Put entries at an index; what stood there and after it goes."""
-        place = first - self.snapshot.index - 1
-        invariant(0 <= place <= len(self.entries), f"entries at {first} leave a gap")
-        if place < len(self.entries):
-            del self.entries[place:]
+        """Replace everything from index `first` onwards with these entries."""
+        offset = first - self.snapshot.index - 1
+        invariant(0 <= offset <= len(self.entries), f"entries at {first} leave a gap")
+        if offset < len(self.entries):
+            del self.entries[offset:]
+            # A configuration is rolled back together with its entry.
             while self.configurations[-1][0] >= first:
                 self.configurations.pop()
         self.entries.extend(entries)
@@ -68,38 +69,38 @@ class Log:
                 self.configurations.append((index, decode(Configuration, entry.payload)))
 
     def batch(self, first: int) -> list[Entry]:
-        """Entries from an index on, as many as fit into one message."""
-        place = first - self.snapshot.index - 1
-        found = self.entries[place : place + ENTRIES_MAX]
+        """Return as many entries from `first` onwards as fit into one message."""
+        offset = first - self.snapshot.index - 1
+        entries = self.entries[offset : offset + ENTRIES_MAX]
         size = 0
-        for count, entry in enumerate(found):
+        for count, entry in enumerate(entries):
             size += len(entry.payload)
             if size > BATCH_BYTES and count:
-                return found[:count]
-        return found
+                return entries[:count]
+        return entries
 
     def first_of_term(self, index: int) -> int:
-        """Return where the run of entries with one term begins that the entry at `index` is in."""
+        """Return the first uncompacted index that has the same term as the entry at `index`."""
         term = self.term_at(index)
         while index > self.snapshot.index + 1 and self.term_at(index - 1) == term:
             index -= 1
         return index
 
     def next_try(self, previous: int, commit: int) -> int:
-        """Where a leader should try next: past the own log, or before a term that differs."""
+        """Return the conflict hint: the end of this log, or the start of the conflicting term."""
         if previous > self.last_index:
             return self.last_index + 1
         return max(self.first_of_term(previous), commit + 1)
 
     def configuration_at(self, index: int) -> Configuration:
         """Return the last configuration at or before an index."""
-        for place, configuration in reversed(self.configurations):
-            if place <= index:
+        for entry_index, configuration in reversed(self.configurations):
+            if entry_index <= index:
                 return configuration
         return self.configurations[0][1]
 
     def denies(self, message: Append | InstallSnapshot, commit: int) -> bool:
-        """Whether a leader's message goes against something decided, up to `commit`."""
+        """Return whether a leader's message conflicts with an entry at or below `commit`."""
         if isinstance(message, InstallSnapshot):
             return self._differs(message.index, message.index_term, commit)
         previous = message.previous_index
@@ -118,12 +119,12 @@ class Log:
         return self.snapshot.index <= index <= commit and self.term_at(index) != term
 
     def compact(self, snapshot: Snapshot) -> None:
-        """Let a snapshot take the place of what lies before it."""
+        """Replace the log prefix with a snapshot."""
         if snapshot.keeps_rest:
             del self.entries[: snapshot.index - self.snapshot.index]
         else:
             self.entries.clear()
-        later = [held for held in self.configurations if held[0] > snapshot.index]
+        later = [pair for pair in self.configurations if pair[0] > snapshot.index]
         kept = later if snapshot.keeps_rest else []
         self.configurations = [(snapshot.index, snapshot.configuration), *kept]
         self.snapshot = snapshot

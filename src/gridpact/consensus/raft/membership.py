@@ -1,4 +1,4 @@
-"""Whose word counts now: one or two sets of voters, and the quorum rule over each."""
+"""Raft membership: quorums of simple and joint configurations, and rules for changing them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Membership:
-    """A configuration made ready to count with."""
+    """A configuration prepared for counting quorums."""
 
     __slots__ = ("configuration", "members", "rank", "rule", "sides")
 
@@ -30,65 +30,66 @@ class Membership:
         both = [configuration.voters, *([configuration.before] if configuration.is_joint else [])]
         weights = [weights_of(voters) for voters in both]
         self.sides = [(side, sum(side.values())) for side in weights]
-        """(weight by name, total) of each set that must agree."""
+        """Weights by name and total weight of each voter set that needs its own quorum."""
         self.members = frozenset(name for side in weights for name in side)
         self.rank = ranks(weights[0])
 
     def elects(self, voters: Collection[str]) -> bool:
-        """Whether these votes make a leader."""
+        """Return whether these voters form an election quorum in every voter set."""
         for side, total in self.sides:
-            yes = [side[name] for name in voters if name in side]
-            if not self.rule.elects(sum(yes), len(yes), total, len(side)):
+            granted = [side[name] for name in voters if name in side]
+            if not self.rule.elects(sum(granted), len(granted), total, len(side)):
                 return False
         return True
 
     def reached(self, values: Mapping[str, int]) -> int:
-        """Return the highest value that a committing quorum of each side has reached, or 0.
+        """Return the highest value that a commit quorum of every voter set has reached, or 0.
 
         Args:
-            values: by member, such as the last durable index; who is not in it has reached 0.
+            values: A value per member, such as its match index. Missing members count as 0.
         """
         lowest = -1
         for side, total in self.sides:
-            found = held = 0
+            quorum_value = cumulative = 0
             by_value = [(values.get(name, 0), weight) for name, weight in side.items()]
             by_value.sort(reverse=True)
             for count, (value, weight) in enumerate(by_value, start=1):
-                held += weight
-                if self.rule.commits(held, count, total, len(side)):
-                    found = value
+                cumulative += weight
+                if self.rule.commits(cumulative, count, total, len(side)):
+                    quorum_value = value
                     break
-            lowest = found if lowest < 0 else min(lowest, found)
+            lowest = quorum_value if lowest < 0 else min(lowest, quorum_value)
         return lowest
 
 
 class ChangeRule(Protocol):
-    """When a new configuration begins to count, and what leads to it."""
+    """Defines when a new configuration takes effect and the steps that lead to it."""
 
     def in_force(self, log: Log, commit: int) -> Configuration:
-        """Return the configuration to count with."""
+        """Return the configuration that currently determines quorums."""
 
     def next_step(
         self, held: Configuration, weights: Mapping[str, int], rule: QuorumRule
     ) -> Configuration:
-        """Return what follows `held` on the way to these weights."""
+        """Return the next configuration on the way from `held` to these weights."""
 
 
 class JointChange:
-    """A configuration counts from the moment it is in the log, and leaves with its entry.
+    """Joint consensus. A configuration takes effect when appended and is undone by truncation.
 
-    Between two that might decide without each other stands a joint one, under which both must
-    agree. Source: [ONGARO14], section 4.3. Ours: the exact check that allows to skip it.
+    If the old and new quorums can be disjoint, a joint configuration that needs both comes between
+    them. Source: [ONGARO14], section 4.3. Ours: the exact intersection check that allows skipping
+    the joint phase.
     """
 
     def in_force(self, log: Log, commit: int) -> Configuration:
-        """See `ChangeRule.in_force`."""
+        """Return the latest configuration in the log, committed or not."""
         return log.configurations[-1][1]
 
     def next_step(
         self, held: Configuration, weights: Mapping[str, int], rule: QuorumRule
     ) -> Configuration:
-        """See `ChangeRule.next_step`."""
+        """Return the target configuration if quorums always intersect, else the joint one."""
         after = configuration_of(held.number + 1, weights)
         before = weights_of(held.voters)
         if rule.meets(before, weights):
@@ -97,20 +98,20 @@ class JointChange:
 
 
 class ChangeAtApply:
-    """The paper's weights: they count as soon as the entry that brings them is applied.
+    """The paper's rule: new weights take effect when their entry is applied.
 
-    UNSAFE: two replicas may count with different weights at the same time, and each find a
-    majority without the other. Kept to show it.
+    UNSAFE: two replicas can use different weights at the same time and form disjoint majorities.
+    The rule exists only to demonstrate this.
 
     Source: [XIONG23], section 4.1, weights updated when a trade is metered.
     """
 
     def in_force(self, log: Log, commit: int) -> Configuration:
-        """See `ChangeRule.in_force`."""
+        """Return the latest committed configuration."""
         return log.configuration_at(commit)
 
     def next_step(
         self, held: Configuration, weights: Mapping[str, int], rule: QuorumRule
     ) -> Configuration:
-        """See `ChangeRule.next_step`."""
+        """Return the target configuration, without a joint phase."""
         return configuration_of(held.number + 1, weights)

@@ -1,6 +1,6 @@
-"""What Raft replicas say to each other, and what they keep.
+"""Raft messages, log entries and their stateless validation.
 
-Numbers are unsigned; sizes are bounded, so that nobody can make a replica hold more than it says.
+Numbers are unsigned and sizes are bounded, so a peer cannot force unbounded allocation.
 """
 
 from __future__ import annotations
@@ -17,18 +17,20 @@ from gridpact.core.codec import CodecError, decode
 
 Number = Annotated[int, Meta(ge=0, le=2**62)]
 ENTRIES_MAX = 64
-"""Entries in one message."""
+"""Maximum number of entries in one message."""
 BATCH_BYTES = 1 << 19
-"""Of payloads in one message, unless the first entry alone is larger."""
+"""Maximum payload bytes in one message, unless the first entry alone is larger."""
 
 
 class Entry(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
-    """One place of the log."""
+    """One log entry."""
 
     term: Number
     configuration: bool
-    """Whether the payload is a `Configuration`; else it is the client's, or empty for the entry
-    with which a term begins."""
+    """Whether the payload is a `Configuration`.
+
+    Otherwise it is a client's payload, or empty for the no-op that starts a term.
+    """
     payload: Annotated[bytes, Meta(max_length=PAYLOAD_MAX)]
 
 
@@ -37,45 +39,45 @@ class _Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fiel
 
 
 class Append(_Message, frozen=True, tag=1):
-    """The leader's entries; without any it is a heartbeat."""
+    """Raft's AppendEntries request. Without entries it is a heartbeat."""
 
     previous_index: Number
     previous_term: Number
     entries: Annotated[list[Entry], Meta(max_length=ENTRIES_MAX)]
     commit: Number
     question: Number
-    """Comes back in the reply, so that the leader knows that it still led when it asked."""
+    """Heartbeat round. The reply echoes it, which confirms leadership for ReadIndex reads."""
 
 
 class AppendReply(_Message, frozen=True, tag=2):
-    """How far the follower's durable log agrees."""
+    """The response to `Append` or `InstallSnapshot`."""
 
     accepted: bool
     index: Number
-    """Accepted: up to here it is the leader's. Refused: where to try next; 0: an earlier term's."""
+    """The durable match index if accepted; else the next index to try, or 0 for a stale term."""
     question: Number
 
 
 class VoteRequest(_Message, frozen=True, tag=3):
-    """Asks for a vote in `term`."""
+    """Raft's RequestVote for `term`."""
 
     last_index: Number
     last_term: Number
     trial: bool
-    """Only whether the vote would be given: nothing changes. Source: [ONGARO14], section 9.6."""
+    """Whether this is a pre-vote, which changes no state. Source: [ONGARO14], section 9.6."""
     asked_to: bool
-    """The leader itself wants the sender to lead."""
+    """Whether the election is part of a leadership transfer."""
 
 
 class VoteReply(_Message, frozen=True, tag=4):
-    """The answer. A trial that is granted repeats the term asked for."""
+    """The response to `VoteRequest`. A granted pre-vote echoes the requested term."""
 
     granted: bool
     trial: bool
 
 
 class InstallSnapshot(_Message, frozen=True, tag=5):
-    """Everything decided up to an index, for who lacks entries that the leader has dropped."""
+    """A snapshot for a follower that needs entries which the leader has compacted."""
 
     index: Number
     index_term: Number
@@ -85,20 +87,20 @@ class InstallSnapshot(_Message, frozen=True, tag=5):
 
 
 class TimeoutNow(_Message, frozen=True, tag=6):
-    """The leader asks the receiver to take over at once."""
+    """Tells the target of a leadership transfer to start an election immediately."""
 
 
 RaftMessage = Append | AppendReply | VoteRequest | VoteReply | InstallSnapshot | TimeoutNow
 
 
-def _begins(index: int, term: int) -> bool:
-    """Only the place before the first entry has no term."""
+def _is_valid_position(index: int, term: int) -> bool:
+    """Return whether an index and term are consistent: only index 0 has term 0."""
     return (index == 0) == (term == 0)
 
 
-def _fit(message: Append) -> bool:
-    """Whether terms rise up to the leader's, and all configurations can be used."""
-    if not _begins(message.previous_index, message.previous_term):
+def _is_valid_append(message: Append) -> bool:
+    """Return whether terms never decrease or exceed the leader's, and configurations are valid."""
+    if not _is_valid_position(message.previous_index, message.previous_term):
         return False
     term = message.previous_term
     for entry in message.entries:
@@ -115,26 +117,26 @@ def _fit(message: Append) -> bool:
     return max(1, term) <= message.term
 
 
-def _is_request(message: VoteRequest) -> bool:
+def _is_valid_vote_request(message: VoteRequest) -> bool:
     both = message.trial and message.asked_to
-    known = _begins(message.last_index, message.last_term)
-    return known and message.last_term < message.term and not both
+    valid_position = _is_valid_position(message.last_index, message.last_term)
+    return valid_position and message.last_term < message.term and not both
 
 
-def _is_snapshot(message: InstallSnapshot) -> bool:
-    begun = 1 <= message.index_term <= message.term and message.index >= 1
-    return begun and is_usable(message.configuration)
+def _is_valid_snapshot(message: InstallSnapshot) -> bool:
+    valid_position = 1 <= message.index_term <= message.term and message.index >= 1
+    return valid_position and is_usable(message.configuration)
 
 
-_SOUND: dict[type, Callable[[Any], bool]] = {
-    Append: _fit,
-    VoteRequest: _is_request,
-    InstallSnapshot: _is_snapshot,
+_VALIDATORS: dict[type, Callable[[Any], bool]] = {
+    Append: _is_valid_append,
+    VoteRequest: _is_valid_vote_request,
+    InstallSnapshot: _is_valid_snapshot,
     TimeoutNow: lambda message: message.term >= 1,
 }
 
 
-def is_sound(message: RaftMessage) -> bool:
-    """Whether some replica that follows the protocol can have sent this, whatever else is true."""
-    check = _SOUND.get(type(message))
+def is_well_formed(message: RaftMessage) -> bool:
+    """Return whether a correct replica could have sent this message in some state."""
+    check = _VALIDATORS.get(type(message))
     return check is None or check(message)

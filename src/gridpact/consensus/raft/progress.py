@@ -1,43 +1,43 @@
-"""What a leader knows of one follower, and how much it may send without an answer."""
+"""The leader's replication progress and flow control for one follower."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 INFLIGHT_MAX = 64
-"""Messages with entries that a follower may not have answered yet."""
+"""Maximum number of unacknowledged messages with entries per follower."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """Begins with a probe: where the two logs agree is not known yet."""
+    """Replication state of one follower. It starts by probing for the match index."""
 
     next_index: int
     matched: int = 0
-    """Up to here the follower's durable log is the leader's."""
+    """Match index: the follower's durable log equals the leader's up to here."""
     probing: bool = True
-    """One message at a time until the logs agree somewhere."""
+    """Whether to send one message at a time until the match index is found."""
     waiting: bool = False
-    """A probe or a snapshot has no answer yet."""
+    """Whether a probe or snapshot awaits its reply."""
     inflight: int = 0
     heard_ms: int = 0
     answered: int = 0
-    """The latest question that it has answered."""
+    """The latest heartbeat round that the follower has echoed."""
 
     @property
     def may_send(self) -> bool:
-        """Whether another message with entries may go before an answer comes."""
+        """Whether flow control allows another message with entries."""
         return not self.waiting and self.inflight < INFLIGHT_MAX
 
     def heard(self, now_ms: int, question: int) -> None:
-        """Note that an answer has come, whatever it says."""
+        """Record a reply, whether it accepts or rejects."""
         self.heard_ms = now_ms
         self.answered = max(self.answered, question)
         if self.inflight:
             self.inflight -= 1
 
     def sent(self, entries: int) -> None:
-        """Note that a message with entries has gone."""
+        """Record that a message with this many entries was sent."""
         if self.probing:
             self.waiting = True
         else:
@@ -45,24 +45,25 @@ class Progress:
             self.inflight += 1
 
     def probe(self) -> None:
-        """Begin again to look for where the logs agree."""
+        """Return to probing for the match index."""
         self.probing, self.waiting, self.inflight = True, False, 0
 
     def refused(self, hint: int) -> bool:
-        """Go back: the logs do not agree before the entries that were sent.
+        """Move `next_index` back after a failed consistency check.
 
         Args:
-            hint: where the follower says to try next; 0 when it only says that the message was of
-                an earlier term.
+            hint: The follower's next index to try, or 0 if it rejected a stale term.
+
         Returns:
-            False when that says nothing new: to send again for each copy of an answer would breed
-            copies.
+            False if the rejection is stale. Resending for every duplicated reply would multiply
+            messages.
         """
         if hint == 0:
-            return False  # ours: an answer to what it sent as leader of an earlier term
+            return False  # ours: a reply to a message from an earlier term
         next_index = max(hint, self.matched + 1)
         if self.probing and hint <= self.matched and self.next_index == self.matched + 1:
-            # ours: it refuses what it had; who was let in again without its disk counts for less
+            # ours: the follower rejects entries that it had acknowledged, so it rejoined without
+            # its disk. Lower its match index.
             self.matched, next_index = hint - 1, hint
         elif hint >= self.next_index or (self.probing and next_index >= self.next_index):
             return False
@@ -71,15 +72,15 @@ class Progress:
         return True
 
     def accepted(self, index: int) -> bool:
-        """Note that the follower has the leader's log up to `index`; return whether it is news."""
-        news = index > self.matched
-        if news or self.probing:
-            self.waiting = False  # ours: a copy of an older answer does not end a snapshot's wait
+        """Record a match up to `index`, and return whether the match index advanced."""
+        advanced = index > self.matched
+        if advanced or self.probing:
+            self.waiting = False  # ours: a stale duplicate must not end the wait for a snapshot
         self.probing = False
-        if news:
+        if advanced:
             self.matched = index
         if index >= self.next_index:
             self.next_index = index + 1
         if self.matched + 1 == self.next_index:
-            self.inflight = 0  # ours: nothing is on its way, whatever answers were lost
-        return news
+            self.inflight = 0  # ours: everything is acknowledged, even if some replies were lost
+        return advanced

@@ -1,4 +1,4 @@
-"""Raft and weighted Raft as the host knows them: `RAFT` and `WEIGHTED_RAFT`."""
+"""Host adapters for standard and weighted Raft: `RAFT` and `WEIGHTED_RAFT`."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 class RaftProtocol(ConsensusProtocol):
-    """See `ConsensusProtocol`.
+    """The `ConsensusProtocol` of one Raft variant.
 
     Args:
-        name: of the engine.
-        rules: what kind of Raft it is.
+        name: Name of the engine.
+        rules: Builds the rules of the variant.
     """
 
     family = "raft"
@@ -42,30 +42,30 @@ class RaftProtocol(ConsensusProtocol):
     def recover(
         self, first: Configuration, records: Sequence[bytes]
     ) -> tuple[Stored, RaftPosition]:
-        """See `ConsensusProtocol.recover`."""
+        """Return the state and position recovered from a WAL."""
         stored = recover(first, records)
         position = self.promises.passed(RaftPosition(), records)
         last = stored.snapshot.index + len(stored.entries)
         return stored, msgspec.structs.replace(position, highest=last)
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> RaftReplica:
-        """See `ConsensusProtocol.replica`."""
+        """Create a replica with the hardened profile."""
         rules = self._rules(Profile.HARDENED, Timing(origin.one_way_ms))
         framing: Framing[RaftMessage] = Framing(
             origin.chain, origin.name, RaftMessage, signer, verifier
         )
-        chance = Random(origin.seed)
-        return RaftReplica(origin.name, origin.stored, rules, chance, framing, origin.contacts)
+        rng = Random(origin.seed)
+        return RaftReplica(origin.name, origin.stored, rules, rng, framing, origin.contacts)
 
     def view(self, replica: RaftReplica) -> RaftView:
-        """See `ConsensusProtocol.view`."""
+        """Return the host's view of a replica."""
         return RaftView(replica)
 
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
-        """See `ConsensusProtocol.shortened`.
+        """Compact a WAL into one snapshot, one vote and one batch of entries.
 
-        Entries that stand after a vote are taken as confirmed in its term (`passed`). Of an earlier
-        term's entries, which a leader may still remove, nobody must say so.
+        `passed` treats entries written after a vote as acknowledged in that term. Entries of an
+        earlier term may still be overwritten by a leader, so they are written before the vote.
         """
         stored, position = self.recover(first, records)
         vote = record_bytes(Vote(stored.term, stored.voted_for))
@@ -74,32 +74,32 @@ class RaftProtocol(ConsensusProtocol):
         return [record_bytes(stored.snapshot), *((vote, entries) if confirmed else (entries, vote))]
 
     def state_hash(self, replica: RaftReplica) -> bytes:
-        """See `ConsensusProtocol.state_hash`: term, vote, decisions and log."""
+        """Hash the term, vote, commit index and log."""
         log = replica.log
-        whole = hashlib.sha256(
+        hasher = hashlib.sha256(
             _encode((replica.term, replica.voted_for, replica.commit, log.snapshot))
         )
         for entry in log.entries:
-            whole.update(_encode(entry))
-        return whole.digest()
+            hasher.update(_encode(entry))
+        return hasher.digest()
 
 
 class RaftView:
-    """See `View`. Followers learn of a decision by the leader's next message.
+    """The `View` of a Raft replica.
 
-    Without a new entry that is the next heartbeat, and it is far: whoever asked at another
-    validator would wait for it. So it may come early.
+    Followers learn of a commit from the leader's next message. On an idle log that is the next
+    heartbeat, which would delay clients of followers. The host may therefore fire it early.
     """
 
     def __init__(self, replica: RaftReplica) -> None:
         self._replica = replica
         self._announced = replica.commit
-        """Up to here the others have been told what is decided."""
+        """The highest commit index that was announced by an early heartbeat."""
         self._counted: Membership | None = None
         self._weights: tuple[tuple[str, int], ...] = ()
 
     def leadership(self) -> Leadership:
-        """See `View.leadership`."""
+        """Return the current leader, term and voting weights."""
         replica = self._replica
         if replica.membership is not self._counted:
             self._counted = replica.membership
@@ -108,7 +108,7 @@ class RaftView:
         return Leadership(replica.term, replica.leader, self._is_ready(), self._weights)
 
     def _is_ready(self) -> bool:
-        """Whether it leads, and everything in its log is decided."""
+        """Return whether this replica leads and has committed its entire log."""
         replica = self._replica
         log = replica.log
         return (
@@ -118,11 +118,11 @@ class RaftView:
         )
 
     def has_news(self) -> bool:
-        """See `View.has_news`."""
+        """Return whether an idle leader has a commit index to announce."""
         return self._replica.commit > self._announced and self._is_ready()
 
     def hurried(self) -> str:
-        """See `View.hurried`. A new entry in the log says as much as the heartbeat would."""
+        """Return the heartbeat timer, unless a newer entry already carries the commit index."""
         replica = self._replica
         if replica.role is not LEADER or replica.commit != replica.log.last_index:
             return ""

@@ -1,7 +1,7 @@
-"""What a Raft replica makes durable, and how it begins again from that.
+"""Raft's write-ahead log records, and recovery from them.
 
-Records are written in order to a log that a crash cuts anywhere; the host's log drops a torn last
-record, so what is read here is a prefix of what was written.
+A crash can cut the WAL anywhere. The host drops a torn last record, so recovery always reads a
+prefix of the records that were written.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ from gridpact.core.errors import invariant
 class Vote(
     msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False, tag=1
 ):
-    """The term, and who got the vote in it."""
+    """The hard state: the current term and the vote cast in it."""
 
     term: Number
     voted_for: str
-    """Empty: nobody yet."""
+    """Name of the candidate; empty if no vote was cast yet."""
 
 
 class Entries(
     msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False, tag=2
 ):
-    """Entries from an index on; whatever stood there and after it is gone."""
+    """Entries that replace the log from index `first` onwards."""
 
     first: Annotated[int, Meta(ge=1)]
     entries: list[Entry]
@@ -40,14 +40,14 @@ class Entries(
 class Snapshot(
     msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False, tag=3
 ):
-    """Takes the place of all entries up to an index."""
+    """A snapshot that replaces all entries up to an index."""
 
     index: Number
     term: Number
     configuration: Configuration
     data: bytes
     keeps_rest: bool
-    """Whether the entries after the index stay."""
+    """Whether the entries after the index are retained."""
 
 
 RaftRecord = Vote | Entries | Snapshot
@@ -57,22 +57,22 @@ open_record = msgspec.msgpack.Decoder(RaftRecord).decode
 
 @dataclass(slots=True)
 class Stored:
-    """What a replica knows when it begins."""
+    """The recovered state that a replica starts from."""
 
     snapshot: Snapshot
-    """With index 0 at the very start: then it only holds the first configuration."""
+    """The latest snapshot. Initially it has index 0 and holds only the genesis configuration."""
     term: int = 0
     voted_for: str = ""
     entries: list[Entry] = field(default_factory=list)
 
 
 def first_start(configuration: Configuration) -> Stored:
-    """Return what a replica begins with that has never run."""
+    """Return the state of a replica that has never run."""
     return Stored(Snapshot(0, 0, configuration, b"", keeps_rest=False))
 
 
 def recover(configuration: Configuration, records: Iterable[bytes]) -> Stored:
-    """Return what a replica knows after these records, all that are durable, in order."""
+    """Rebuild a replica's state from all its durable records, in order."""
     stored = first_start(configuration)
     for data in records:
         record = open_record(data)
@@ -83,7 +83,7 @@ def recover(configuration: Configuration, records: Iterable[bytes]) -> Stored:
             invariant(0 <= kept <= len(stored.entries), "entries follow what is there")
             stored.entries[kept:] = record.entries
         else:
-            passed = record.index - stored.snapshot.index
-            stored.entries = stored.entries[passed:] if record.keeps_rest else []
+            compacted = record.index - stored.snapshot.index
+            stored.entries = stored.entries[compacted:] if record.keeps_rest else []
             stored.snapshot = record
     return stored

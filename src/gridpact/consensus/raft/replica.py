@@ -1,14 +1,14 @@
 """Raft as a pure state machine. `PROTOCOL.md` has the transition table.
 
-What the papers leave open and safety needs is here for every composition: term, vote and log are
-durable before an answer depends on them, votes go only to logs that are up to date, conflicts alone
-truncate, and only entries of the leader's own term are decided by counting.
+Every variant keeps Raft's safety rules, even where its paper omits them: term, vote and log are
+durable before a reply depends on them, votes go only to up-to-date logs, only conflicts truncate
+the log, and only entries of the leader's term commit by counting replicas.
 
-A replica is a `State` and three parts that act on it: `Elections`, `Following` and `Leading`. This
-module hands events to them, looks at what peers send before anybody else does, and makes the role
-changes that concern more than one part.
+A replica consists of a `State` and three components that act on it: `Elections`, `Following` and
+`Leading`. This module dispatches events, validates peer messages and performs the role changes that
+involve more than one component.
 
-Sources: [ONGARO14] (Raft), [XIONG23], section 4.1 (weights). Lines that neither has: `# ours:`.
+Sources: [ONGARO14] (Raft), [XIONG23], section 4.1 (weights). Additions are marked `# ours:`.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from gridpact.consensus.raft.messages import (
     TimeoutNow,
     VoteReply,
     VoteRequest,
-    is_sound,
+    is_well_formed,
 )
 from gridpact.consensus.raft.records import Snapshot, Stored
 from gridpact.consensus.raft.rules import ELECTION, FOLLOWER, HEARTBEAT, LEADER, Role, Rules
@@ -54,8 +54,8 @@ from gridpact.consensus.state_machine import (
 )
 
 TERMS_AHEAD_MAX = 100_000
-"""A term further ahead than this is nothing that elections have led to."""
-_OF_LEADERS = (Append, InstallSnapshot)
+"""Maximum plausible lead of a peer's term. Messages beyond it are rejected."""
+_LEADER_MESSAGES = (Append, InstallSnapshot)
 
 
 class RaftReplica:
@@ -64,7 +64,7 @@ class RaftReplica:
     elections_kind: ClassVar[type[Elections]] = Elections
     following_kind: ClassVar[type[Following]] = Following
     leading_kind: ClassVar[type[Leading]] = Leading
-    """What the parts are made of; broken twins have others."""
+    """Classes of the components. The simulator's mutants override them."""
 
     def __init__(
         self,
@@ -75,13 +75,13 @@ class RaftReplica:
         framing: Framing[RaftMessage],
         contacts: Collection[str] = (),
     ) -> None:
-        """Begin as a follower.
+        """Start as a follower.
 
         Args:
-            stored: what it has made durable before.
-            random: of this replica alone.
-            contacts: who may become a member one day. Replicas learn of a new member at different
-                times, and those that have not yet must listen to it, as Raft does.
+            stored: State recovered from the WAL.
+            random: Random number generator used by this replica only.
+            contacts: Potential future members. Replicas learn of a new member at different times,
+                and Raft requires them to accept its messages before they do.
         """
         self.state = State(name, stored, rules, framing)
         self.elections = self.elections_kind(
@@ -90,7 +90,7 @@ class RaftReplica:
         self.leading = self.leading_kind(self.state, self._become_follower)
         following = self.following_kind(self.state, self.elections, self._become_follower)
         self._contacts = frozenset(contacts)
-        self._speakers = (self.membership, self._contacts | self.membership.members)
+        self._senders_cache = (self.membership, self._contacts | self.membership.members)
         self._receivers: dict[type, Callable[[str, Any], None]] = {
             Append: following.on_append,
             AppendReply: self.leading.on_append_reply,
@@ -103,7 +103,7 @@ class RaftReplica:
     # Events
 
     def start(self, now_ms: int) -> list[Effect]:
-        """See `Replica.start`. What the snapshot holds comes first."""
+        """Restore the snapshot, if there is one, and start the election timer."""
         state = self.state
         state.begin(now_ms)
         snapshot = state.log.snapshot
@@ -113,10 +113,10 @@ class RaftReplica:
         return state.finish()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process one event and return its effects."""
         state = self.state
         state.look_at(now_ms)
-        if type(event) is Received:  # most of all events
+        if type(event) is Received:  # the most frequent event
             self._receive(event.peer, event.data)
         elif type(event) is Persisted:
             self._on_persisted(event.token)
@@ -125,7 +125,7 @@ class RaftReplica:
         return state.finish()
 
     def _take(self, event: Event) -> None:
-        """Take what the host wants, and what its clock says."""
+        """Dispatch a host request or a timer."""
         match event:
             case TimerFired(timer):
                 if timer == ELECTION:
@@ -144,24 +144,24 @@ class RaftReplica:
                 self._on_compact(height, data)
 
     def _on_persisted(self, token: int) -> None:
-        """Ours: the own word counts once it is durable, like everybody else's."""
+        """Count the replica's own vote or entries. Ours: they count only once they are durable."""
         self.elections.on_persisted(token)
         if self.state.saved(token) and self.state.role is LEADER:
             self.leading.decide()
 
     def _on_compact(self, height: int, data: bytes) -> None:
-        """Drop entries that the host has a snapshot of. Source: [ONGARO14], section 5.1."""
+        """Drop the entries covered by the host's snapshot. Source: [ONGARO14], section 5.1."""
         state = self.state
         if state.log.snapshot.index < height <= state.commit:
             configuration = state.log.configuration_at(height)
             term = state.log.term_at(height)
             state.take_snapshot(Snapshot(height, term, configuration, data, keeps_rest=True))
 
-    # What peers send
+    # Peer messages
 
     def _receive(self, peer: str, data: bytes) -> None:
         state = self.state
-        message = state.framing.open(peer, data, self._known())
+        message = state.framing.open(peer, data, self._known_senders())
         if isinstance(message, Suspect):
             state.effects.append(message)
             return
@@ -169,55 +169,62 @@ class RaftReplica:
         if ahead > TERMS_AHEAD_MAX:
             state.effects.append(Suspect(peer, Reason.FUTURE_TERM, data[:EVIDENCE_MAX]))
             return
-        if not is_sound(message) or self._denies(message, peer):
+        # Validate before adopting the term, so that an invalid message changes no state.
+        if not is_well_formed(message) or self._denies(message, peer):
             state.effects.append(Suspect(peer, Reason.CONTRADICTION, data[:EVIDENCE_MAX]))
             return
+        # A later term forces a step down, except for pre-votes and under leader stickiness.
         if ahead > 0:
             trial = isinstance(message, VoteRequest | VoteReply) and message.trial
             if not trial and not self.elections.keeps_to_leader(message):
                 self._become_follower(message.term, "")
         self._receivers[type(message)](peer, message)
 
-    def _known(self) -> frozenset[str]:
-        """Who may speak: the members, and those of configurations that may still come back."""
+    def _known_senders(self) -> frozenset[str]:
+        """Return the permitted senders: contacts and the voters of all logged configurations."""
         membership, configurations = self.state.membership, self.state.log.configurations
         if len(configurations) == 1:
-            if self._speakers[0] is not membership:
-                self._speakers = (membership, self._contacts | membership.members)
-            return self._speakers[1]
-        held = (configuration for _, configuration in configurations)
-        both = (voter.name for one in held for voter in (*one.voters, *one.before))
-        return self._contacts.union(membership.members, both)
+            if self._senders_cache[0] is not membership:
+                self._senders_cache = (membership, self._contacts | membership.members)
+            return self._senders_cache[1]
+        logged = (configuration for _, configuration in configurations)
+        voters = (
+            voter.name
+            for logged_configuration in logged
+            for voter in (*logged_configuration.voters, *logged_configuration.before)
+        )
+        return self._contacts.union(membership.members, voters)
 
     def _denies(self, message: RaftMessage, peer: str) -> bool:
-        """Whether a leader's message goes against a decision, or against who leads the term.
+        """Return whether a message conflicts with a committed entry or with the term's leader.
 
-        A leader of an earlier term may do both without fault: its messages are not looked at.
+        Messages of earlier terms are exempt, because a correct but deposed leader can send those.
         """
         state = self.state
-        if not isinstance(message, _OF_LEADERS) or message.term < state.term:
+        if not isinstance(message, _LEADER_MESSAGES) or message.term < state.term:
             return False
         if message.term == state.term and state.leader not in ("", peer):
             return True
         return state.log.denies(message, state.commit)
 
     def _on_timeout_now(self, peer: str, message: TimeoutNow) -> None:
-        """Source: [ONGARO14], section 3.10."""
+        """Start an election at the leader's request. Source: [ONGARO14], section 3.10."""
         state = self.state
         asked = message.term == state.term and peer == state.leader
         if asked and self.elections.may_stand():
             self.elections.become_candidate(asked_to=True)
 
-    # Roles; `Elections` has those of an election
+    # Role changes. `Elections` handles the candidate and pre-candidate roles.
 
     def _become_follower(self, term: int, leader: str) -> None:
-        """Step into a later term, or recognise who leads this one.
+        """Adopt a later term, or recognise the leader of the current term.
 
-        Source: [XIONG23], section 4.1.1, election, step 3: all others become followers. Ours: as in
-        Raft, any later term makes one a follower.
+        Source: [XIONG23], section 4.1.1, election, step 3. Ours: as in Raft, any later term makes a
+        replica a follower.
         """
         state = self.state
         was_leader = state.role is LEADER
+        # The vote is cleared only when the term increases; otherwise it could be cast twice.
         if term > state.term:
             state.term, state.voted_for = term, ""
             state.note_vote()
@@ -229,60 +236,60 @@ class RaftReplica:
             self.elections.wait_for_leader()
 
     def _become_leader(self) -> None:
-        """Source: [XIONG23], section 4.1.1, election, step 3: heartbeats end the election."""
+        """Take up leadership. Source: [XIONG23], section 4.1.1, election, step 3."""
         state = self.state
         state.role, state.leader = LEADER, state.name
         state.effects.append(CancelTimer(ELECTION))
         self.leading.begin()
 
-    # What observers may ask
+    # Read-only status
 
     @property
     def name(self) -> str:
-        """Of this replica."""
+        """Name of this replica."""
         return self.state.name
 
     @property
     def role(self) -> Role:
-        """What it is in its term."""
+        """The role in the current term."""
         return self.state.role
 
     @property
     def term(self) -> int:
-        """The latest that it knows of."""
+        """The current term."""
         return self.state.term
 
     @property
     def voted_for(self) -> str:
-        """Who has its vote in this term; empty: nobody yet."""
+        """The candidate voted for in this term; empty if none."""
         return self.state.voted_for
 
     @property
     def leader(self) -> str:
-        """Who leads the term; empty when it does not know."""
+        """The leader of the current term; empty if unknown."""
         return self.state.leader
 
     @property
     def log(self) -> Log:
-        """All its entries."""
+        """The replicated log."""
         return self.state.log
 
     @property
     def commit(self) -> int:
-        """Up to here its log is decided."""
+        """The commit index."""
         return self.state.commit
 
     @property
     def membership(self) -> Membership:
-        """Whose word counts now."""
+        """The configuration in force."""
         return self.state.membership
 
     def supporters(self) -> list[str]:
-        """Who voted for it in its term, as far as it knows."""
+        """Return the replicas known to have voted for this one in the current term."""
         return sorted(self.elections.votes)
 
     def holders(self, index: int) -> list[str]:
-        """Whose durable log is known to a leader to agree with its own up to an index."""
+        """Return the replicas that this leader knows to have its log durable up to `index`."""
         progress = self.leading.progress
-        found = [peer for peer, known in progress.items() if known.matched >= index]
-        return [*found, self.name] if self.state.durable >= index else found
+        followers = [peer for peer, follower in progress.items() if follower.matched >= index]
+        return [*followers, self.name] if self.state.durable >= index else followers

@@ -1,4 +1,4 @@
-"""What a Raft of one kind is made of, and the words that its parts share."""
+"""The rules that define a Raft variant, and the shared role and timer names."""
 
 from __future__ import annotations
 
@@ -12,28 +12,30 @@ from gridpact.consensus.raft.timeouts import TimeoutRule
 
 ELECTION = "election"
 HEARTBEAT = "heartbeat"
-"""The two timers of a replica; it runs one of them at a time."""
+"""Name of the leader's timer. A replica runs either this or the election timer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """What a Raft of one kind is made of."""
+    """The rules that define a Raft variant."""
 
     timeouts: TimeoutRule
     heartbeat_ms: int
     quorum: QuorumRule = field(default_factory=WeightMajority)
     change: ChangeRule = field(default_factory=JointChange)
     trial_votes: bool = True
-    """Ask whether one would be elected before standing, and keep to a leader that is alive.
-    Source: [ONGARO14], sections 6.2 and 9.6."""
+    """Whether to use pre-vote, leader stickiness and the leader's quorum check.
+
+    Source: [ONGARO14], sections 6.2 and 9.6.
+    """
 
 
 class Role(Enum):
-    """What a replica is in its term."""
+    """The role of a replica in its current term."""
 
     FOLLOWER = "follower"
     TRIAL = "trial"
-    """asks whether it would be elected."""
+    """A pre-candidate, which is collecting pre-votes."""
     CANDIDATE = "candidate"
     LEADER = "leader"
 
@@ -42,4 +44,4 @@ FOLLOWER: Final = Role.FOLLOWER
 TRIAL: Final = Role.TRIAL
 CANDIDATE: Final = Role.CANDIDATE
 LEADER: Final = Role.LEADER
-"""By names of their own: Python 3.11 takes longer to find a member than to compare it."""
+"""Module-level aliases, because enum member lookup is slow in Python 3.11."""

@@ -1,4 +1,4 @@
-"""What the records and messages of a Raft replica bind it to: one vote a term, and its log."""
+"""Double-sign protection for Raft: one vote per term, and no loss of acknowledged entries."""
 
 from __future__ import annotations
 
@@ -23,28 +23,28 @@ _Count = Annotated[int, Meta(ge=0)]
 
 
 class RaftPosition(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """How far a replica has bound itself."""
+    """The highest term, vote and log index that a replica has signed or persisted."""
 
     term: _Count = 0
     voted_for: str = ""
-    """In this term; empty: nobody yet."""
+    """The candidate voted for in this term; empty if none."""
     index: _Count = 0
-    """Up to here the replica confirmed the log in this term."""
+    """The highest log index acknowledged in this term."""
     highest: _Count = 0
-    """The largest such index of any term; of a log that is read again, its last index."""
+    """The highest index acknowledged in any term; for a recovered WAL, its last index."""
 
 
 class RaftPromises:
-    """See `Promises`."""
+    """The `Promises` of Raft."""
 
     none = RaftPosition()
     grammar: object = RaftMessage
 
     def passed(self, position: RaftPosition, records: Iterable[bytes]) -> RaftPosition:
-        """See `Promises.passed`.
+        """Return the position once these records are durable.
 
-        Entries that are written in a term come from its leader, so the log of this term never
-        becomes shorter than their end.
+        Entries written in a term come from its leader, so the log never shrinks below them within
+        that term.
         """
         term, voted_for = position.term, position.voted_for
         index, highest = position.index, position.highest
@@ -61,11 +61,11 @@ class RaftPromises:
         return RaftPosition(term, voted_for, index, highest)
 
     def place(self, position: RaftPosition) -> tuple[int, int]:
-        """See `Promises.place`."""
+        """Return the term and the highest log index."""
         return position.term, position.highest
 
     def breaks(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
-        """See `Promises.breaks`."""
+        """Describe a regressed term or a forgotten or changed vote; return "" if there is none."""
         if to.term < held.term:
             return f"term {to.term} after term {held.term}"
         forgets = to.term == held.term and held.voted_for not in ("", to.voted_for)
@@ -74,11 +74,14 @@ class RaftPromises:
         return ""
 
     def lacks(self, held: RaftPosition, to: RaftPosition) -> bool:
-        """See `Promises.lacks`. Entries of an earlier term may have been replaced since."""
+        """Return whether entries acknowledged in this term are missing.
+
+        Entries of an earlier term may legitimately have been overwritten.
+        """
         return to.term == held.term and to.highest < held.index
 
     def joined(self, held: RaftPosition, to: RaftPosition) -> RaftPosition:
-        """See `Promises.joined`. The index begins again with each term."""
+        """Merge two positions. The acknowledged index restarts with each term."""
         if to.term < held.term:
             return held
         voted_for, index = to.voted_for, to.index
@@ -87,7 +90,7 @@ class RaftPromises:
         return RaftPosition(to.term, voted_for, index, max(held.highest, index))
 
     def owed(self, log: RaftPosition, signed: RaftPosition) -> tuple[bytes, ...]:
-        """See `Promises.owed`: the vote, which may have been signed and lost in a crash."""
+        """Return the vote record if the vote was signed but lost in a crash."""
         if (log.term, log.voted_for) == (signed.term, signed.voted_for):
             return ()
         return (record_bytes(Vote(signed.term, signed.voted_for)),)
@@ -95,7 +98,7 @@ class RaftPromises:
     def said(
         self, signed: RaftPosition, message: RaftMessage, sender: str, receiver: str
     ) -> RaftPosition | str:
-        """See `Promises.said`: no earlier term, one vote a term, and only who stood leads."""
+        """Allow no earlier term, one vote per term, and leader messages only after a self-vote."""
         term = message.term
         if term < signed.term:
             return f"a message of term {term} after term {signed.term}"
@@ -104,16 +107,19 @@ class RaftPromises:
         if isinstance(message, VoteReply | VoteRequest):
             if message.trial or (isinstance(message, VoteReply) and not message.granted):
                 return signed
-            to = sender if isinstance(message, VoteRequest) else receiver
-            if _is_second_vote(signed, term, to):
-                return f"term {term}: {signed.voted_for} has the vote, so not {to}"
-            return RaftPosition(term, to)
+            candidate = sender if isinstance(message, VoteRequest) else receiver
+            if _is_second_vote(signed, term, candidate):
+                return f"term {term}: {signed.voted_for} has the vote, so not {candidate}"
+            return RaftPosition(term, candidate)
         if (term, sender) != (signed.term, signed.voted_for):
             return f"leads term {term} without its own vote"
         return signed
 
     def weighs(self, message: RaftMessage) -> bool:
-        """See `Promises.weighs`. Refusals and confirmations are what a leader needs to help."""
+        """Return whether this is a vote, a candidacy or a leader's message.
+
+        Denials and append replies are exempt, because the leader needs them to repair the log.
+        """
         match message:
             case VoteReply(granted=granted):
                 return granted
@@ -122,7 +128,7 @@ class RaftPromises:
         return False
 
     def confirmed(self, said: RaftMessage | RaftPosition) -> int:
-        """See `Promises.confirmed`. An accepted log is the leader's up to that index."""
+        """Return the log index that a position or an accepting reply acknowledges, or -1."""
         if isinstance(said, RaftPosition):
             return said.index
         return said.index if isinstance(said, AppendReply) and said.accepted else -1

@@ -1,6 +1,6 @@
-"""What all parts of a replica share: its term, its log, and what it does, in order.
+"""The state that a Raft replica's components share: term, vote, log and pending effects.
 
-The rule "durable before it is said" has its one place here: `send` saves first.
+The rule "persist before sending" is enforced in one place, `State.send`.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from gridpact.consensus.state_machine import Decide, Effect, Finality, Persist, 
 
 _CRASH = Finality.CRASH
 BecomeFollower = Callable[[int, str], None]
-"""Told (term, leader): one role change that every part may ask for."""
+"""Callback with (term, leader) through which any component can make the replica step down."""
 
 
 class State:
-    """Begins as a follower with what was stored."""
+    """The shared state of a replica, which starts as a follower with its recovered state."""
 
     def __init__(
         self, name: str, stored: Stored, rules: Rules, framing: Framing[RaftMessage]
@@ -36,40 +36,40 @@ class State:
         self._count_with(self._configuration())
         self.now_ms = 0
         self._host_ms = 0
-        """The host's clock; `now_ms` is the same without its steps back."""
+        """The last reading of the host's clock. `now_ms` is its monotonic counterpart."""
         self.effects: list[Effect] = []
-        """Of the step under way."""
+        """Effects of the current step."""
         self.unsaved: list[RaftRecord] = []
-        """Records of it that no `Persist` has yet."""
+        """Records of the current step that are not yet in a `Persist`."""
         self.token = 0
-        """Of the last `Persist`."""
+        """Token of the last `Persist`."""
         self._saving: dict[int, tuple[int, int]] = {}
-        """Last (index, term) of the own entries in each `Persist` that is not durable yet."""
+        """Last (index, term) of the log at each `Persist` that is still in flight."""
         self.durable = self.log.last_index
 
-    # A step
+    # Step lifecycle
 
     def begin(self, now_ms: int) -> None:
-        """Note the first moment."""
+        """Initialise the clock."""
         self._host_ms = self.now_ms = now_ms
 
     def look_at(self, now_ms: int) -> None:
-        """Ours: a clock that goes back stands still, so that no wait grows by the step."""
+        """Advance the monotonic clock. Ours: backward jumps are ignored, so no timeout grows."""
         if now_ms > self._host_ms:
             self.now_ms += now_ms - self._host_ms
         self._host_ms = now_ms
 
     def finish(self) -> list[Effect]:
-        """Return what the step does, in order."""
+        """Return the effects of the current step, in order."""
         if self.unsaved:
             self.save()
         effects, self.effects = self.effects, []
         return effects
 
-    # What is durable
+    # Durability
 
     def save(self) -> None:
-        """Make what changed durable before anything that comes after."""
+        """Emit a `Persist` for the unsaved records, ahead of all later effects."""
         if self.unsaved:
             self.token += 1
             records = tuple([record_bytes(record) for record in self.unsaved])
@@ -78,31 +78,36 @@ class State:
             self.effects.append(Persist(records, self.token))
 
     def saved(self, token: int) -> bool:
-        """Note that a `Persist` is done; return whether the log still has the last entry of it."""
+        """Record a completed `Persist`, and return whether its last entry is still in the log."""
         index, term = self._saving.pop(token, (0, -1))
+        # The entries may have been overwritten while the write was in flight. By Log Matching, an
+        # equal index and term imply that the whole prefix is unchanged.
         if self.log.term_at(index) != term:
             return False
         self.durable = max(self.durable, index)
         return True
 
     def send(self, peer: str, message: RaftMessage) -> None:
-        """Answer or ask: everything that this depends on is durable first."""
+        """Send a message after persisting all the state that it depends on."""
+        # Persist before sending: a crash must never undo a vote or an acknowledgement.
         if self.unsaved:
             self.save()
         self.effects.append(Send(peer, self.framing.seal(message, peer)))
 
     def note_vote(self) -> None:
-        """Note that the term or the vote has changed."""
+        """Queue a record of the changed term or vote."""
         self.unsaved.append(Vote(self.term, self.voted_for))
 
     # The log
 
     def advance(self, commit: int, acknowledged: tuple[str, ...] = ()) -> None:
-        """Source: [XIONG23], section 4.1.1, consensus, step 3: the log is applied, in order.
+        """Advance the commit index and apply the newly committed entries in order.
+
+        Source: [XIONG23], section 4.1.1, consensus, step 3.
 
         Args:
-            commit: the last index that is decided.
-            acknowledged: see `Decide`.
+            commit: The new commit index.
+            acknowledged: See `Decide`.
         """
         first, self.commit = self.commit + 1, commit
         for index in range(first, commit + 1):
@@ -114,18 +119,18 @@ class State:
                 self.effects.append(effect)
 
     def take_snapshot(self, snapshot: Snapshot) -> None:
-        """Let a snapshot take the place of what lies before it, here and on the disk."""
+        """Replace the log prefix with a snapshot, in memory and on disk."""
         self.log.compact(snapshot)
-        # what a snapshot has removed is no longer durable, should the same indices fill again
+        # Indices that the snapshot discarded must not count as durable when they are refilled.
         self.durable = min(self.durable, self.log.last_index)
         self.unsaved.append(snapshot)
         self.recount()
         self.save()
 
-    # Who counts
+    # Membership
 
     def recount(self) -> None:
-        """Count with the configuration that is in force now."""
+        """Rebuild the membership if the configuration in force has changed."""
         configuration = self._configuration()
         if configuration is not self.membership.configuration:
             self._count_with(configuration)

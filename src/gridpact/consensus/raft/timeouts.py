@@ -1,4 +1,4 @@
-"""How long a follower waits for its leader before it stands itself."""
+"""Election timeouts: randomized, or staggered by voting weight."""
 
 from __future__ import annotations
 
@@ -11,60 +11,60 @@ class TimeoutRule(Protocol):
     """Draws election timeouts."""
 
     def election_ms(self, rank: int, random: Random) -> int:
-        """How long to wait this time.
+        """Draw the next election timeout.
 
         Args:
-            rank: place by weight, the heaviest 1; 0 for who has no vote.
-            random: the replica's own.
+            rank: Rank by weight. The heaviest voter has rank 1, and non-voters rank last.
+            random: The replica's random number generator.
         """
 
     @property
     def least_ms(self) -> int:
-        """No timeout is shorter: who has heard of a leader this recently elects no other."""
+        """The minimum timeout. No vote is granted this soon after contact with a leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class RandomTimeout:
-    """Uniform between two bounds. Source: [ONGARO14], section 3.4."""
+    """Timeouts drawn uniformly from a range. Source: [ONGARO14], section 3.4."""
 
     low_ms: int
     high_ms: int
 
     def election_ms(self, rank: int, random: Random) -> int:
-        """See `TimeoutRule.election_ms`."""
+        """Draw a timeout, regardless of rank."""
         return random.randint(self.low_ms, self.high_ms)
 
     @property
     def least_ms(self) -> int:
-        """See `TimeoutRule.least_ms`."""
+        """The lower bound of the range."""
         return self.low_ms
 
 
 @dataclass(frozen=True, slots=True)
 class PaperRankTimeout:
-    """100 + 5 n_i ms, n_i the rank. Source: [XIONG23], eq. (7).
+    """A fixed timeout of 100 + 5 n_i ms, where n_i is the rank. Source: [XIONG23], eq. (7).
 
-    Elects nobody once messages take longer than the 5 ms between ranks by much: everybody stands
-    before the first one's request has come.
+    If message delays far exceed the 5 ms between ranks, no leader is elected: every replica becomes
+    a candidate before the first vote request arrives.
     """
 
     def election_ms(self, rank: int, random: Random) -> int:
-        """See `TimeoutRule.election_ms`."""
+        """Return the fixed timeout of this rank."""
         return self.least_ms + 5 * rank
 
     @property
     def least_ms(self) -> int:
-        """See `TimeoutRule.least_ms`."""
+        """The constant term of eq. (7)."""
         return 100
 
 
 @dataclass(frozen=True, slots=True)
 class RankTimeout:
-    """least + rank x step + U(0, jitter): heavier first, and apart by more than a message takes.
+    """Timeouts of least + rank x step + U(0, jitter), so that heavier replicas campaign first.
 
-    Ours: `least_ms` at least ten round trips, `step_ms` at least one way, `jitter_ms` at least two
-    steps, each at the 99th percentile of the network, so that who stands twice at the same time
-    stands apart the next time.
+    Ours: `least_ms` is at least ten round trips, `step_ms` at least one one-way delay, and
+    `jitter_ms` at least two steps, all at the network's 99th percentile. The jitter keeps a split
+    vote from repeating.
     """
 
     least_ms: int
@@ -72,5 +72,5 @@ class RankTimeout:
     jitter_ms: int
 
     def election_ms(self, rank: int, random: Random) -> int:
-        """See `TimeoutRule.election_ms`."""
+        """Draw a timeout for this rank."""
         return self.least_ms + rank * self.step_ms + random.randint(0, self.jitter_ms)

@@ -1,6 +1,6 @@
-"""The Rafts there are, each a composition of quorum rule, timeouts and change rule.
+"""The Raft variants, each composed of a quorum rule, a timeout rule and a change rule.
 
-`paper` keeps to the text with its flaws, `hardened` is what to run.
+The `paper` profile follows the publication, flaws included. Deployments use `hardened`.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from gridpact.consensus.raft.timeouts import PaperRankTimeout, RandomTimeout, Ra
 
 PAPER_HEARTBEAT_MS = 50
 LEAST_MS = 50
-"""Timeouts are no shorter, however fast the network is: disks and schedulers take time too."""
+"""Floor of the election timeout on any network, to allow for disk and scheduler latency."""
 
 
 class Profile(Enum):
-    """How close to the text a protocol is."""
+    """Whether a protocol follows its paper literally or includes our fixes."""
 
     PAPER = "paper"
     HARDENED = "hardened"
@@ -27,29 +27,29 @@ class Profile(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """What is known about the network."""
+    """Timing parameters derived from the network delay."""
 
     one_way_ms: int
     """99th percentile of the delay from one replica to another."""
 
     @property
     def least_ms(self) -> int:
-        """Ten round trips."""
+        """The minimum election timeout: ten round trips, and at least `LEAST_MS`."""
         return max(LEAST_MS, 20 * self.one_way_ms)
 
     @property
     def step_ms(self) -> int:
-        """What keeps two ranks apart."""
+        """The timeout difference between adjacent ranks."""
         return max(1, self.one_way_ms)
 
     @property
     def heartbeat_ms(self) -> int:
-        """Four heartbeats may be lost within the shortest timeout."""
+        """The heartbeat interval. Four heartbeats may be lost within the minimum timeout."""
         return self.least_ms // 5
 
 
 def raft(profile: Profile, timing: Timing) -> Rules:
-    """Plain Raft: chance decides who stands first. With equal weights every replica counts alike.
+    """Return the rules of standard Raft, with randomized election timeouts.
 
     Source: [ONGARO14].
     """
@@ -60,10 +60,10 @@ def raft(profile: Profile, timing: Timing) -> Rules:
 
 
 def weighted_raft(profile: Profile, timing: Timing) -> Rules:
-    """Weighted Raft: weights decide who is waited for and who stands first.
+    """Return the rules of weighted Raft, where weights determine quorums and election order.
 
-    Source: [XIONG23], section 4.1. Ours in `hardened`: timeouts that fit the network, weights that
-    count from the log on, joint changes.
+    Source: [XIONG23], section 4.1. Ours in `hardened`: timeouts scaled to the network, weights that
+    take effect on append, and joint consensus.
     """
     if profile is Profile.PAPER:
         return Rules(
@@ -74,11 +74,11 @@ def weighted_raft(profile: Profile, timing: Timing) -> Rules:
 
 
 def flexible_raft(profile: Profile, timing: Timing, acknowledgements: int) -> Rules:
-    """Raft that commits with fewer and elects with more, without weights: a baseline."""
-    plain = raft(profile, timing)
+    """Return an unweighted baseline with smaller commit and larger election quorums."""
+    standard = raft(profile, timing)
     return Rules(
-        plain.timeouts,
-        plain.heartbeat_ms,
+        standard.timeouts,
+        standard.heartbeat_ms,
         quorum=CountedQuorum(acknowledgements),
-        trial_votes=plain.trial_votes,
+        trial_votes=standard.trial_votes,
     )

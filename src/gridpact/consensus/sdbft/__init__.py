@@ -1,4 +1,4 @@
-"""Simplified delegated Byzantine fault tolerance: one leader a turn, 3 (n - 1) messages."""
+"""Simplified delegated Byzantine fault tolerance: a rotating leader and 3 (n - 1) messages."""
 
 from gridpact.consensus.sdbft.messages import SdbftMessage
 from gridpact.consensus.sdbft.records import Stored, first_start, recover

@@ -1,4 +1,4 @@
-"""The proof of a decision: signatures of more than half of the delegates."""
+"""SDBFT commit certificates: the signatures of a majority of the delegates."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gridpact.consensus.votes import Digest, Number, Signatures, Vouches, signer
 
 
 class Certificate(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What shows others that a block was decided; the block's subject comes from elsewhere."""
+    """The proof that a block was committed. The verifier supplies the block's subject."""
 
     height: Number
     turn: Number
@@ -28,12 +28,12 @@ read_certificate = msgspec.msgpack.Decoder(Certificate).decode
 
 
 def certificate_bytes(decided: Decided, digest: bytes) -> bytes:
-    """Return the proof of a decision whose payload has this digest."""
+    """Encode the certificate of a committed block whose payload has this digest."""
     return _encode(Certificate(decided.height, decided.turn, digest, decided.approvals))
 
 
 Enough = Callable[[int, int], bool]
-"""Whether so many of so many delegates decide."""
+"""Quorum rule: whether this many approvals, out of this many delegates, commit a block."""
 
 
 def is_approved(
@@ -43,11 +43,11 @@ def is_approved(
     vouches: Vouches,
     enough: Enough = majority,
 ) -> bool:
-    """Return whether enough delegates have signed an approval.
+    """Return whether a quorum of delegates has signed an approval.
 
     Args:
-        approvals: names and signatures, from anybody.
-        enough: how many are; in SDBFT more than half.
+        approvals: Untrusted pairs of (name, signature).
+        enough: The quorum rule; a majority in SDBFT.
     """
     leader = delegates[approval.turn % len(delegates)]
     signed = signers(approval, approvals, leader, delegates, vouches)
@@ -62,11 +62,13 @@ def proves(
     verifier: Verifier,
     enough: Enough = majority,
 ) -> bool:
-    """See `ConsensusProtocol.proves`, and `is_approved`."""
+    """Return whether an untrusted certificate shows that a subject was committed."""
     try:
-        held = read_certificate(proof)
+        certificate = read_certificate(proof)
     except (msgspec.MsgspecError, UnicodeDecodeError):
         return False
-    approval = Approval(held.height, held.turn, held.digest, subject)
+    approval = Approval(certificate.height, certificate.turn, certificate.digest, subject)
     delegates = [voter.name for voter in members.voters]
-    return is_approved(approval, held.approvals, delegates, vouching(chain, verifier), enough)
+    return is_approved(
+        approval, certificate.approvals, delegates, vouching(chain, verifier), enough
+    )

@@ -1,4 +1,4 @@
-"""What delegates say to each other. Turns only grow; each has one leader and at most one block."""
+"""SDBFT messages. Each turn (round) has one leader and at most one block."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from gridpact.consensus.votes import Digest, Number, Payload, Signatures, Subjec
 
 class _Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
     height: Number
-    """Of the decision that this is about, from 1."""
+    """Height of the block concerned, counted from 1."""
     turn: Number
 
 
 class Proposal(_Message, frozen=True, tag=1):
-    """The leader's block."""
+    """The leader's proposal of a block."""
 
     payload: Payload
 
 
 class Approval(_Message, frozen=True, tag=2):
-    """The sender has checked the leader's block and stands by it."""
+    """A delegate's vote for the proposal that it has validated."""
 
     digest: Digest
     subject: Subject
 
 
 class Publication(_Message, frozen=True, tag=3):
-    """More than half of the delegates have signed."""
+    """Announces a commit with the approvals of a majority of the delegates."""
 
     digest: Digest
     subject: Subject
@@ -35,15 +35,15 @@ class Publication(_Message, frozen=True, tag=3):
 
 
 class LeaderChange(_Message, frozen=True, tag=4):
-    """The result of this turn is bad or missing: the next delegate shall lead."""
+    """Calls for the next leader because this turn's block is invalid or missing."""
 
 
 class Question(_Message, frozen=True, tag=5):
-    """The sender lacks the decision at this height."""
+    """A catch-up request for the block at this height."""
 
 
 class Answer(_Message, frozen=True, tag=6):
-    """A decision, for who lacks it."""
+    """A catch-up response: a committed block with its approvals."""
 
     payload: Payload
     subject: Subject
@@ -51,7 +51,7 @@ class Answer(_Message, frozen=True, tag=6):
 
 
 class Summary(_Message, frozen=True, tag=7):
-    """Everything up to a height, for who lacks decisions that are no longer kept."""
+    """A snapshot, for a delegate that needs compacted blocks."""
 
     data: bytes
 

@@ -1,4 +1,4 @@
-"""What a delegate makes durable, and how it begins again from that."""
+"""SDBFT's write-ahead log records, and recovery from them."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ class _Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_field
 
 
 class Approved(_Record, frozen=True, tag=1):
-    """The delegate stands by this block in this turn, and by no other."""
+    """The delegate votes for this block, and no other, in this turn."""
 
     digest: Digest
 
 
 class Decided(_Record, frozen=True, tag=2):
-    """A decision with the signatures that make it one."""
+    """A committed block with its approvals."""
 
     height: Number
     payload: bytes
@@ -30,7 +30,7 @@ class Decided(_Record, frozen=True, tag=2):
 
 
 class Base(_Record, frozen=True, tag=3):
-    """Takes the place of all decisions up to a height."""
+    """A snapshot that replaces all blocks up to a height."""
 
     height: Number
     data: bytes
@@ -42,22 +42,22 @@ open_record = msgspec.msgpack.Decoder(SdbftRecord).decode
 
 
 class Stored(msgspec.Struct, array_like=True, forbid_unknown_fields=True):
-    """What a delegate knows when it begins."""
+    """The recovered state that a delegate starts from."""
 
     delegates: Configuration
     base: Base
     approved: Approved | None = None
     decided: list[Decided] = []
-    """Those after the base, in order."""
+    """Committed blocks after the snapshot, in order."""
 
 
 def first_start(delegates: Configuration) -> Stored:
-    """Return what a delegate begins with that has never run."""
+    """Return the state of a delegate that has never run."""
     return Stored(delegates, Base(0, 0, b""))
 
 
 def recover(delegates: Configuration, records: Iterable[bytes]) -> Stored:
-    """Return what a delegate knows after these records, all that are durable, in order."""
+    """Rebuild a delegate's state from all its durable records, in order."""
     stored = first_start(delegates)
     for data in records:
         record = open_record(data)
@@ -67,5 +67,5 @@ def recover(delegates: Configuration, records: Iterable[bytes]) -> Stored:
             stored.decided.append(record)
         else:
             stored.base = record
-            stored.decided = [held for held in stored.decided if held.height > record.height]
+            stored.decided = [block for block in stored.decided if block.height > record.height]
     return stored

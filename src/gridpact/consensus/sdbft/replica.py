@@ -1,6 +1,6 @@
-"""One delegate of SDBFT in the profile `paper`. `PROTOCOL.md` has its table and its known gaps.
+"""An SDBFT delegate in the `paper` profile. `PROTOCOL.md` has its transitions and known gaps.
 
-Source: [AEPS22], section 2.2. Lines that it does not have: `ours:`.
+Source: [AEPS22], section 2.2. Additions are marked `ours:`.
 """
 
 from __future__ import annotations
@@ -58,26 +58,26 @@ from gridpact.consensus.state_machine import (
 from gridpact.consensus.votes import Signatures
 
 PATIENCE = "patience"
-"""Runs while a result is missing."""
+"""The leader-change timer. It runs while a commit is outstanding."""
 DOUBLINGS_MAX = 6
 CATCH_UP = "catch-up"
-"""Runs from a start to the next decision that is published."""
+"""The catch-up timer. It runs from startup until the next block is published."""
 CATCH_UP_MS = 500
 CATCH_UP_DOUBLINGS_MAX = 10
 
 
 class SdbftReplica:
-    """One of the delegates, all of whom count alike.
+    """A delegate. All delegates have equal weight.
 
     Args:
-        name: of this delegate.
-        stored: what it has made durable before.
-        patience_ms: how long a turn may take, execution included.
-        framing: writes and reads its frames.
+        name: Name of this delegate.
+        stored: State recovered from the WAL.
+        patience_ms: Time allowed for a turn, including execution.
+        framing: Encodes and decodes its frames.
     """
 
     enough: Enough = staticmethod(majority)
-    """Whether so many approvals decide; protocols with the same steps may ask for others."""
+    """The quorum rule. Derived protocols may override it."""
 
     def __init__(
         self, name: str, stored: Stored, patience_ms: int, framing: Framing[SdbftMessage]
@@ -87,35 +87,38 @@ class SdbftReplica:
         self.delegates = [voter.name for voter in self.configuration.voters]
         self.peers = [peer for peer in self.delegates if peer != name]
         self.base, self.decided = stored.base, list(stored.decided)
-        """`decided`: after the base, in order."""
+        """`decided` holds the committed blocks after the snapshot, in order."""
         self.approved = stored.approved
         last = self.decided[-1] if self.decided else self.base
         self.height = last.height
-        """Of the last decision."""
+        """The last committed height."""
         self.turn = last.turn + 1 if self.height else 0
-        if self.approved is not None:  # ours: what it stood by is lost but for the digest
+        # ours: only the digest of the approved block survives a restart, so skip that turn.
+        if self.approved is not None:
             self.turn = max(self.turn, self.approved.turn + 1)
         self.proposal = b""
-        """Payload of this turn, once it is known."""
-        self._question = 0
-        """Token of what the application was asked last; 0: it has answered."""
+        """The payload proposed in this turn; empty until it is known."""
+        self._validation_token = 0
+        """Token of the pending validation request; 0 if there is none."""
         self._approval: Approval | None = None
-        """Its own word in this turn."""
+        """This delegate's approval in the current turn."""
         self._approvals: dict[str, bytes] = {}
-        """Signatures that the leader has."""
-        self._own = (0, b"")
-        """(token, signature) of the own approval that is not durable yet."""
+        """Signatures collected by the leader."""
+        self._pending_approval = (0, b"")
+        """Persist token and signature of the leader's own approval, until it is durable."""
         self._waits = False
-        """Whether `PATIENCE` runs."""
+        """Whether the `PATIENCE` timer is running."""
         self._changes = 0
-        """Leaders that were called off since the last decision. Ours: each next one gets twice the
-        time, so that a block which takes long everywhere is decided all the same."""
+        """Number of leader changes since the last commit.
+
+        Ours: each one doubles the timeout, so that a block that is slow everywhere still commits.
+        """
         self._excused = -1
-        """The last turn that got more time for the own judging."""
+        """The last turn whose timeout was extended for local validation."""
         self._ahead = (0, "")
-        """(height, delegate) of the latest block that was heard of before the one below it."""
+        """The highest height that a peer mentioned ahead of the next one, and that peer."""
         self._tries = 0
-        """Times that `CATCH_UP` was set."""
+        """Backoff exponent of the `CATCH_UP` timer."""
         self._token = self._asked = 0
         self._effects: list[Effect] = []
         self._receivers: dict[type, Callable[[str, Any, bytes], None]] = {
@@ -130,7 +133,7 @@ class SdbftReplica:
 
     @property
     def leader(self) -> str:
-        """Who leads this turn. Source: k = (k_current + 1) mod (K + 1)."""
+        """The leader of the current turn. Source: k = (k_current + 1) mod (K + 1)."""
         return self._leader_of(self.turn)
 
     def _leader_of(self, turn: int) -> str:
@@ -138,32 +141,32 @@ class SdbftReplica:
 
     @property
     def may_propose(self) -> bool:
-        """Whether it leads, and has stood by no block in this turn."""
+        """Whether this delegate leads and has not yet proposed in this turn."""
         return self.leader == self.name and self._is_free
 
     @property
     def _is_free(self) -> bool:
-        """Whether it knows no block of this turn."""
+        """Whether this delegate has neither seen nor approved a block in this turn."""
         return not self.proposal and (self.approved is None or self.approved.turn < self.turn)
 
     @property
     def term(self) -> int:
-        """The turn."""
+        """The current turn."""
         return self.turn
 
     # Events
 
     def start(self, now_ms: int) -> list[Effect]:
-        """See `Replica.start`. Decisions are handed out again, and missing ones are asked for."""
+        """Replay the committed blocks to the host, and request missing ones."""
         if self.base.height:
             self._effects.append(Restore(self.base.height, self.base.data))
-        for held in self.decided:
-            self._hand_out(held)
+        for block in self.decided:
+            self._deliver(block)
         self._ask_all()
         return self._finish()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process one event and return its effects."""
         match event:
             case Received(peer, data):
                 self._receive(peer, data)
@@ -204,68 +207,73 @@ class SdbftReplica:
             self._send(peer, message)
 
     def _wait(self) -> None:
-        """Let the leader change unless there is a result in time."""
+        """Start the leader-change timer, with exponential backoff, unless it is running."""
         if not self._waits:
             self._waits = True
             delay_ms = self._patience_ms << min(self._changes, DOUBLINGS_MAX)
             self._effects.append(SetTimer(PATIENCE, delay_ms))
 
     def _on_timer(self) -> None:
-        """Source: step 5, the result is missing.
+        """Change the leader because no block was committed in time. Source: step 5.
 
-        Ours: while the own application judges, nobody else is late. That holds once a turn: a block
-        that builds on others which never come would be judged for ever.
+        Ours: the timeout is extended while the local application is still validating. That happens
+        once per turn, because validating a block whose predecessors never arrive would never
+        finish.
         """
         self._waits = False
-        if self._question and self._excused < self.turn:
+        if self._validation_token and self._excused < self.turn:
             self._excused = self.turn
             self._wait()
         else:
-            self._call_next()
+            self._change_leader()
 
-    # A turn
+    # Normal case
 
     def _on_propose(self, token: int, payload: bytes) -> None:
-        """Source: step 2, the leader sends its result to all others."""
+        """Validate a payload before sending it to all delegates. Source: step 2."""
         if self.may_propose and 0 < len(payload) <= PAYLOAD_MAX:
             self._judge(payload)
         else:
             self._effects.append(Refused(token, self.leader))
 
     def _judge(self, payload: bytes) -> None:
-        """Source: step 3, delegates check the result; the application can."""
+        """Ask the application to validate a proposal. Source: step 3."""
         self._asked += 1
-        self.proposal, self._question = payload, self._asked
-        self._effects.append(Judge(self._question, payload))
+        self.proposal, self._validation_token = payload, self._asked
+        self._effects.append(Judge(self._validation_token, payload))
         self._wait()
 
     def _on_judged(self, token: int, subject: bytes) -> None:
-        """Source: step 3, sign; or step 5, call the next leader when the result is bad."""
-        if token != self._question:
+        """Approve a valid block (step 3), or call for the next leader (step 5)."""
+        if token != self._validation_token:
             return
-        self._question = 0
+        self._validation_token = 0
         if not subject:
-            self._call_next()
+            self._change_leader()
             return
         digest = sha256(self.proposal).digest()
         self._approval = Approval(self.height + 1, self.turn, digest, subject)
         self.approved = Approved(self.turn, digest)
+        # Durable before it is sent, so that a restart cannot lead to a second approval.
         self._persist(self.approved)
-        self._waits = False  # ours: judging took the time that it took
+        self._waits = False  # ours: validation time does not count against the leader
         self._wait()
         if self.leader == self.name:
-            self._own = (self._token, self._framing.signature(self._approval, self.name))
+            self._pending_approval = (
+                self._token,
+                self._framing.signature(self._approval, self.name),
+            )
             self._send_all(Proposal(self.height + 1, self.turn, self.proposal))
         else:
             self._send(self.leader, self._approval)
 
     def _on_persisted(self, token: int) -> None:
-        """Ours: the own word counts once it is durable, like everybody else's."""
-        if token == self._own[0]:
-            self._count(self.name, self._own[1])
+        """Count the leader's own approval. Ours: it counts only once it is durable."""
+        if token == self._pending_approval[0]:
+            self._count(self.name, self._pending_approval[1])
 
     def _on_proposal(self, peer: str, message: Proposal, data: bytes) -> None:
-        """Source: step 3, delegates check the result and sign."""
+        """Validate the leader's proposal. Source: step 3."""
         if peer != self._leader_of(message.turn):
             self._suspect(peer, data)
         elif self._is_next(peer, message) and message.turn >= self.turn:
@@ -275,19 +283,23 @@ class SdbftReplica:
                 self._judge(message.payload)
 
     def _on_approval(self, peer: str, message: Approval, data: bytes) -> None:
-        """Source: step 4, the leader collects signatures."""
+        """As the leader, collect a signature. Source: step 4."""
         if self.leader == self.name and message == self._approval:
             self._count(peer, signature_of(data))
 
     def _count(self, delegate: str, signature: bytes) -> None:
-        """Source: step 4, with more than half of the signatures the block is published."""
+        """Commit and publish the block once a quorum has signed. Source: step 4."""
         self._approvals[delegate] = signature
-        own = self._approval
-        if own is not None and self.enough(len(self._approvals), len(self.delegates)):
+        approval = self._approval
+        if approval is not None and self.enough(len(self._approvals), len(self.delegates)):
             approvals = sorted(self._approvals.items())
-            self._decide(own.turn, self.proposal, own.subject, approvals)
+            self._decide(approval.turn, self.proposal, approval.subject, approvals)
             self._stop_asking()
-            self._send_all(Publication(own.height, own.turn, own.digest, own.subject, approvals))
+            self._send_all(
+                Publication(
+                    approval.height, approval.turn, approval.digest, approval.subject, approvals
+                )
+            )
 
     def _on_publication(self, peer: str, message: Publication, data: bytes) -> None:
         if not self._is_next(peer, message):
@@ -299,7 +311,7 @@ class SdbftReplica:
             self._decide(message.turn, self.proposal, message.subject, message.approvals)
             self._stop_asking()
             height, ahead = self._ahead
-            if height > self.height:  # ours: what it was told of the next one came before this
+            if height > self.height:  # ours: a message about a later height overtook this one
                 self._send(ahead, Question(self.height + 1, self.turn))
         else:  # ours: the proposal was lost
             self._send(peer, Question(message.height, message.turn))
@@ -309,50 +321,51 @@ class SdbftReplica:
         return is_approved(approval, approvals, self.delegates, vouches, self.enough)
 
     def _decide(self, turn: int, payload: bytes, subject: bytes, approvals: Signatures) -> None:
-        """Source: step 5, the next delegate leads the next turn."""
+        """Commit a block and pass the lead to the next delegate. Source: step 5."""
         decided = Decided(turn, self.height + 1, payload, subject, approvals)
         self._persist(decided)
         self.decided.append(decided)
         self.height, self._changes = decided.height, 0
-        self._hand_out(decided)
+        self._deliver(decided)
         self._begin_turn(turn + 1)
 
-    def _hand_out(self, decided: Decided) -> None:
+    def _deliver(self, decided: Decided) -> None:
         proof = certificate_bytes(decided, sha256(decided.payload).digest())
         decide = Decide(decided.height, decided.payload, Finality.SYNCHRONOUS, proof)
         self._effects.append(decide)
 
-    # Other leaders
+    # Leader change
 
-    def _call_next(self) -> None:
-        """Source: step 5, a bad or missing result changes the leader."""
+    def _change_leader(self) -> None:
+        """Change the leader after an invalid or missing block. Source: step 5."""
         self._changes += 1
         self._send_all(LeaderChange(self.height + 1, self.turn))
         self._begin_turn(self.turn + 1)
 
     def _begin_turn(self, turn: int) -> None:
-        """Forget what belongs to another turn.
+        """Enter a turn and reset the per-turn state.
 
-        It may be an earlier one, when that has decided after all; nobody approves in it twice.
+        The turn can move backwards if an earlier one committed after all. `approved` still prevents
+        a second approval in any turn.
         """
-        self.turn, self.proposal, self._question = turn, b"", 0
-        self._approval, self._approvals, self._own = None, {}, (0, b"")
+        self.turn, self.proposal, self._validation_token = turn, b"", 0
+        self._approval, self._approvals, self._pending_approval = None, {}, (0, b"")
         if self._waits:
             self._waits = False
             self._effects.append(CancelTimer(PATIENCE))
 
     def _on_leader_change(self, peer: str, message: LeaderChange, _data: bytes) -> None:
-        """Source: step 5, who hears of a bad or missing result turns to the next leader."""
+        """Follow a peer's call for the next leader. Source: step 5."""
         if self._is_next(peer, message) and message.turn >= self.turn:
             self._changes += 1
             self._begin_turn(message.turn + 1)
 
-    # Ours: who lacks decisions
+    # Catch-up, which the paper does not have
 
     def _ask_all(self) -> None:
-        """Ask for decisions that are missing here, and again later.
+        """Request the next block from all peers, and schedule a retry.
 
-        Links may not be up yet, and where no transactions come nobody else says anything.
+        Connections may not be up yet, and an idle network sends nothing that would reveal a gap.
         """
         self._send_all(Question(self.height + 1, self.turn))
         delay_ms = CATCH_UP_MS << min(self._tries, CATCH_UP_DOUBLINGS_MAX)
@@ -360,13 +373,13 @@ class SdbftReplica:
         self._effects.append(SetTimer(CATCH_UP, delay_ms))
 
     def _stop_asking(self) -> None:
-        """Ask no more: a new block was decided here with the others, so nothing is missing."""
+        """Stop catching up, because this delegate has just committed a newly published block."""
         if self._tries:
             self._tries = 0
             self._effects.append(CancelTimer(CATCH_UP))
 
     def _is_next(self, peer: str, message: SdbftMessage) -> bool:
-        """Whether a message is about the next decision; who is behind asks, who is ahead helps."""
+        """Return whether a message concerns the next height; otherwise trigger catch-up."""
         if message.height > self.height + 1:
             self._ahead = max(self._ahead, (message.height, peer))
             self._send(peer, Question(self.height + 1, self.turn))
@@ -375,13 +388,14 @@ class SdbftReplica:
         return message.height == self.height + 1
 
     def _on_question(self, peer: str, message: Question | LeaderChange, _data: bytes) -> None:
-        """Give a decision, or everything up to the base."""
+        """Send the requested block, or the snapshot if that block is compacted."""
         if 0 < message.height <= self.base.height:
             self._send(peer, Summary(self.base.height, self.base.turn, self.base.data))
         elif self.base.height < message.height <= self.height:
-            held = self.decided[message.height - self.base.height - 1]
+            block = self.decided[message.height - self.base.height - 1]
             self._send(
-                peer, Answer(held.height, held.turn, held.payload, held.subject, held.approvals)
+                peer,
+                Answer(block.height, block.turn, block.payload, block.subject, block.approvals),
             )
 
     def _on_answer(self, peer: str, message: Answer, data: bytes) -> None:
@@ -396,7 +410,7 @@ class SdbftReplica:
         self._send(peer, Question(self.height + 1, self.turn))
 
     def _on_summary(self, peer: str, message: Summary, _data: bytes) -> None:
-        """Ours: believed as it is; a liar could make up a past. Known gap."""
+        """Install a snapshot. Ours; it is unverified, so a Byzantine peer could forge it."""
         if message.height <= self.height:
             return
         self._take_base(Base(message.turn, message.height, message.data))
@@ -412,13 +426,13 @@ class SdbftReplica:
 
     def _take_base(self, base: Base) -> None:
         self.base = base
-        self.decided = [held for held in self.decided if held.height > base.height]
+        self.decided = [block for block in self.decided if block.height > base.height]
         self._persist(base)
 
-    # Reads and peers
+    # Reads and peer messages
 
     def _on_read(self, token: int) -> None:
-        """Ours: who leads has every decision, as long as messages come in time."""
+        """Serve a read on the leader. Ours: it is up to date as long as the network is timely."""
         leads = self.leader == self.name
         self._effects.append(
             ReadReady(token, self.height) if leads else Refused(token, self.leader)

@@ -1,1 +1,1 @@
-"""EA-DPoS: agents that a lottery draws elect those who decide. Source: [SUN23], 3.2."""
+"""EA-DPoS: agents drawn by lottery elect the voting committee. Source: [SUN23], 3.2."""

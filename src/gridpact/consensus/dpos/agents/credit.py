@@ -1,6 +1,6 @@
-"""Credit of validators, their rights by it, and the lottery that draws agents.
+"""Validator credit, supervisor rights, and the lottery that draws agents.
 
-Source: [SUN23], 3.2. Ours: all numbers, and that tickets cost a bounded number of hashes.
+Source: [SUN23], 3.2. Ours: all constants, and the bound on the hashes that a ticket may cost.
 """
 
 from __future__ import annotations
@@ -15,85 +15,83 @@ from msgspec import Meta
 from gridpact.consensus.votes import Number
 
 UNIT = 1000
-"""One, in thousandths."""
+"""Fixed-point scale: values are in thousandths."""
 FIRST_CREDIT = UNIT // 2
 REWARD, PUNISHMENT = 20, 100
-"""Of credit: for a turn that was led to its end; for one that was lost, or in which nobody saw the
-member."""
+"""Credit gained for completing a turn, and lost for a failed turn, absence or equivocation."""
 ACCURACY, CREDIT, BLOCKS = 400, 300, 300
 """Weights of the comprehensive evaluation CA."""
 TRIES = 32
-"""Most hashes that a ticket costs, so no machine wins by being faster."""
+"""Maximum number of hashes per ticket, so that faster hardware gives no advantage."""
 ODDS = 16
-"""One of so many tries wins for who has everything to its credit; a third of that for who has
-nothing."""
+"""A try wins with probability 1 / ODDS at full merit, and a third of that at zero merit."""
 _DRAWS = 1 << 32
 
 
 class Merit(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Credit and turns of a validator."""
+    """A validator's credit and number of completed turns."""
 
     credit: Annotated[int, Meta(ge=0, le=UNIT)] = FIRST_CREDIT
     turns: Number = 0
-    """That it has led to their end."""
+    """Number of turns that the validator has led to completion."""
 
 
-def settled(
-    held: Mapping[str, Merit], proposer: str, punished: Collection[str]
+def update_merits(
+    merits: Mapping[str, Merit], proposer: str, punished: Collection[str]
 ) -> dict[str, Merit]:
     """Return the merits after a turn.
 
-    >>> settled({"a": Merit(), "b": Merit(50)}, "a", ["b"])
+    >>> update_merits({"a": Merit(), "b": Merit(50)}, "a", ["b"])
     {'a': Merit(credit=520, turns=1), 'b': Merit(credit=0, turns=0)}
     """
-    after = dict(held)
+    updated = dict(merits)
     for name in punished:
-        if name in after:
-            after[name] = Merit(max(0, after[name].credit - PUNISHMENT), after[name].turns)
-    if proposer in after:
-        own = after[proposer]
-        after[proposer] = Merit(min(UNIT, own.credit + REWARD), own.turns + 1)
-    return after
+        if name in updated:
+            updated[name] = Merit(max(0, updated[name].credit - PUNISHMENT), updated[name].turns)
+    if proposer in updated:
+        merit = updated[proposer]
+        updated[proposer] = Merit(min(UNIT, merit.credit + REWARD), merit.turns + 1)
+    return updated
 
 
-def rights(held: Mapping[str, Merit]) -> dict[str, int]:
-    """Return the supervisor right of each, W = CA (1 + D) up to a factor that all share.
+def rights(merits: Mapping[str, Merit]) -> dict[str, int]:
+    """Return each validator's supervisor right, W = CA (1 + D), up to a common factor.
 
-    Ours: the accuracy of past carbon intensities counts as full, since the ledger alone knows it.
+    Ours: the accuracy of past carbon intensities counts as 1, because only the ledger knows it.
     """
-    most = max((one.turns for one in held.values()), default=0)
+    max_turns = max((merit.turns for merit in merits.values()), default=0)
     return {
-        name: (ACCURACY * UNIT + CREDIT * one.credit + BLOCKS * _share(one, most))
-        * (UNIT + one.credit)
-        for name, one in held.items()
+        name: (ACCURACY * UNIT + CREDIT * merit.credit + BLOCKS * _share(merit, max_turns))
+        * (UNIT + merit.credit)
+        for name, merit in merits.items()
     }
 
 
-def ranked(names: Iterable[str], held: Mapping[str, Merit], seed: bytes) -> list[str]:
-    """Return these by their right, the highest first; ties by hash."""
-    right = rights(held)
+def sort_by_right(names: Iterable[str], merits: Mapping[str, Merit], seed: bytes) -> list[str]:
+    """Sort validators by descending supervisor right, breaking ties by hash."""
+    right = rights(merits)
     return sorted(names, key=lambda name: (-right[name], _hash(seed, name, 0), name))
 
 
-def draw(seed: bytes, name: str, held: Mapping[str, Merit]) -> int | None:
-    """Return a number that makes a validator an agent; None when none of its tries does."""
-    return next((nonce for nonce in range(TRIES) if wins(seed, name, nonce, held)), None)
+def draw(seed: bytes, name: str, merits: Mapping[str, Merit]) -> int | None:
+    """Return a winning lottery nonce for a validator, or None if all its tries lose."""
+    return next((nonce for nonce in range(TRIES) if wins(seed, name, nonce, merits)), None)
 
 
-def wins(seed: bytes, name: str, nonce: int, held: Mapping[str, Merit]) -> bool:
-    """Return whether a number makes a validator an agent.
+def wins(seed: bytes, name: str, nonce: int, merits: Mapping[str, Merit]) -> bool:
+    """Return whether a nonce wins the lottery and makes the validator an agent.
 
     Source: agents follow "the reliability of the nodes and the number of blocks".
     """
-    if name not in held or nonce >= TRIES:
+    if name not in merits or nonce >= TRIES:
         return False
-    own, most = held[name], max(one.turns for one in held.values())
-    target = _DRAWS * (UNIT + own.credit + _share(own, most)) // (3 * UNIT * ODDS)
+    merit, max_turns = merits[name], max(other.turns for other in merits.values())
+    target = _DRAWS * (UNIT + merit.credit + _share(merit, max_turns)) // (3 * UNIT * ODDS)
     return int.from_bytes(_hash(seed, name, 1 + nonce)[:4], "big") < target
 
 
-def _share(one: Merit, most: int) -> int:
-    return UNIT * one.turns // most if most else 0
+def _share(merit: Merit, max_turns: int) -> int:
+    return UNIT * merit.turns // max_turns if max_turns else 0
 
 
 def _hash(seed: bytes, name: str, number: int) -> bytes:

@@ -1,4 +1,4 @@
-"""The members that agents have elected to decide; some of them supervise the others."""
+"""The committee that the agents elect, and the supervisors within it."""
 
 from __future__ import annotations
 
@@ -7,52 +7,52 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from gridpact.consensus.dpos.agents.credit import Merit, ranked, wins
+from gridpact.consensus.dpos.agents.credit import Merit, sort_by_right, wins
 from gridpact.consensus.dpos.agents.messages import Round, Word
 from gridpact.consensus.dpos.hardened.queue import Proposers, Queue
 from gridpact.consensus.pbft.improved.points import group_size
 from gridpact.consensus.pbft.members import Members
 
 Words = Sequence[tuple[str, Word, bytes]]
-"""(sender, its word, its signature), by name."""
+"""Triples of (sender, turn report, signature), sorted by sender."""
 round_bytes = msgspec.msgpack.Encoder().encode
 read_round = msgspec.msgpack.Decoder(Round).decode
 
 
-class Elected(Proposers):
-    """See `Proposers`; of more validators than are needed the first ones by name begin.
+class ElectedCommittee(Proposers):
+    """The elected committee. Initially it consists of the first validators by name.
 
-    The group tolerates as many liars as there may be among all validators. So less than a third of
-    it lies, whatever agents elect.
+    It tolerates as many Byzantine faults as the full validator set, so fewer than a third of it are
+    Byzantine whatever the election result.
     """
 
-    def __init__(self, weights: Mapping[str, int], held: Round | None = None) -> None:
-        if held is None:
+    def __init__(self, weights: Mapping[str, int], notes: Round | None = None) -> None:
+        if notes is None:
             names = sorted(weights)
             weights = dict.fromkeys(names[: group_size(len(names))], 1)
             merits = [(name, Merit()) for name in names]
-            held = Round(Queue(sorted(weights), []), merits, bytes(32), "", [])
-        super().__init__(weights, held.queue)
-        self.seed, self.merits = held.seed, dict(held.merits)
+            notes = Round(Queue(sorted(weights), []), merits, bytes(32), "", [])
+        super().__init__(weights, notes.queue)
+        self.seed, self.merits = notes.seed, dict(notes.merits)
         f = self.liars(len(self.names))
-        self.supervisors = ranked(self.names, self.merits, self.seed)[: 2 * f + 1]
-        """Source: those with the highest right. Ours: so many that most of them are honest."""
+        self.supervisors = sort_by_right(self.names, self.merits, self.seed)[: 2 * f + 1]
+        """Source: the members with the highest right. Ours: 2f + 1, so that most are correct."""
 
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
-        """See `Members.after`."""
+        """Return the committee, merits and seed that result from a `Change`."""
         return type(self)(weights, read_round(notes))
 
     def absent(self, words: Words) -> set[str]:
-        """Return the members that most supervisors have missed in the last turn."""
+        """Return the members that a majority of the supervisors reported absent."""
         missed = Counter(
             name for sender, word, _ in words if sender in self.supervisors for name in word.absent
         )
         return {name for name, count in missed.items() if 2 * count > len(self.supervisors)}
 
     def elect(self, words: Words) -> list[str]:
-        """Return the next members, by name: those with most votes of agents.
+        """Return the next committee, sorted by name: the validators with the most agent votes.
 
-        Of equal votes the higher right counts. The present ones go on where all agents might lie.
+        Ties go to the higher right. If all agents could be Byzantine, the current committee stays.
         """
         agents = [
             word
@@ -62,6 +62,6 @@ class Elected(Proposers):
         if len(agents) <= self.liars(len(self.merits)):
             return list(self.names)
         votes = Counter(name for word in agents for name in set(word.named))
-        by_right = ranked(self.merits, self.merits, self.seed)
+        by_right = sort_by_right(self.merits, self.merits, self.seed)
         best = sorted(by_right, key=lambda name: -votes[name])
         return sorted(best[: group_size(len(best))])

@@ -1,4 +1,4 @@
-"""Messages of validators besides those of delegates."""
+"""The messages that EA-DPoS adds to PBFT."""
 
 from __future__ import annotations
 
@@ -17,30 +17,33 @@ Names = Annotated[list[str], Meta(max_length=VOTERS_MAX)]
 
 
 class Word(HeightMessage, frozen=True, tag=11):
-    """Sent by each validator when a turn begins. `view`: 0; `height`: of the decision before it."""
+    """A validator's report at the start of a turn: lottery ticket, ballot and absentees.
+
+    `view` is 0, and `height` is that of the last commit before the turn.
+    """
 
     seed: Digest
-    """Of the lottery that it has taken part in."""
+    """Seed of the lottery that the sender took part in."""
     nonce: Number | None
-    """Makes it an agent; None: it has drawn nothing."""
+    """The winning nonce that makes the sender an agent; None if it did not win."""
     named: Names
-    """Validators that it elects if it is an agent, by name."""
+    """Sorted names of the validators that the sender votes for if it is an agent."""
     absent: Names
-    """Members that it has not heard in the turn before, by name; of supervisors this counts."""
+    """Sorted names of the members not heard in the previous turn. Only supervisors' lists count."""
 
 
 class Round(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Notes of a block about the members: see `Change.notes`."""
+    """The election state that a turn's last block stores in `Change.notes`."""
 
     queue: Queue
     merits: Annotated[list[tuple[str, Merit]], Meta(max_length=VOTERS_MAX)]
-    """Of all validators, by name."""
+    """Merits of all validators, sorted by name."""
     seed: Digest
-    """Of the lottery before the next election."""
+    """Seed of the lottery for the next election."""
     holder: str
-    """Receiver that the signatures of the words name."""
+    """The replica for which the reports were signed."""
     words: Annotated[list[tuple[str, Word, bytes]], Meta(max_length=VOTERS_MAX)]
-    """(sender, its word, its signature), by name."""
+    """Triples of (sender, turn report, signature), sorted by sender."""
 
 
 AgentMessage = PbftMessage | Word

@@ -1,4 +1,4 @@
-"""EA-DPoS as the host knows it."""
+"""Host adapter for EA-DPoS."""
 
 from gridpact.consensus.dpos.agents.messages import AgentMessage
 from gridpact.consensus.dpos.agents.replica import AgentReplica

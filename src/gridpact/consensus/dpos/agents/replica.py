@@ -1,4 +1,4 @@
-"""One validator of EA-DPoS: the steps of the hardened DPoS, by delegates whom agents elect."""
+"""An EA-DPoS replica, which runs hardened DPoS in a committee that agents elect."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from typing import Any, cast
 
 import msgspec
 
-from gridpact.consensus.dpos.agents.credit import draw, ranked, settled, wins
-from gridpact.consensus.dpos.agents.members import Elected, Words, read_round, round_bytes
+from gridpact.consensus.dpos.agents.credit import draw, sort_by_right, update_merits, wins
+from gridpact.consensus.dpos.agents.members import ElectedCommittee, Words, read_round, round_bytes
 from gridpact.consensus.dpos.agents.messages import Round, Word
-from gridpact.consensus.dpos.hardened.queue import Doubled, is_proved
+from gridpact.consensus.dpos.hardened.queue import Equivocation, is_proved
 from gridpact.consensus.dpos.hardened.replica import QueueVoting, ScoreReplica
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.improved.points import group_size
@@ -23,31 +23,33 @@ from gridpact.consensus.state_machine import Refused
 
 
 class AgentVoting(QueueVoting):
-    """See `QueueVoting`; who decides follows from what was decided, and from no application."""
+    """Queue voting in which the protocol, not the application, determines the committee."""
 
     def __init__(self, state: State) -> None:
         super().__init__(state)
         self.heard: set[str] = set()
-        """Validators that have said anything since this turn began."""
+        """Validators that have sent any message since this turn began."""
         self._words: dict[str, tuple[Word, bytes]] = {}
-        """The latest of each validator, with its signature for this one."""
+        """The latest report of each validator, with its signature for this replica."""
 
     @property
-    def _elected(self) -> Elected:
-        return cast(Elected, self._state.members)
+    def _elected(self) -> ElectedCommittee:
+        return cast(ElectedCommittee, self._state.members)
 
     def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
-        """See `Voting.on_reconfigure`."""
+        """Reject the request: the application cannot change the committee."""
         self._state.effects.append(Refused(token, self._state.leader))
 
-    def speak(self) -> None:
-        """Take part in the lottery when a turn begins, and say who is there."""
+    def send_report(self) -> None:
+        """Once per turn, draw a lottery ticket and broadcast this validator's report."""
         state, members, height = self._state, self._elected, self._state.office.height
-        held = self._words.get(state.name)
-        if state.name not in members.merits or (held is not None and held[0].height == height):
+        previous = self._words.get(state.name)
+        if state.name not in members.merits or (
+            previous is not None and previous[0].height == height
+        ):
             return
         known = {state.name, *self.heard} & members.merits.keys()
-        best = ranked(known, members.merits, members.seed)[: group_size(len(members.merits))]
+        best = sort_by_right(known, members.merits, members.seed)[: group_size(len(members.merits))]
         word = Word(
             0,
             height,
@@ -61,82 +63,84 @@ class AgentVoting(QueueVoting):
         state.send_all(word)
 
     def on_word(self, peer: str, message: Word, data: bytes) -> None:
-        """Keep the latest word of a validator, unless its ticket is forged."""
-        members, held = self._elected, self._words.get(peer)
-        drawn = message.nonce if message.height == self._state.office.height else None
-        if drawn is not None and not wins(members.seed, peer, drawn, members.merits):
+        """Store a validator's latest report, unless its ticket is invalid."""
+        members, previous = self._elected, self._words.get(peer)
+        nonce = message.nonce if message.height == self._state.office.height else None
+        if nonce is not None and not wins(members.seed, peer, nonce, members.merits):
             self._state.suspect(peer, data)
-        elif held is None or held[0].height < message.height:
+        elif previous is None or previous[0].height < message.height:
             self._words[peer] = (message, signature_of(data))
 
-    def _ending(self, weights: tuple[tuple[str, int], ...], shown: list[Doubled]) -> Change:
-        """See `QueueVoting._ending`."""
+    def _build_turn_end(
+        self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
+    ) -> Change:
+        """Build the change that ends this turn from the reports collected here."""
         height = self._state.office.height
         words = [
             (name, *self._words[name])
             for name in sorted(self._words.keys() & self._elected.merits.keys())
             if self._words[name][0].height == height
         ]
-        return self._ended(shown, self._state.name, words)
+        return self._derive_change(evidence, self._state.name, words)
 
-    def _ended(self, shown: list[Doubled], holder: str, words: Words) -> Change:
-        """Return the end of this turn, as all work it out from what the leader shows."""
+    def _derive_change(self, evidence: list[Equivocation], holder: str, words: Words) -> Change:
+        """Derive the change that ends this turn. All replicas get it from the leader's inputs."""
         state, members = self._state, self._elected
         view, seed, names = state.view, members.seed, list(members.names)
-        if not members.left_after(view, shown):
+        if not members.left_after(view, evidence):
             last = state.tip.digest if state.tip else b""
             seed, names = sha256(seed + last).digest(), members.elect(words)
-        liars = {one.name for one in shown}
-        punished = members.failed_in(view) | members.absent(words) | liars
-        merits = settled(members.merits, members.starter(view), punished)
-        queue = members.next_queue(view, names, shown)
+        equivocators = {proof.name for proof in evidence}
+        punished = members.failed_in(view) | members.absent(words) | equivocators
+        merits = update_merits(members.merits, members.starter(view), punished)
+        queue = members.next_queue(view, names, evidence)
         notes = Round(queue, sorted(merits.items()), seed, holder, list(words))
         return Change([(name, 1) for name in names], round_bytes(notes))
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """See `Voting._judge_change`."""
+        """Accept a change only if the turn is over and the change follows from its evidence."""
         change = read_change(proposal.payload)
-        is_right = self._is_due and change is not None and self._is_right(change)
-        self.on_judged(self._asked, OWN_SUBJECT if is_right else b"")
+        is_valid = self._is_due and change is not None and self._is_valid_change(change)
+        self.on_judged(self._asked, OWN_SUBJECT if is_valid else b"")
 
-    def _is_right(self, change: Change) -> bool:
+    def _is_valid_change(self, change: Change) -> bool:
         try:
-            held = read_round(change.notes)
+            notes = read_round(change.notes)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
-        state, shown = self._state, held.queue.doubled
+        state, evidence = self._state, notes.queue.doubled
         vouches, height = state.framing.vouches, state.office.height
         return (
-            _are_sorted([one.name for one in shown])
-            and _are_sorted([name for name, _, _ in held.words])
-            and all(is_proved(one, vouches) for one in shown)
+            _are_sorted([proof.name for proof in evidence])
+            and _are_sorted([name for name, _, _ in notes.words])
+            and all(is_proved(proof, vouches) for proof in evidence)
             and all(
-                word.height == height and vouches(name, held.holder, word, signature)
-                for name, word, signature in held.words
+                word.height == height and vouches(name, notes.holder, word, signature)
+                for name, word, signature in notes.words
             )
-            and change == self._ended(shown, held.holder, held.words)
+            and change == self._derive_change(evidence, notes.holder, notes.words)
         )
 
 
 def _are_sorted(names: list[str]) -> bool:
-    """Return whether each name is there once, in order."""
+    """Return whether the names are sorted and unique."""
     return names == sorted(set(names))
 
 
 class AgentReplica(ScoreReplica):
-    """See `PbftReplica`."""
+    """A hardened DPoS replica that also takes part in the lottery and reports absentees."""
 
-    members_kind = Elected
+    members_kind = ElectedCommittee
     voting_kind = AgentVoting
     _voting: AgentVoting
 
     def _other_receivers(self) -> Receivers:
         return {Word: self._voting.on_word}
 
-    def _hear(self, peer: str, message: Any, data: bytes) -> None:
+    def _dispatch(self, peer: str, message: Any, data: bytes) -> None:
         self._voting.heard.add(peer)
-        super()._hear(peer, message, data)
+        super()._dispatch(peer, message, data)
 
     def _settle(self) -> None:
-        self._voting.speak()
+        self._voting.send_report()
         super()._settle()

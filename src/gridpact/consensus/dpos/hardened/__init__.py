@@ -1,1 +1,1 @@
-"""DPoS by composite scores that less than a third of the delegates can neither fork nor stop."""
+"""Hardened composite-score DPoS: safe and live while under a third of the delegates are faulty."""

@@ -1,4 +1,4 @@
-"""DPoS by composite scores as the host knows it."""
+"""Host adapter for hardened composite-score DPoS."""
 
 from gridpact.consensus.dpos.hardened.replica import ScoreReplica
 from gridpact.consensus.pbft.protocol import PbftProtocol

@@ -1,7 +1,8 @@
-"""The queue of proposers: whose turn it is to propose blocks, and who has lost it for a while.
+"""The proposer queue, with bans for failed and equivocating proposers.
 
-Source: [WANG24], 3.3.2. Ours: a turn lasts for several blocks, and a ban takes turns and no votes.
-If it took votes, a liar who delays messages could push honest delegates out until liars decide.
+Source: [WANG24], 3.3.2. Ours: a turn lasts several blocks, and a ban removes the right to propose
+but not the vote. Otherwise an attacker could delay messages to expel correct delegates until the
+Byzantine ones held a quorum.
 """
 
 from __future__ import annotations
@@ -19,55 +20,58 @@ from gridpact.consensus.pbft.views import replaced_in
 from gridpact.consensus.votes import Number, Vouches
 
 Vote = tuple[Prepare | Commit, str, bytes]
-"""(vote, receiver that the signature names, signature)."""
+"""A triple of (vote, receiver it was signed for, signature)."""
 BANNED_ELECTIONS = 3
-"""Elections that a proposer misses which did not get its blocks decided in time. The paper's K."""
+"""Number of elections that a proposer misses after failing its turn; K in the paper."""
 
 
 FOR_GOOD = 1 << 32
-"""Two votes of one delegate for different blocks, as evidence."""
+"""Length of the ban for equivocation, in elections. It is effectively permanent."""
 
 
-class Doubled(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Two votes of one delegate in one view, for different blocks of one height."""
+class Equivocation(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """Evidence of equivocation: a delegate's votes for two blocks at one view and height."""
 
     name: str
     votes: tuple[Vote, Vote]
 
 
 class Queue(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Notes of a change about the members: see `Change.notes`."""
+    """The queue state that a turn's last block stores in `Change.notes`."""
 
     waiting: list[str]
-    """Delegates that have yet to propose in this election, in order; it is the first one's turn."""
+    """Delegates that have yet to propose in this election, starting with the current proposer."""
     banned: list[tuple[str, Number]]
-    """(delegate, elections that it still misses), by name."""
-    doubled: Annotated[list[Doubled], Meta(max_length=VOTERS_MAX)] = []
-    """Evidence against delegates that have lied, by name."""
+    """Pairs of (delegate, remaining elections of its ban), sorted by name."""
+    doubled: Annotated[list[Equivocation], Meta(max_length=VOTERS_MAX)] = []
+    """Evidence of equivocation, sorted by delegate."""
 
 
 queue_bytes = msgspec.msgpack.Encoder().encode
 read_queue = msgspec.msgpack.Decoder(Queue).decode
 
 
-def is_proved(shown: Doubled, vouches: Vouches) -> bool:
-    """Return whether a delegate has signed both votes, which no honest one does."""
-    (one, _, _), (other, _, _) = shown.votes
+def is_proved(evidence: Equivocation, vouches: Vouches) -> bool:
+    """Return whether the evidence holds two conflicting votes that the delegate signed."""
+    (first, _, _), (second, _, _) = evidence.votes
     return (
-        (one.view, one.height) == (other.view, other.height)
-        and one.digest != other.digest
-        and all(vouches(shown.name, to, vote, signature) for vote, to, signature in shown.votes)
+        (first.view, first.height) == (second.view, second.height)
+        and first.digest != second.digest
+        and all(
+            vouches(evidence.name, receiver, vote, signature)
+            for vote, receiver, signature in evidence.votes
+        )
     )
 
 
 class Proposers(Members):
-    """See `Members`; the queue says who leads, and a leader votes for its blocks.
+    """Delegates whose leader is chosen by the queue and votes for its own blocks.
 
-    Source: [WANG24], 3.3.2, whose turn it is sends all its hash of the block.
+    Source: [WANG24], 3.3.2, where the proposer broadcasts its hash of the block.
 
     Args:
-        weights: of each, by name.
-        queue: of those who propose; None at the chain's start.
+        weights: Voting weight of each delegate.
+        queue: The proposer queue; None at genesis.
     """
 
     leaders_prepare = True
@@ -78,50 +82,56 @@ class Proposers(Members):
         banned = dict(self.queue.banned)
         others = sorted(weights.keys() - set(self.queue.waiting), key=lambda n: (n in banned, n))
         self._order = (*self.queue.waiting, *others)
-        """Return all delegates: banned ones propose when all others have failed."""
+        """The order of takeover. Banned delegates propose only after all others have failed."""
 
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
-        """See `Members.after`."""
+        """Return the delegates and queue that result from a `Change`."""
         return type(self)(weights, read_queue(notes))
 
     def starter(self, view: int) -> str:
-        """See `Members.starter`. Source: the next in the queue takes over."""
+        """Return the proposer of a view. Source: the next in the queue takes over."""
         return self._order[replaced_in(view) % len(self._order)]
 
     def failed_in(self, view: int) -> set[str]:
-        """Return who has lost the turn that a view belongs to."""
+        """Return the proposers that were replaced earlier in this view's turn."""
         replaced = {self.starter(view - back) for back in range(1, replaced_in(view) + 1)}
         return replaced - {self.starter(view)}
 
-    def left_after(self, view: int, doubled: list[Doubled]) -> list[str]:
-        """Return the queue after the turn that ends in a view; empty: an election follows."""
-        gone = {self.starter(view), *self.failed_in(view), *(one.name for one in doubled)}
-        return [name for name in self.queue.waiting if name not in gone]
+    def left_after(self, view: int, doubled: list[Equivocation]) -> list[str]:
+        """Return the queue that remains when the turn ends. If it is empty, an election follows."""
+        removed = {
+            self.starter(view),
+            *self.failed_in(view),
+            *(evidence.name for evidence in doubled),
+        }
+        return [name for name in self.queue.waiting if name not in removed]
 
-    def next_queue(self, view: int, names: Sequence[str], doubled: list[Doubled]) -> Queue:
-        """Return the queue after the turn that ends in a view.
+    def next_queue(self, view: int, names: Sequence[str], doubled: list[Equivocation]) -> Queue:
+        """Return the queue and bans after the turn that ends in a view.
 
         Args:
-            view: in which the last proposer of the turn leads.
-            names: of the delegates from then on, sorted.
-            doubled: proofs of who has lied, by name.
+            view: The view of the turn's last proposer.
+            names: Sorted names of the delegates from then on.
+            doubled: Evidence of equivocation, sorted by delegate.
         """
         banned = dict(self.queue.banned)
         for name in self.failed_in(view):
             banned[name] = max(BANNED_ELECTIONS, banned.get(name, 0))
-        banned |= dict.fromkeys((one.name for one in doubled), FOR_GOOD)
-        left = self.left_after(view, doubled)
-        if left and tuple(names) == self.names:
-            return Queue(left, sorted(banned.items()), doubled)
-        return elected(names, banned, doubled)
+        banned |= dict.fromkeys((evidence.name for evidence in doubled), FOR_GOOD)
+        remaining = self.left_after(view, doubled)
+        if remaining and tuple(names) == self.names:
+            return Queue(remaining, sorted(banned.items()), doubled)
+        return elect_proposers(names, banned, doubled)
 
 
-def elected(names: Sequence[str], banned: Mapping[str, int], doubled: list[Doubled]) -> Queue:
-    """Return the queue of an election; where all are banned, all propose.
+def elect_proposers(
+    names: Sequence[str], banned: Mapping[str, int], doubled: list[Equivocation]
+) -> Queue:
+    """Refill the queue and shorten each ban. If all delegates are banned, all of them propose.
 
-    >>> elected(["a", "b", "c"], {"b": 2, "c": 1}, [])
+    >>> elect_proposers(["a", "b", "c"], {"b": 2, "c": 1}, [])
     Queue(waiting=['a'], banned=[('b', 1)], doubled=[])
     """
     waiting = [name for name in names if name not in banned]
-    left = [(name, count - 1) for name, count in sorted(banned.items()) if count > 1]
-    return Queue(waiting or list(names), left, doubled)
+    remaining_bans = [(name, count - 1) for name, count in sorted(banned.items()) if count > 1]
+    return Queue(waiting or list(names), remaining_bans, doubled)

@@ -1,4 +1,4 @@
-"""One delegate of DPoS, profile `hardened`: the steps of PBFT, and a queue of those who propose."""
+"""A DPoS delegate in the `hardened` profile, which runs PBFT with a proposer queue."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import msgspec
 
 from gridpact.consensus.dpos.hardened.queue import (
     BANNED_ELECTIONS,
-    Doubled,
+    Equivocation,
     Proposers,
     Vote,
     is_proved,
@@ -25,17 +25,19 @@ from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
 from gridpact.consensus.state_machine import Judge
 
 TURN_BLOCKS = 8
-"""Heights of a turn, the one that ends it included. With two, half of all blocks would do nothing
-but name the next proposer."""
+"""Blocks per turn, including the internal block that ends it.
+
+With only two, half of all blocks would merely name the next proposer.
+"""
 
 
 class QueueVoting(Voting):
-    """See `Voting`; each turn ends with a block that says who proposes next."""
+    """PBFT voting in which each turn ends with a block that updates the proposer queue."""
 
     def __init__(self, state: State) -> None:
         super().__init__(state)
-        self._doubled: dict[str, Doubled] = {}
-        """Evidence against delegates that have lied, until all know it."""
+        self._doubled: dict[str, Equivocation] = {}
+        """Locally observed evidence of equivocation, by delegate."""
 
     @property
     def _members(self) -> Proposers:
@@ -47,76 +49,80 @@ class QueueVoting(Voting):
         return self._state.height + 1 >= self._state.office.height + TURN_BLOCKS
 
     def end_turn(self) -> None:
-        """Let the next one in the queue propose."""
+        """Propose the block that hands over to the next proposer, if the turn is over."""
         if self._is_due and self.may_propose:
             self._propose(change_bytes(self._change(self._members.voters)))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
-        """See `Voting._change`."""
-        known = {name for name, left in self._members.queue.banned if left > BANNED_ELECTIONS}
-        shown = [self._doubled[name] for name in sorted(self._doubled.keys() - known)]
-        return self._ending(weights, shown)
+        """Build the change that ends this turn, including evidence that is not yet committed."""
+        convicted = {
+            name for name, remaining in self._members.queue.banned if remaining > BANNED_ELECTIONS
+        }
+        evidence = [self._doubled[name] for name in sorted(self._doubled.keys() - convicted)]
+        return self._build_turn_end(weights, evidence)
 
-    def _ending(self, weights: tuple[tuple[str, int], ...], shown: list[Doubled]) -> Change:
-        """Return the end of this turn, as all work it out from what the leader shows."""
+    def _build_turn_end(
+        self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
+    ) -> Change:
+        """Derive the change that ends this turn. All replicas get it from the leader's evidence."""
         names = [name for name, _ in weights]
-        queue = self._members.next_queue(self._state.view, names, shown)
+        queue = self._members.next_queue(self._state.view, names, evidence)
         return Change(list(weights), queue_bytes(queue))
 
     def _judge_block(self, proposal: PrePrepare) -> None:
-        """See `Voting._judge_block`; blocks after the end of a turn are refused."""
+        """Reject an application block once the turn is over; otherwise have it validated."""
         if self._is_due:
             self.on_judged(self._asked, b"")
         else:
             super()._judge_block(proposal)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """See `Voting._judge_change`: a turn ends without a question to the application."""
+        """Validate a change. The application is asked only if the voters or weights change."""
         change = read_change(proposal.payload)
-        if change is None or not self._is_right(change):
+        if change is None or not self._is_valid_change(change):
             self.on_judged(self._asked, b"")
         elif tuple(change.voters) != self._members.voters:
             self._state.effects.append(Judge(self._asked, b"", tuple(change.voters)))
         else:
             self.on_judged(self._asked, OWN_SUBJECT if self._is_due else b"")
 
-    def _is_right(self, change: Change) -> bool:
+    def _is_valid_change(self, change: Change) -> bool:
         try:
-            shown = read_queue(change.notes).doubled
+            evidence = read_queue(change.notes).doubled
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
-        names = [one.name for one in shown]
+        names = [proof.name for proof in evidence]
         return (
             names == sorted(set(names))
-            and all(is_proved(one, self._state.framing.vouches) for one in shown)
-            and change == self._ending(tuple(change.voters), shown)
+            and all(is_proved(proof, self._state.framing.vouches) for proof in evidence)
+            and change == self._build_turn_end(tuple(change.voters), evidence)
         )
 
-    # Who votes for two blocks
+    # Equivocation detection
 
     def on_vote(self, peer: str, message: Prepare | Commit, data: bytes) -> None:
-        """See `Voting.on_vote`."""
+        """Count a vote, after checking it against the sender's earlier votes."""
         self._compare(peer, (message, self._state.name, signature_of(data)))
         super().on_vote(peer, message, data)
 
-    def compare(self, shown: Certificate) -> None:
-        """Look for delegates that have signed different votes for others."""
-        vote = Commit(shown.view, shown.height, shown.digest, shown.subject)
-        for name, signature in shown.signatures:
-            self._compare(name, (vote, shown.holder, signature))
+    def compare(self, certificate: Certificate) -> None:
+        """Check a commit certificate for votes that conflict with those received here."""
+        vote = Commit(certificate.view, certificate.height, certificate.digest, certificate.subject)
+        for name, signature in certificate.signatures:
+            self._compare(name, (vote, certificate.holder, signature))
 
-    def _compare(self, name: str, told: Vote) -> None:
-        slot = self._state.slots.get(told[0].height, Slot())
+    def _compare(self, name: str, signed_vote: Vote) -> None:
+        slot = self._state.slots.get(signed_vote[0].height, Slot())
         for votes in (slot.prepares, slot.commits):
             if name in votes:
-                held, signature = votes[name]
-                found = Doubled(name, ((held, self._state.name, signature), told))
-                if is_proved(found, self._state.framing.vouches):
-                    self._doubled[name] = found
+                earlier, signature = votes[name]
+                evidence = Equivocation(name, ((earlier, self._state.name, signature), signed_vote))
+                if is_proved(evidence, self._state.framing.vouches):
+                    self._doubled[name] = evidence
 
 
 class ScoreReplica(PbftReplica):
-    """See `PbftReplica`."""
+    """A PBFT replica that rotates proposers and collects evidence of equivocation."""
 
     members_kind: type[Members] = Proposers
     voting_kind = QueueVoting

@@ -1,4 +1,4 @@
-"""Plain DPoS: delegates propose in turn, and the longest chain counts."""
+"""Classic DPoS: delegates propose in turn, and the longest chain wins."""
 
 from gridpact.consensus.dpos.plain.messages import PlainMessage
 from gridpact.consensus.dpos.plain.replica import PlainReplica

@@ -1,4 +1,4 @@
-"""Messages of plain DPoS. Each block names its parent, so that blocks form a tree."""
+"""Messages of classic DPoS. Each block refers to its parent, so the blocks form a tree."""
 
 from __future__ import annotations
 
@@ -12,40 +12,40 @@ from gridpact.consensus.frames import PAYLOAD_MAX
 from gridpact.consensus.votes import Digest, Number, Payload
 
 BLOCKS_MAX = 64
-"""In one answer."""
+"""Maximum number of blocks in one message."""
 
 
 class Block(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """A block of a chain."""
 
     slot: Number
-    """Says who may propose it; rises along a chain."""
+    """The slot number, which determines the proposer and increases along a chain."""
     height: Number
     parent: Digest
-    """All zero for the first."""
+    """Digest of the parent; all zeros for the first block."""
     payload: Annotated[bytes, Meta(max_length=PAYLOAD_MAX)]
-    """Empty where the block only confirms those before it."""
+    """Empty if the block only adds a confirmation to its ancestors."""
 
 
 def digest_of(block: Block) -> bytes:
-    """Return the hash by which the next block names this one."""
+    """Return the digest by which a child refers to this block."""
     return sha256(msgspec.msgpack.encode(block)).digest()
 
 
 class Chain(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=1):
-    """Blocks with the signatures of those who proposed them, each made out to itself."""
+    """Blocks with their proposers' signatures. Each proposer signs with itself as receiver."""
 
     blocks: Annotated[list[tuple[Block, bytes]], Meta(min_length=1, max_length=BLOCKS_MAX)]
 
 
 class Offer(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=2):
-    """A payload to be decided, for the next proposer."""
+    """A pending payload, broadcast so that the next proposer can include it."""
 
     payload: Payload
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=3):
-    """The sender lacks what follows on the blocks that it has decided, up to this height."""
+    """A catch-up request for the blocks above `height`, the sender's last committed height."""
 
     height: Number
 

@@ -1,6 +1,6 @@
-"""One delegate of plain DPoS. `PROTOCOL.md` of the folder above has its rules and its gaps.
+"""A delegate of classic DPoS. `PROTOCOL.md` in the parent folder has its rules and known gaps.
 
-Source: [WANG24], 3.3.1, and [SUN23], 3.2, which both compare theirs with DPoS. Ours: the rest.
+Source: [WANG24], 3.3.1, and [SUN23], 3.2, which both use DPoS as a baseline. The details are ours.
 """
 
 from __future__ import annotations
@@ -41,29 +41,29 @@ from gridpact.consensus.state_machine import (
 )
 
 ROUNDS = 2
-"""So many times all delegates have their turn after a block until it is decided."""
+"""Number of full proposer rounds that must follow a block before it is committed."""
 SLOT, CATCH_UP = "slot", "catch-up"
-"""Run while a block is missing; always."""
+"""Timers. `SLOT` runs while a block is awaited, and `CATCH_UP` always runs."""
 CATCH_UP_PATIENCES = 4
 
 Signed = tuple[Block, bytes]
 NOTHING = bytes(32)
-"""Named by the first block."""
+"""The parent digest of the first block."""
 START: Signed = (Block(-1, 0, NOTHING, b""), b"")
-"""In place of the block before the first."""
+"""Placeholder for the parent of the first block."""
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(Signed).decode
 
 
 class PlainReplica:
-    """One of the delegates, who propose in turn.
+    """A delegate that proposes in round-robin order and follows the longest chain.
 
     Args:
-        name: of this delegate.
-        delegates: all of them, in the order in which they propose.
-        records: blocks that are durable, in the order in which they came.
-        patience_ms: how long the others wait for a block.
-        framing: writes and reads its frames.
+        name: Name of this delegate.
+        delegates: All delegates, in proposer order.
+        records: Durable blocks, in order of arrival.
+        patience_ms: Time to wait for a block before skipping its slot.
+        framing: Encodes and decodes its frames.
     """
 
     def __init__(
@@ -76,20 +76,20 @@ class PlainReplica:
     ) -> None:
         self.name, self.delegates = name, tuple(delegates)
         self.depth = ROUNDS * len(self.delegates)
-        """Blocks that follow on one until it is decided."""
+        """Confirmation depth: the number of descendants that commit a block."""
         self._patience_ms, self._framing = patience_ms, framing
         self._blocks: dict[bytes, Signed] = {}
-        """All that are known, by their hash."""
+        """All known blocks by digest."""
         self._tip = NOTHING
-        """Hash of the last block of the chain that counts."""
+        """Digest of the tip of the best chain."""
         self._slot = 0
-        """Of the next block, as far as this delegate knows."""
+        """The slot in which this delegate expects the next block."""
         self._decided: list[bytes] = []
-        """Hashes, by height from 1."""
-        self._known: set[bytes] = set()
-        """Payloads of decided blocks."""
+        """Digests of the committed blocks, from height 1."""
+        self._committed_payloads: set[bytes] = set()
+        """Payloads of the committed blocks."""
         self._pool: dict[bytes, None] = {}
-        """Payloads that wait to be decided, in order."""
+        """Pending payloads in order of arrival."""
         self._waits = False
         self._token = 0
         self._effects: list[Effect] = []
@@ -109,7 +109,7 @@ class PlainReplica:
 
     @property
     def height(self) -> int:
-        """Of the last block."""
+        """Height of the best chain's tip."""
         return self._blocks.get(self._tip, START)[0].height
 
     def _proposer(self, slot: int) -> str:
@@ -118,14 +118,14 @@ class PlainReplica:
     # Events
 
     def start(self, _now_ms: int) -> list[Effect]:
-        """See `Replica.start`."""
+        """Replay the committed blocks to the host, and request missing ones."""
         for height, digest in enumerate(self._decided, start=1):
-            self._hand_out(height, self._blocks[digest][0].payload)
+            self._deliver(height, self._blocks[digest][0].payload)
         self._ask()
-        return self._taken()
+        return self._drain_effects()
 
     def step(self, event: Event, _now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process one event and return its effects."""
         match event:
             case Received(peer, data):
                 self._receive(peer, data)
@@ -141,10 +141,10 @@ class PlainReplica:
                 self._ask()
             case Overdue():
                 pass
-        self._go_on()
-        return self._taken()
+        self._propose_or_wait()
+        return self._drain_effects()
 
-    def _taken(self) -> list[Effect]:
+    def _drain_effects(self) -> list[Effect]:
         effects, self._effects = self._effects, []
         return effects
 
@@ -154,7 +154,7 @@ class PlainReplica:
                 self._effects.append(Send(peer, self._framing.seal(message, peer)))
 
     def _ask(self) -> None:
-        """Ask all for missing blocks, and again after a while: others may be silent for long."""
+        """Request missing blocks from all peers, and repeat, since an idle network is silent."""
         self._send_all(Question(len(self._decided)))
         self._effects.append(SetTimer(CATCH_UP, CATCH_UP_PATIENCES * self._patience_ms))
 
@@ -163,12 +163,12 @@ class PlainReplica:
         if isinstance(message, Suspect):
             self._effects.append(message)
         elif isinstance(message, Offer):
-            if message.payload not in self._known:
+            if message.payload not in self._committed_payloads:
                 self._pool[message.payload] = None
         elif isinstance(message, Question):
-            found = [self._blocks[digest] for digest in self._after(message.height)]
-            if found:
-                chain = Chain(found[:BLOCKS_MAX])
+            blocks = [self._blocks[digest] for digest in self._chain_above(message.height)]
+            if blocks:
+                chain = Chain(blocks[:BLOCKS_MAX])
                 self._effects.append(Send(peer, self._framing.seal(chain, peer)))
         else:
             self._on_chain(peer, message, data)
@@ -185,77 +185,80 @@ class PlainReplica:
                 self._effects.append(Suspect(peer, Reason.FORGED, data[:EVIDENCE_MAX]))
                 return
             if block.parent != NOTHING and block.parent not in self._blocks:
-                # What follows on the decided blocks has another one before it: the peer has decided
-                # others, and would say the same again.
+                # If even the block after the committed prefix has an unknown parent, the peer has
+                # committed a fork and asking again would return the same blocks.
                 if block.height > len(self._decided) + 1:
                     question = Question(len(self._decided))
                     self._effects.append(Send(peer, self._framing.seal(question, peer)))
                 return
-            if not self._follows(block):
+            if not self._extends_parent(block):
                 self._effects.append(Suspect(peer, Reason.CONTRADICTION, data[:EVIDENCE_MAX]))
                 return
             self._persist(signed)
             self._add(signed)
 
-    def _follows(self, block: Block) -> bool:
-        """Tell whether a block may follow the one that it names as parent."""
-        before = self._blocks.get(block.parent, START)[0]
-        is_new = block.payload not in self._known | self._payloads(block.parent)
+    def _extends_parent(self, block: Block) -> bool:
+        """Return whether a block validly extends its parent."""
+        parent = self._blocks.get(block.parent, START)[0]
+        is_new = block.payload not in self._committed_payloads | self._payloads(block.parent)
         return (
-            block.height == before.height + 1
-            and block.slot > before.slot
+            block.height == parent.height + 1
+            and block.slot > parent.slot
             and (is_new or not block.payload)
         )
 
-    def _undecided(self, digest: bytes) -> Iterator[bytes]:
-        """Yield the blocks of a chain that are not decided here, from its end."""
+    def _walk_uncommitted(self, digest: bytes) -> Iterator[bytes]:
+        """Yield the digests of a chain's uncommitted blocks, starting from its tip."""
         while digest in self._blocks and self._blocks[digest][0].height > len(self._decided):
             yield digest
             digest = self._blocks[digest][0].parent
 
     def _payloads(self, digest: bytes) -> set[bytes]:
-        """Return what waits on a chain to be decided."""
-        return {self._blocks[one][0].payload for one in self._undecided(digest)} - {b""}
+        """Return the payloads in a chain's uncommitted blocks."""
+        return {
+            self._blocks[ancestor][0].payload for ancestor in self._walk_uncommitted(digest)
+        } - {b""}
 
     def _persist(self, signed: Signed) -> None:
         self._token += 1
         self._effects.append(Persist((_encode(signed),), self._token))
 
     def _add(self, signed: Signed) -> None:
-        """Keep a block, and go over to its chain if that is longer and has what is decided."""
+        """Store a block, and switch to its chain if it is longer and extends the committed one."""
         block, digest = signed[0], digest_of(signed[0])
         self._blocks[digest] = signed
         if block.height <= self.height:
             return
-        chain = list(self._undecided(digest))
+        chain = list(self._walk_uncommitted(digest))
         last = self._decided[-1] if self._decided else NOTHING
+        # A committed block is never reverted, however long the competing chain is.
         if self._blocks[chain[-1]][0].parent != last:
             return
         self._tip, self._slot = digest, block.slot + 1
         if self._waits:
             self._waits = False
             self._effects.append(CancelTimer(SLOT))
-        for found in reversed(chain[self.depth :]):
-            payload = self._blocks[found][0].payload
-            self._decided.append(found)
-            self._known.add(payload)
+        for confirmed in reversed(chain[self.depth :]):
+            payload = self._blocks[confirmed][0].payload
+            self._decided.append(confirmed)
+            self._committed_payloads.add(payload)
             self._pool.pop(payload, None)
-            self._hand_out(len(self._decided), payload)
+            self._deliver(len(self._decided), payload)
 
-    def _hand_out(self, height: int, payload: bytes) -> None:
+    def _deliver(self, height: int, payload: bytes) -> None:
         if payload:
             self._effects.append(Decide(height, payload, Finality.PROBABILISTIC))
 
-    def _after(self, height: int) -> list[bytes]:
-        """Return this chain's blocks above a height, in order."""
-        return [*self._decided[height:], *reversed(list(self._undecided(self._tip)))]
+    def _chain_above(self, height: int) -> list[bytes]:
+        """Return the digests of the best chain's blocks above a height, in order."""
+        return [*self._decided[height:], *reversed(list(self._walk_uncommitted(self._tip)))]
 
-    def _go_on(self) -> None:
-        """Propose in the own turn while something waits; give others the time for it in theirs."""
+    def _propose_or_wait(self) -> None:
+        """While payloads are uncommitted, propose in this delegate's slot or time the others'."""
         while True:
-            held = self._payloads(self._tip)
-            payload = next((one for one in self._pool if one not in held), b"")
-            if not payload and not held:
+            in_flight = self._payloads(self._tip)
+            payload = next((pending for pending in self._pool if pending not in in_flight), b"")
+            if not payload and not in_flight:
                 return
             if self.leader != self.name:
                 break

@@ -1,1 +1,1 @@
-"""PBFT for many: some decide, the others follow, and points say who does. Source: [SUN23], 3.2."""
+"""PBFT with a voting committee that is selected by reputation points. Source: [SUN23], 3.2."""

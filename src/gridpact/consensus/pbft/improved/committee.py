@@ -1,4 +1,4 @@
-"""The group that decides: as many of the validators as tolerate as many liars as all would."""
+"""Voting committee: the smallest subset that tolerates as many Byzantine faults as the full set."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from gridpact.consensus.pbft.members import Members
 
 
 class Group(Members):
-    """See `Members`; of more validators than are needed the first ones by name begin."""
+    """An equally weighted committee. Initially it consists of the first validators by name."""
 
     def __init__(self, weights: Mapping[str, int]) -> None:
         names = sorted(weights)[: group_size(len(weights))]

@@ -1,4 +1,4 @@
-"""What validators say to each other besides what replicas of PBFT do."""
+"""The messages that improved PBFT adds to PBFT."""
 
 from __future__ import annotations
 
@@ -13,24 +13,24 @@ from gridpact.consensus.votes import Digest, Number
 
 
 class Present(HeightMessage, frozen=True, tag=11):
-    """The sender has followed up to this checkpoint. `view`: 0."""
+    """An attestation that the sender has reached this checkpoint. `view` is always 0."""
 
     digest: Digest
     newcomers: Annotated[list[str], Meta(max_length=VOTERS_MAX)]
-    """Validators that it knows and that have no points yet, by name."""
+    """Validators that the sender knows and that have no points entry yet, sorted by name."""
 
 
 class Turn(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What a block says of the members besides their names: see `Change.notes`."""
+    """The evidence and points behind a committee rotation, stored in `Change.notes`."""
 
     view: Number
-    """In which it was proposed first."""
+    """The view in which the rotation was first proposed."""
     holder: str
-    """To whom the others have said that they were there."""
+    """The replica for which the attestations were signed."""
     presents: Annotated[list[tuple[str, Present, bytes]], Meta(max_length=VOTERS_MAX)]
-    """(sender, its message, its signature), by name."""
+    """Triples of (sender, attestation, signature), sorted by sender."""
     points: list[tuple[str, int]]
-    """Of all validators, by name."""
+    """Points of all validators, sorted by name."""
 
 
 ImprovedMessage = PbftMessage | Present

@@ -1,63 +1,65 @@
-"""Points by which validators earn their place among those who decide.
+"""Reputation points, which determine the members of the voting committee.
 
-[SUN23] says that performance moves members between a group that decides and one in reserve, and no
-more. Ours: the rules. They hold what follows from them, whatever those who lie leave out:
-whoever is there at each checkpoint stays.
+[SUN23] says only that performance moves validators between a consensus group and a reserve. Ours:
+the rules. A member that attests every checkpoint keeps its seat, even if Byzantine leaders omit its
+attestations.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-BEARS_LIAR = 4
-"""Fewest validators of which one may lie; with fewer all decide."""
+BFT_VALIDATORS_MIN = 4
+"""Minimum number of validators that tolerates one Byzantine fault. With fewer, all of them vote."""
 PRESENT = 1
-"""For who has vouched for a checkpoint."""
+"""Points for attesting a checkpoint."""
 ABSENT = -2
-"""For who has not, and for each time that a member was replaced as the leader.
+"""Points for missing a checkpoint, and for each time that a member is replaced as leader.
 
-Less than a third of the leaders leave somebody out; the others then add more than those take away.
+Fewer than a third of the leaders omit attestations, so the gains under the other leaders exceed
+these losses.
 """
 
 
 def group_size(validators: int) -> int:
-    """Return how many of the validators decide: with more, no more of them could lie.
+    """Return the committee size 3f + 1. A larger committee would tolerate no more faults.
 
     >>> [group_size(count) for count in (1, 3, 4, 5, 6, 7, 8, 100)]
     [1, 3, 4, 4, 4, 7, 7, 100]
     """
-    return validators if validators < BEARS_LIAR else 3 * ((validators - 1) // 3) + 1
+    return validators if validators < BFT_VALIDATORS_MIN else 3 * ((validators - 1) // 3) + 1
 
 
 def next_points(
-    held: Mapping[str, int], present: Collection[str], replaced: Iterable[str]
+    current: Mapping[str, int], present: Collection[str], replaced: Iterable[str]
 ) -> dict[str, int]:
-    """Return the points after a turn, from 0 to the size of the group.
+    """Return the points after a turn, clamped between 0 and the committee size.
 
     Args:
-        held: before it, of all validators.
-        present: who has vouched for its checkpoint.
-        replaced: leaders whose views were left, as often as that was.
+        current: Points of all validators before the turn.
+        present: Validators that attested the turn's checkpoint.
+        replaced: Leaders replaced by a view change, once per replacement.
     """
-    points = {name: held[name] + (PRESENT if name in present else ABSENT) for name in held}
+    points = {name: current[name] + (PRESENT if name in present else ABSENT) for name in current}
     for name in replaced:
         points[name] += ABSENT
-    most = group_size(len(held))
-    return {name: min(max(0, count), most) for name, count in points.items()}
+    max_points = group_size(len(current))
+    return {name: min(max(0, count), max_points) for name, count in points.items()}
 
 
-def next_group(held: Collection[str], points: Mapping[str, int]) -> list[str]:
-    """Return who decides next, by name.
+def next_group(current: Collection[str], points: Mapping[str, int]) -> list[str]:
+    """Return the next committee, sorted by name.
 
-    Who has points stays. A member without any gives way to the validator in reserve that has most.
+    A member with points keeps its seat. One without loses it to the reserve validator with the most
+    points.
 
     Args:
-        held: who has decided so far.
-        points: of all validators.
+        current: The current committee.
+        points: Points of all validators.
     """
 
     def rank(name: str) -> tuple[bool, int, bool, str]:
-        is_member = name in held
+        is_member = name in current
         return not (is_member and points[name]), -points[name], not is_member, name
 
     return sorted(sorted(points, key=rank)[: group_size(len(points))])

@@ -1,4 +1,4 @@
-"""The improved PBFT as the host knows it."""
+"""Host adapter for improved PBFT."""
 
 from gridpact.consensus.pbft.improved.messages import ImprovedMessage
 from gridpact.consensus.pbft.improved.replica import ImprovedReplica

@@ -1,4 +1,4 @@
-"""One validator of the improved PBFT: the steps of PBFT, by a group that changes at checkpoints."""
+"""A replica of improved PBFT, which runs PBFT in a committee that rotates at checkpoints."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ from gridpact.consensus.state_machine import Compact, Effect, Event, Refused
 
 
 class TurnVoting(Voting):
-    """See `Voting`; who decides follows from what was decided, and from no application."""
+    """Voting in which the protocol, not the application, determines the committee."""
 
     def __init__(self, state: State) -> None:
         super().__init__(state)
         self.turns = Turns(state)
 
     def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
-        """See `Voting.on_reconfigure`."""
+        """Reject the request: the application cannot change the committee."""
         self._state.effects.append(Refused(token, self._state.leader))
 
     def _judge_change(self, proposal: PrePrepare) -> None:
         change = read_change(proposal.payload)
-        is_right = change is not None and self.turns.is_right(change)
-        self.on_judged(self._asked, OWN_SUBJECT if is_right else b"")
+        is_valid = change is not None and self.turns.is_valid(change)
+        self.on_judged(self._asked, OWN_SUBJECT if is_valid else b"")
 
     def end_turn(self) -> None:
-        """Propose who decides next, once a checkpoint is settled."""
+        """Propose the next committee if a rotation is due."""
         if self.turns.is_due and self.may_propose:
             self.turns.is_due = False
             if block := self.turns.block():
@@ -38,7 +38,7 @@ class TurnVoting(Voting):
 
 
 class ImprovedReplica(PbftReplica):
-    """See `PbftReplica`."""
+    """A PBFT replica that attests checkpoints and rotates the committee."""
 
     members_kind = Group
     voting_kind = TurnVoting
@@ -48,7 +48,7 @@ class ImprovedReplica(PbftReplica):
         return {Present: self._voting.turns.on_present}
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
-        """See `Replica.step`."""
+        """Process one event, and attest a checkpoint when the host takes a snapshot."""
         if isinstance(event, Compact):
             self._voting.turns.on_checkpoint(event.height, event.data)
         return super().step(event, now_ms)

@@ -1,1 +1,1 @@
-"""SDBFT that less than half of the delegates cannot fork, as long as messages come in time."""
+"""Hardened SDBFT: safe under synchrony while less than half of the delegates are Byzantine."""

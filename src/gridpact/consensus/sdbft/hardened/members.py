@@ -1,4 +1,4 @@
-"""Delegates: more than half decide, and each leads for one block."""
+"""Membership of hardened SDBFT: majority quorums, and a leader that rotates with every block."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ from gridpact.consensus.state_machine import Finality
 
 
 class Delegates(Members):
-    """Less than half of them may lie."""
+    """The voting delegates, of which fewer than half may be Byzantine."""
 
     finality = Finality.SYNCHRONOUS
     leaders_prepare = True
 
     def liars(self, members: int) -> int:
-        """See `Members.liars`."""
+        """Return the largest minority of this many members."""
         return (members - 1) // 2
 
     def leader(self, view: int, height: int) -> str:
-        """See `Members.leader`. Source: [AEPS22], 2.2, k = (k_current + 1) mod (K + 1)."""
+        """Rotate the leader by height. Source: [AEPS22], 2.2, k = (k_current + 1) mod (K + 1)."""
         return self.names[(place_of(view) + height - 1) % len(self.names)]
 
     def term(self, view: int, height: int) -> int:
-        """See `Members.term`."""
+        """Return a number that increases with the view and the height, as the leader changes."""
         return super().term(view, height) + height
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """Return whether these are more than half. Source: [AEPS22], 2.2, step 4."""
+        """Return whether these delegates are a majority. Source: [AEPS22], 2.2, step 4."""
         return majority(self.weight(names), self.total)

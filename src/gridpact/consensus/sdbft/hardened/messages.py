@@ -1,4 +1,4 @@
-"""What delegates say to each other besides what replicas of PBFT do."""
+"""The messages that hardened SDBFT adds to PBFT."""
 
 from __future__ import annotations
 
@@ -12,31 +12,33 @@ from gridpact.consensus.votes import Digest, Number, Subject
 
 
 class Claim(HeightMessage, frozen=True, tag=11):
-    """What the leader has signed, shown to everybody: a second block cannot stay unseen."""
+    """An echo of the leader's signed vote, broadcast so that equivocation is detected."""
 
     digest: Digest
     subject: Subject
     receiver: str
-    """To whom the leader's vote was made out."""
+    """The replica for which the leader signed its vote."""
     signature: bytes
 
 
 class Blame(HeightMessage, frozen=True, tag=12):
-    """Nothing comes of this view, or its leader has signed two blocks. `height`: 0."""
+    """Reports that the view makes no progress or its leader equivocated. `height` is 0."""
 
 
 class Blames(HeightMessage, frozen=True, tag=13):
-    """An honest delegate has blamed the view, so that all leave it together. `height`: 0."""
+    """A blame certificate with a correct signer; it makes all leave the view. `height` is 0."""
 
     holder: str
-    """To whom the blames were made out."""
+    """The replica for which the blames were signed."""
     found: Annotated[list[tuple[str, Number, bytes]], Meta(max_length=VOTERS_MAX)]
-    """(delegate, the view that it blames, its signature), by name. Who blames a later view has left
-    this one."""
+    """Triples of (delegate, blamed view, signature), sorted by delegate.
+
+    A blame of a later view counts, because its sender has left this one.
+    """
 
 
 class Shown(HeightMessage, frozen=True, tag=14):
-    """A block that a quorum has prepared, for those that have not seen it."""
+    """Forwards a prepared certificate to delegates that may not have formed it."""
 
     certificate: Certificate
 

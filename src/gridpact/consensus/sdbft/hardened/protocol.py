@@ -1,10 +1,10 @@
-"""The hardened SDBFT as the host knows it."""
+"""Host adapter for hardened SDBFT."""
 
 from gridpact.consensus.pbft.protocol import PbftProtocol
 from gridpact.consensus.sdbft.hardened.messages import DelegateMessage
 from gridpact.consensus.sdbft.hardened.replica import DelegateReplica
 
 PATIENCE_MS = 1_000
-"""See `PbftProtocol`; a twentieth is what a message may take."""
+"""Minimum view-change timeout. The synchrony bound delta is a twentieth of the timeout."""
 
 HARDENED = PbftProtocol("sdbft", DelegateReplica, DelegateMessage, PATIENCE_MS)

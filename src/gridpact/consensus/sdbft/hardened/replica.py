@@ -1,6 +1,6 @@
-"""One delegate of SDBFT in the profile `hardened`: the steps of PBFT, with quorums of a majority.
+"""An SDBFT delegate in the `hardened` profile, which runs PBFT's phases with majority quorums.
 
-`PROTOCOL.md` beside the paper's profile says what is different, and why that needs time.
+`PROTOCOL.md` in this folder describes the differences and why they require synchrony.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from gridpact.consensus.sdbft.hardened.voting import SETTLE, WaitingVoting
 
 
 class DelegateReplica(PbftReplica):
-    """See `PbftReplica`."""
+    """A PBFT replica that also echoes the leader's votes and exchanges blames."""
 
     members_kind = Delegates
     voting_kind = WaitingVoting
@@ -33,7 +33,7 @@ class DelegateReplica(PbftReplica):
         }
 
     def _on_claim(self, peer: str, message: Claim, data: bytes) -> None:
-        """Believe what somebody shows of a leader if the leader has signed it."""
+        """Verify an echoed leader vote, and blame the view if the leader equivocated."""
         self._voting.notice(peer, message.height)
         state = self.state
         vote = Prepare(message.view, message.height, message.digest, message.subject)
