@@ -45,22 +45,22 @@ def test_every_mutation_is_sent() -> None:
 class Open(frames.Framing[RaftMessage]):
     """Signs the body only, without chain, sender or receiver."""
 
-    def _signed(self, sender: str, receiver: str, body: bytes) -> bytes:
+    def _bytes_to_sign(self, sender: str, receiver: str, body: bytes) -> bytes:
         return body
 
 
 class Anyones(frames.Framing[RaftMessage]):
     """Leaves the receiver out of the signed data."""
 
-    def _signed(self, sender: str, receiver: str, body: bytes) -> bytes:
-        return super()._signed(sender, "", body)
+    def _bytes_to_sign(self, sender: str, receiver: str, body: bytes) -> bytes:
+        return super()._bytes_to_sign(sender, "", body)
 
 
 def careless(_message: object) -> bool:
     return True
 
 
-DENIES = RaftReplica._denies
+DENIES = RaftReplica._is_contradiction
 
 
 def forgetful(replica: RaftReplica, message: RaftMessage, peer: str) -> bool:
@@ -75,9 +75,9 @@ def forgetful(replica: RaftReplica, message: RaftMessage, peer: str) -> bool:
     [
         ("gridpact.lab.fuzzing.frames", "Framing", Open),
         ("gridpact.lab.fuzzing.frames", "Framing", Anyones),
-        ("gridpact.consensus.raft.replica", "is_sound", careless),
+        ("gridpact.consensus.raft.replica", "is_well_formed", careless),
         ("gridpact.consensus.raft.replica", "TERMS_AHEAD_MAX", 2**63),
-        ("gridpact.consensus.raft.replica.RaftReplica", "_denies", forgetful),
+        ("gridpact.consensus.raft.replica.RaftReplica", "_is_contradiction", forgetful),
         ("gridpact.consensus.frames", "FRAME_MAX", 2**63),
         ("gridpact.consensus.frames", "EVIDENCE_MAX", 300),
     ],

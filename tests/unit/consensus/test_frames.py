@@ -26,7 +26,9 @@ def frame_with(**changes: object) -> bytes:
 
 def signed(body: bytes) -> bytes:
     opened = framing("b")
-    return frame_with(body=body, signature=KeyedHash("b").sign(opened._signed("b", "a", body)))
+    return frame_with(
+        body=body, signature=KeyedHash("b").sign(opened._bytes_to_sign("b", "a", body))
+    )
 
 
 def test_a_good_frame_opens() -> None:

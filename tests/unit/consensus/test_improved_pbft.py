@@ -95,7 +95,7 @@ def forged_turn(turn: Turn) -> Turn:
 
 
 def test_a_leader_that_forges_points_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
-    honest, judge = Turns.block, Turns.is_right
+    honest, judge = Turns.block, Turns.is_valid
 
     def forge(turns: Turns) -> bytes:
         block = honest(turns)
@@ -110,7 +110,7 @@ def test_a_leader_that_forges_points_is_replaced(monkeypatch: pytest.MonkeyPatch
         return turns._state.name == "a" or judge(turns, change)
 
     monkeypatch.setattr(Turns, "block", forge)
-    monkeypatch.setattr(Turns, "is_right", approve)
+    monkeypatch.setattr(Turns, "is_valid", approve)
     world = with_checkpoints("abcde")
     for number in range(2 * CHECKPOINT):
         propose(world, b"block %d" % number)

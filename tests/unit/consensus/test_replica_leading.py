@@ -456,40 +456,40 @@ def test_a_lost_snapshot_is_sent_again() -> None:
 def test_a_probe_goes_alone_and_then_many() -> None:
     one = Progress(next_index=10)
     assert one.may_send
-    one.sent(5)
+    one.record_send(5)
     assert (one.next_index, one.may_send) == (10, False)
-    one.heard(7, 0)
-    assert one.accepted(14)
+    one.record_reply(7, 0)
+    assert one.record_match(14)
     for _ in range(INFLIGHT_MAX):
         assert one.may_send
-        one.sent(1)
+        one.record_send(1)
     assert not one.may_send
     assert one.next_index == 15 + INFLIGHT_MAX
 
 
 def test_refusals_move_back_and_never_behind_what_agreed() -> None:
     one = Progress(next_index=10)
-    assert one.refused(4)
+    assert one.record_rejection(4)
     assert one.next_index == 4
-    assert not one.refused(9)
-    assert one.refused(3)
-    assert not one.refused(3)  # a copy of the answer
+    assert not one.record_rejection(9)
+    assert one.record_rejection(3)
+    assert not one.record_rejection(3)  # a copy of the answer
     assert one.next_index == 3
-    one.accepted(6)
-    one.sent(5)
-    assert not one.refused(12)  # it answers what was sent before
+    one.record_match(6)
+    one.record_send(5)
+    assert not one.record_rejection(12)  # it answers what was sent before
     assert not one.probing
-    assert one.refused(2)
+    assert one.record_rejection(2)
     assert (one.probing, one.next_index, one.inflight) == (True, 7, 0)
 
 
 def test_answers_out_of_order_take_nothing_back() -> None:
     one = Progress(next_index=1)
-    assert one.accepted(5)
-    assert not one.accepted(3)
+    assert one.record_match(5)
+    assert not one.record_match(3)
     assert (one.matched, one.next_index) == (5, 6)
-    one.heard(1, 4)
-    one.heard(2, 3)
+    one.record_reply(1, 4)
+    one.record_reply(2, 3)
     assert (one.answered, one.heard_ms) == (4, 2)
 
 

@@ -7,7 +7,7 @@ import pytest
 from tests.unit.consensus.pbft_world import SECOND_US, Answers, propose, world_of
 
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.sdbft.hardened.voting import WaitingVoting
+from gridpact.consensus.sdbft.hardened.voting import SynchronousVoting
 from gridpact.consensus.state_machine import (
     Effect,
     Event,
@@ -108,12 +108,12 @@ def test_a_leader_with_two_faces_forks_nothing() -> None:
 
 
 def test_broken_twin_commits_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(WaitingVoting, "may_commit", lambda _: True)
+    monkeypatch.setattr(SynchronousVoting, "may_commit", lambda _: True)
     with pytest.raises(Violation, match="state machine agreement"):
         two_faces()
 
 
 def test_broken_twin_does_not_show_what_leaders_sign(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(WaitingVoting, "hear", lambda _self, _claim: True)
+    monkeypatch.setattr(SynchronousVoting, "echo", lambda _self, _claim: True)
     with pytest.raises(Violation, match="state machine agreement"):
         two_faces()

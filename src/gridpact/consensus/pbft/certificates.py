@@ -19,7 +19,7 @@ from gridpact.consensus.pbft.messages import (
     ViewChange,
     digest_of,
 )
-from gridpact.consensus.pbft.reconfiguration import Succession, read_change
+from gridpact.consensus.pbft.reconfiguration import MembershipHistory, read_change
 from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.votes import Vouches, signers
 
@@ -30,12 +30,12 @@ read_proof = msgspec.msgpack.Decoder(Proof).decode
 class Checker:
     """Verifies certificates against the membership of the view in which they were formed."""
 
-    def __init__(self, succession: Succession, vouches: Vouches) -> None:
-        self._succession, self._vouches = succession, vouches
+    def __init__(self, history: MembershipHistory, vouches: Vouches) -> None:
+        self._history, self._vouches = history, vouches
 
     def is_committed(self, certificate: Certificate) -> bool:
         """Return whether this is a valid commit certificate."""
-        members = self._succession.members_in(certificate.view)
+        members = self._history.members_in(certificate.view)
         vote = Commit(certificate.view, certificate.height, certificate.digest, certificate.subject)
         return members is not None and members.is_quorum(self._signers(vote, certificate, members))
 
@@ -45,7 +45,7 @@ class Checker:
         A leader that sends no `Prepare` counts without a signature. Correct replicas prepare only
         the leader's proposal, and the faulty replicas plus the leader are no quorum.
         """
-        members = self._succession.members_in(certificate.view)
+        members = self._history.members_in(certificate.view)
         if members is None:
             return False
         vote = Prepare(
@@ -63,9 +63,9 @@ class Checker:
             vote, certificate.signatures, certificate.holder, members.weights, self._vouches
         )
 
-    def follows(self, change: Answer) -> bool:
+    def is_next_change(self, change: Answer) -> bool:
         """Return whether this is a membership change committed by the latest known members."""
-        latest, certificate = self._succession.latest, change.certificate
+        latest, certificate = self._history.latest, change.certificate
         return (
             (certificate.view, certificate.height) == (change.view, change.height)
             and certificate.height > latest.height
@@ -77,14 +77,14 @@ class Checker:
 
     def is_stable(self, summary: Summary) -> bool:
         """Return whether a quorum signed this checkpoint and its last block is committed."""
-        members = self._succession.members_in(summary.certificate.view)
+        members = self._history.members_in(summary.certificate.view)
         if members is None or summary.certificate.height != summary.height:
             return False
         vote = Checkpoint(0, summary.height, digest_of(summary.data))
         voters = signers(vote, summary.signatures, summary.holder, members.weights, self._vouches)
         return members.is_quorum(voters) and self.is_committed(summary.certificate)
 
-    def is_sound(self, change: ViewChange) -> bool:
+    def is_valid_view_change(self, change: ViewChange) -> bool:
         """Return whether a view-change message proves its last commit and its prepared block."""
         tip, locked = change.tip, change.locked
         if (tip.height if tip else 0) != change.height or (tip and not self.is_committed(tip)):
@@ -95,9 +95,9 @@ class Checker:
             and self.is_prepared(locked)
         )
 
-    def begins(self, message: NewView) -> bool:
+    def is_valid_new_view(self, message: NewView) -> bool:
         """Return whether a new-view message holds valid view-change messages from a quorum."""
-        members = self._succession.members_in(message.view)
+        members = self._history.members_in(message.view)
         if members is None:
             return False
         leader = members.starter(message.view)
@@ -106,7 +106,7 @@ class Checker:
             for name, change, signature in message.changes
             if change.view == message.view
             and self._vouches(name, leader, change, signature)
-            and self.is_sound(change)
+            and self.is_valid_view_change(change)
         }
         # Every message must be valid, not just a quorum of them, because `start_of` reads them all.
         return len(senders) == len(message.changes) and members.is_quorum(senders)

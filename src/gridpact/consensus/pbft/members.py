@@ -28,14 +28,14 @@ class Members:
         self.names = tuple(self.weights)
         self.total = sum(self.weights.values())
         heaviest = sorted(self.weights.values(), reverse=True)
-        self.faulty = sum(heaviest[: self.liars(len(heaviest))])
+        self.faulty = sum(heaviest[: self.max_faults(len(heaviest))])
         """Maximum combined weight of the Byzantine members: that of the f heaviest."""
 
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
         """Return the membership that results from a `Change`."""
         return self if weights == self.weights else type(self)(weights)
 
-    def liars(self, members: int) -> int:
+    def max_faults(self, members: int) -> int:
         """Return f, the number of Byzantine replicas tolerated among this many members."""
         return (members - 1) // 3
 

@@ -13,7 +13,7 @@ from gridpact.consensus.configuration import Configuration, weights_of
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import PbftMessage, Proof
-from gridpact.consensus.pbft.reconfiguration import Succession
+from gridpact.consensus.pbft.reconfiguration import MembershipHistory
 from gridpact.consensus.pbft.records import (
     Decided,
     Left,
@@ -83,12 +83,12 @@ class PbftProtocol:
         stored = recover(first, records)
         compacted: list[PbftRecord] = []
         if stored.base is not None:
-            succession = Succession(
+            history = MembershipHistory(
                 self.replica_kind.members_kind(weights_of(first.voters)), stored.changes
             )
             compacted += [
                 Decided(change.view, change.height, change.payload, change.certificate)
-                for change in succession.changes_until(stored.base.height)
+                for change in history.changes_until(stored.base.height)
             ]
             compacted.append(stored.base)
         compacted += stored.decided
@@ -130,12 +130,12 @@ class PbftProtocol:
             decoded = read_proof(proof)
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
-        succession = Succession(self.replica_kind.members_kind(weights_of(members.voters)))
-        checker = Checker(succession, vouching(chain, verifier))
+        history = MembershipHistory(self.replica_kind.members_kind(weights_of(members.voters)))
+        checker = Checker(history, vouching(chain, verifier))
         for change in decoded.changes:
-            if not checker.follows(change):
+            if not checker.is_next_change(change):
                 return False
-            succession.add(change)
+            history.add(change)
         return decoded.certificate.subject == subject and checker.is_committed(decoded.certificate)
 
     def state_hash(self, replica: PbftReplica) -> bytes:
@@ -148,7 +148,7 @@ class PbftProtocol:
             held.locked,
             held.base,
             held.decided,
-            held.succession.changes_until(held.height),
+            held.history.changes_until(held.height),
         )
         return hashlib.sha256(msgspec.msgpack.encode(fields)).digest()
 

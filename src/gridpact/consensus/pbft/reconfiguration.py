@@ -58,7 +58,7 @@ def read_change(payload: bytes) -> Change | None:
 
 
 @dataclass(frozen=True, slots=True)
-class Office:
+class MembershipPeriod:
     """A membership and the point from which it is in force."""
 
     members: Members
@@ -71,7 +71,7 @@ class Office:
     """Whether the members or weights differ from the previous ones."""
 
 
-class Succession:
+class MembershipHistory:
     """The sequence of memberships known to a replica or proof verifier.
 
     Args:
@@ -80,13 +80,13 @@ class Succession:
     """
 
     def __init__(self, first: Members, changes: Iterable[Answer] = ()) -> None:
-        self._offices = [Office(first, 0, 0, None, is_new=True)]
+        self._periods = [MembershipPeriod(first, 0, 0, None, is_new=True)]
         for change in changes:
             self.add(change)
 
     def add(self, committed: Answer) -> None:
         """Append a change whose certificate has been verified."""
-        previous = self._offices[-1]
+        previous = self._periods[-1]
         change = read_change(committed.payload)
         if change is None or committed.height <= previous.height:
             return
@@ -96,39 +96,41 @@ class Succession:
         # New members start a new epoch. Old and new quorums need not intersect, so they must never
         # vote in the same view.
         first_view = first_of_epoch(committed.view) if is_new else first_of_turn(committed.view)
-        self._offices.append(Office(members, committed.height, first_view, committed, is_new))
+        self._periods.append(
+            MembershipPeriod(members, committed.height, first_view, committed, is_new)
+        )
 
     def changes_until(self, height: int) -> list[Answer]:
         """Return the changes, in order, that a replica needs to start at a height.
 
         A change that kept the same members is included only if it is the latest.
         """
-        known = [office for office in self._offices if office.height <= height]
+        known = [period for period in self._periods if period.height <= height]
         return [
-            office.shown
-            for office in known
-            if office.shown is not None and (office.is_new or office is known[-1])
+            period.shown
+            for period in known
+            if period.shown is not None and (period.is_new or period is known[-1])
         ]
 
     @property
     def new_members(self) -> list[Answer]:
         """The changes that altered members or weights. A proof needs only these."""
         return [
-            office.shown for office in self._offices if office.shown is not None and office.is_new
+            period.shown for period in self._periods if period.shown is not None and period.is_new
         ]
 
     @property
-    def latest(self) -> Office:
+    def latest(self) -> MembershipPeriod:
         """The latest known membership."""
-        return self._offices[-1]
+        return self._periods[-1]
 
-    def after(self, height: int) -> Office:
+    def after(self, height: int) -> MembershipPeriod:
         """Return the membership that commits the block after this height."""
-        return next(office for office in reversed(self._offices) if office.height <= height)
+        return next(period for period in reversed(self._periods) if period.height <= height)
 
     def members_in(self, view: int) -> Members | None:
         """Return the members of a view, or None if its epoch is unknown."""
-        for office in reversed(self._offices):
-            if office.first_view <= view:
-                return office.members if epoch_of(office.first_view) == epoch_of(view) else None
+        for period in reversed(self._periods):
+            if period.first_view <= view:
+                return period.members if epoch_of(period.first_view) == epoch_of(view) else None
         return None

@@ -26,8 +26,8 @@ from gridpact.consensus.pbft.messages import (
 )
 from gridpact.consensus.pbft.records import Stored
 from gridpact.consensus.pbft.state import WINDOW, State
-from gridpact.consensus.pbft.state_transfer import CATCH_UP, CatchingUp
-from gridpact.consensus.pbft.view_change import Changing
+from gridpact.consensus.pbft.state_transfer import CATCH_UP, StateTransfer
+from gridpact.consensus.pbft.view_change import ViewChanger
 from gridpact.consensus.pbft.views import turn_of
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.state_machine import (
@@ -67,7 +67,7 @@ class PbftReplica:
 
     members_kind = Members
     voting_kind = Voting
-    changing_kind = Changing
+    changing_kind = ViewChanger
     of_a_turn: tuple[type, ...] = (PrePrepare, Prepare, Commit, ViewChange, NewView)
     """Message types that can be handled only once the membership of their view is known."""
 
@@ -83,7 +83,7 @@ class PbftReplica:
         self.state = State(name, stored, self.members_kind, contacts, patience_ms, framing)
         self._voting = self.voting_kind(self.state)
         self._changing = self.changing_kind(self.state, self._voting)
-        self._catching_up = CatchingUp(self.state)
+        self._state_transfer = StateTransfer(self.state)
         self._early: dict[str, deque[tuple[Any, bytes]]] = {}
         self._receivers: Receivers = {
             PrePrepare: self._on_vote,
@@ -95,7 +95,7 @@ class PbftReplica:
             Question: self._on_question,
             Answer: self._on_answer,
             Summary: self._on_summary,
-            Checkpoint: self._catching_up.on_checkpoint,
+            Checkpoint: self._state_transfer.on_checkpoint,
             **self._other_receivers(),
         }
 
@@ -124,11 +124,11 @@ class PbftReplica:
         if state.base is not None:
             state.effects.append(Restore(state.base.height, state.base.data))
         for decided in state.decided:
-            state.hand_out(decided)
+            state.deliver(decided)
         if state.peers:
-            self._catching_up.begin()
+            self._state_transfer.begin()
         if state.accepted is not None or state.entered is None:
-            state.wait()
+            state.start_timer()
         return self._drain_effects()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
@@ -148,7 +148,7 @@ class PbftReplica:
         elif isinstance(event, Overdue):
             self._on_overdue()
         elif isinstance(event, Compact):
-            self._catching_up.on_compact(event.height, event.data)
+            self._state_transfer.on_compact(event.height, event.data)
         elif isinstance(event, Reconfigure):
             self._voting.on_reconfigure(event.token, event.weights)
         elif isinstance(event, Met):
@@ -156,16 +156,16 @@ class PbftReplica:
         while turn_of(self.state.view) > turn:
             turn = turn_of(self.state.view)
             self._dispatch_buffered()
-        self._settle()
+        self._after_event()
         if self.state.height > height:
-            self._catching_up.rest()
+            self._state_transfer.postpone_poll()
         return self._drain_effects()
 
-    def _settle(self) -> None:
+    def _after_event(self) -> None:
         """Do deferred work after an event: start a view change if the proposal was invalid."""
-        if self._voting.objects:
-            self._voting.objects = False
-            self._changing.refuse()
+        if self._voting.saw_invalid_block:
+            self._voting.saw_invalid_block = False
+            self._changing.accuse_leader()
 
     def _drain_effects(self) -> list[Effect]:
         effects, self.state.effects = self.state.effects, []
@@ -190,11 +190,11 @@ class PbftReplica:
                 self.state.suspect(peer, data)
         elif turn_of(message.view) > turn:
             self._early.setdefault(peer, deque(maxlen=EARLY_MAX)).append((message, data))
-            self._catching_up.ask(peer)
+            self._state_transfer.request_from(peer)
         elif isinstance(message, ViewChange):
-            self._catching_up.help(peer, message.height + 1)
+            self._state_transfer.send_committed(peer, message.height + 1)
         elif message.view > self.state.view_of(message.height):
-            self._catching_up.help(peer, message.height)
+            self._state_transfer.send_committed(peer, message.height)
 
     def _dispatch_buffered(self) -> None:
         """Dispatch the buffered messages again after a membership change."""
@@ -208,12 +208,12 @@ class PbftReplica:
         state = self.state
         if message.height <= state.height:
             if message.view > state.view_of(message.height):
-                self._catching_up.help(peer, message.height)
+                self._state_transfer.send_committed(peer, message.height)
             return
         if message.height > state.height + 2:
-            self._catching_up.ask(peer)
+            self._state_transfer.request_from(peer)
         if message.view > state.view or not state.entered:
-            self._catching_up.ask(state.members.starter(message.view))
+            self._state_transfer.request_from(state.members.starter(message.view))
         if message.height > state.height + WINDOW:
             return
         if isinstance(message, PrePrepare):
@@ -223,52 +223,52 @@ class PbftReplica:
 
     def _on_view_change(self, peer: str, message: ViewChange, data: bytes) -> None:
         if message.height < self.state.height:
-            self._catching_up.help(peer, message.height + 1)
+            self._state_transfer.send_committed(peer, message.height + 1)
         elif message.height > self.state.height:
-            self._catching_up.ask(peer)
+            self._state_transfer.request_from(peer)
         self._changing.on_view_change(peer, message, data)
 
     def _on_carried(self, peer: str, message: Carried, _data: bytes) -> None:
         """Store a block that may have to be re-proposed."""
         if message.height == self.state.height + 1:
             self._voting.keep(peer, message.payload)
-            self._voting.go_on()
+            self._voting.advance()
 
     def _on_question(self, peer: str, message: Question, _data: bytes) -> None:
         state = self.state
         if message.height <= state.height:
-            self._catching_up.help(peer, message.height)
+            self._state_transfer.send_committed(peer, message.height)
         elif message.waits and message.height == state.height + 1 and state.entered:
             state.complaints.add(peer)
-            state.wait()
-            self._voting.show()
-        self._changing.tell(peer, message.view)
+            state.start_timer()
+            self._voting.propose_empty()
+        self._changing.resend_new_view(peer, message.view)
 
     def _on_answer(self, peer: str, message: Answer, data: bytes) -> None:
-        if self._catching_up.on_answer(peer, message, data):
+        if self._state_transfer.on_answer(peer, message, data):
             self._voting.after_decision()
-            self._voting.go_on()
+            self._voting.advance()
 
     def _on_summary(self, peer: str, message: Summary, data: bytes) -> None:
-        if self._catching_up.on_summary(peer, message, data):
+        if self._state_transfer.on_summary(peer, message, data):
             self._voting.after_decision()
-            self._voting.go_on()
+            self._voting.advance()
 
     def _on_timer(self, timer: str) -> None:
         if timer == CATCH_UP:
-            self._catching_up.begin()
+            self._state_transfer.begin()
             return
         self.state.waits = False
-        if self._changing.is_patient():
-            self._catching_up.ask_all(waits=True)
-            self.state.wait()
+        if self._changing.extend_timeout():
+            self._state_transfer.request_from_all(waits=True)
+            self.state.start_timer()
         else:
-            self._changing.on_patience()
+            self._changing.on_timeout()
 
     def _on_overdue(self) -> None:
         """Ours: announce pending transactions, and start the timer that replaces an idle leader."""
         if self.state.entered:
             self.state.complaints.add(self.name)
-            self.state.wait()
-            self._catching_up.ask_all(waits=True)
-            self._voting.show()
+            self.state.start_timer()
+            self._state_transfer.request_from_all(waits=True)
+            self._voting.propose_empty()

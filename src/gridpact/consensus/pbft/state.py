@@ -13,7 +13,7 @@ from gridpact.consensus.frames import EVIDENCE_MAX, Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Certificate, Commit, Prepare, PrePrepare, Proof
-from gridpact.consensus.pbft.reconfiguration import Succession, is_own
+from gridpact.consensus.pbft.reconfiguration import MembershipHistory, is_own
 from gridpact.consensus.pbft.records import (
     Base,
     Decided,
@@ -78,12 +78,12 @@ class State:
         first = weights_of(stored.members.voters)
         self.first = tuple(first)
         """Names of the genesis validators."""
-        self.succession = Succession(members(first), stored.changes)
-        self.office = self.succession.after(stored.height)
+        self.history = MembershipHistory(members(first), stored.changes)
+        self.period = self.history.after(stored.height)
         """The membership that commits the next height."""
         self.contacts = frozenset((*contacts, *self.members.names))
         self.peers = sorted(self.contacts - {name})
-        self.checker = Checker(self.succession, framing.vouches)
+        self.checker = Checker(self.history, framing.vouches)
         self.view, self.entered = stored.view, stored.entered
         """`entered` records how the view started, and is None during a view change."""
         self.accepted, self.locked = stored.accepted, stored.locked
@@ -119,7 +119,7 @@ class State:
     @property
     def members(self) -> Members:
         """The members that commit the next height."""
-        return self.office.members
+        return self.period.members
 
     @property
     def tip(self) -> Certificate | None:
@@ -181,14 +181,14 @@ class State:
         """Report a message that no correct replica can have sent."""
         self.effects.append(Suspect(peer, Reason.CONTRADICTION, data[:EVIDENCE_MAX]))
 
-    def wait(self) -> None:
+    def start_timer(self) -> None:
         """Start the view-change timer, with exponential backoff, unless it is running."""
         if not self.waits:
             self.waits = True
             delay_ms = self.patience_ms << min(self.changes, DOUBLINGS_MAX)
             self.effects.append(SetTimer(PATIENCE, delay_ms))
 
-    def wait_no_more(self) -> None:
+    def cancel_timer(self) -> None:
         """Cancel the view-change timer."""
         if self.waits:
             self.waits = False
@@ -206,11 +206,11 @@ class State:
         # The commit is durable before the host executes the block.
         self.persist(msgspec.structs.replace(decided, payload=b"") if is_written else decided)
         self.decided.append(decided)
-        self.succession.add(answer_of(decided))
-        self.hand_out(decided)
+        self.history.add(answer_of(decided))
+        self.deliver(decided)
         self._begin_after(decided.height, is_empty=is_own(payload))
 
-    def hand_out(self, decided: Decided) -> None:
+    def deliver(self, decided: Decided) -> None:
         """Deliver a committed block to the host, unless it is an internal block.
 
         The first proof after a start or a state transfer is self-contained. Later proofs omit the
@@ -220,7 +220,7 @@ class State:
             return
         changes = [
             change
-            for change in self.succession.new_members
+            for change in self.history.new_members
             if self._delivered_change_height < change.height < decided.height
         ]
         if changes:
@@ -251,13 +251,13 @@ class State:
             self.filled, self.changes = height, 0
             self.complaints.clear()
         if not self.members.has_honest(self.complaints):
-            self.wait_no_more()
+            self.cancel_timer()
         if self.entered is None:
-            self.wait()  # a commit does not end a view change that is in progress
+            self.start_timer()  # a commit does not end a view change that is in progress
 
     def _adopt_membership(self) -> None:
         """Move to the first view of the next height's membership, if that is a later one."""
-        self.office = office = self.succession.after(self.height)
-        if office.first_view > self.view:
-            self.view, self.changes = office.first_view, 0
-            self.entered = Entered(self.view, office.height, b"", b"")
+        self.period = period = self.history.after(self.height)
+        if period.first_view > self.view:
+            self.view, self.changes = period.first_view, 0
+            self.entered = Entered(self.view, period.height, b"", b"")

@@ -21,7 +21,7 @@ DOUBLINGS_AFTER_DECISION = 2
 """Initial backoff after a commit, chosen so that the next commit usually precedes the poll."""
 
 
-class CatchingUp:
+class StateTransfer:
     """The catch-up and checkpoint logic of one replica."""
 
     def __init__(self, state: State) -> None:
@@ -43,10 +43,10 @@ class CatchingUp:
         Retries are needed because connections may not be up after a start, and because a replica
         that missed the latest commit would otherwise learn of it only with the next one.
         """
-        self.ask_all(waits=False)
+        self.request_from_all(waits=False)
         self._schedule_poll()
 
-    def rest(self) -> None:
+    def postpone_poll(self) -> None:
         """Postpone polling after a local commit."""
         if self._state.peers:
             self._tries = DOUBLINGS_AFTER_DECISION
@@ -57,11 +57,11 @@ class CatchingUp:
         self._state.effects.append(SetTimer(CATCH_UP, delay_ms))
         self._tries += 1
 
-    def ask_all(self, *, waits: bool) -> None:
+    def request_from_all(self, *, waits: bool) -> None:
         """Request the next block from all peers."""
         self._state.send_all(Question(self._state.view, self._state.height + 1, waits))
 
-    def ask(self, peer: str) -> None:
+    def request_from(self, peer: str) -> None:
         """Request the next block or a missed `NewView` from one peer, without repeating."""
         question = (self._state.height + 1, peer)
         if self._last_request != question:
@@ -70,7 +70,7 @@ class CatchingUp:
 
     # Responses
 
-    def help(self, peer: str, height: int) -> None:
+    def send_committed(self, peer: str, height: int) -> None:
         """Send the block at a height, or the stable checkpoint if that block is compacted."""
         state, base = self._state, self._state.base
         if base is not None and 0 < height <= base.height:
@@ -81,7 +81,7 @@ class CatchingUp:
                 base.certificate,
                 base.holder,
                 base.signatures,
-                state.succession.changes_until(base.height),
+                state.history.changes_until(base.height),
             )
             state.send(peer, message)
         elif 0 < height <= state.height:
@@ -100,7 +100,7 @@ class CatchingUp:
             state.suspect(peer, data)
             return False
         state.decide(message.payload, certificate)
-        self.ask(peer)
+        self.request_from(peer)
         return True
 
     def on_summary(self, peer: str, message: Summary, data: bytes) -> bool:
@@ -120,19 +120,19 @@ class CatchingUp:
             message.signatures,
         )
         state.take_base(base)
-        self.ask(peer)
+        self.request_from(peer)
         return True
 
     def _learn_changes(self, changes: Iterable[Answer]) -> bool:
         """Verify and record new membership changes; return False if one is invalid."""
         state = self._state
         for change in changes:
-            if change.height <= state.succession.latest.height:
+            if change.height <= state.history.latest.height:
                 continue
-            if not state.checker.follows(change):
+            if not state.checker.is_next_change(change):
                 return False
             state.persist(Decided(change.view, change.height, change.payload, change.certificate))
-            state.succession.add(change)
+            state.history.add(change)
         return True
 
     # Garbage collection
@@ -165,7 +165,7 @@ class CatchingUp:
             return
         signatures = sorted((name, s) for name, (c, s) in self._checkpoints.items() if c == own)
         last = state.decided[own.height - state.decided[0].height]
-        members = state.succession.members_in(last.view)
+        members = state.history.members_in(last.view)
         # Blocks may be discarded only when a quorum's signatures can prove the state instead.
         if members is None or not members.is_quorum(name for name, _ in signatures):
             return

@@ -13,21 +13,21 @@ from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.voting import Voting
 
 
-class Changing:
+class ViewChanger:
     """The view-change logic of one replica."""
 
     def __init__(self, state: State, voting: Voting) -> None:
         self._state, self._voting = state, voting
-        self._left: dict[str, tuple[ViewChange, bytes]] = {}
+        self._view_changes: dict[str, tuple[ViewChange, bytes]] = {}
         """The latest view-change message of each replica, with its signature for this replica."""
-        self._begun: NewView | None = None
+        self._new_view: NewView | None = None
         """The `NewView` that this replica sent as leader, retained for retransmission."""
         self._timed = -1
         """The last view for which the timer was restarted on seeing a view-change quorum."""
-        self._excused = self._asked = (-1, 0)
+        self._excused = self._polled = (-1, 0)
         """The (view, height) at which the timeout was extended for validation, or for catch-up."""
 
-    def is_patient(self) -> bool:
+    def extend_timeout(self) -> bool:
         """Return whether to extend an expired timeout instead of starting a view change.
 
         Ours: learners never start a view change. A voter extends once while its own application is
@@ -42,21 +42,23 @@ class Changing:
         if self._voting.is_judging and self._excused != progress:
             self._excused = progress
             return True
-        was_asked, self._asked = self._asked == progress, progress
+        was_asked, self._polled = self._polled == progress, progress
         return not was_asked
 
-    def on_patience(self) -> None:
+    def on_timeout(self) -> None:
         """Move to the next view, or retransmit if the current view change lacks a quorum."""
         state = self._state
-        supporters = [name for name, (change, _) in self._left.items() if change.view >= state.view]
+        supporters = [
+            name for name, (change, _) in self._view_changes.items() if change.view >= state.view
+        ]
         # Liveness: advance only behind a quorum, so that no replica runs ahead through views alone.
         if state.entered is not None or state.members.is_quorum(supporters):
             self.leave(state.view + 1)
         else:
-            self._say()
-            state.wait()
+            self._send_view_change()
+            state.start_timer()
 
-    def refuse(self) -> None:
+    def accuse_leader(self) -> None:
         """Start a view change because the leader proposed an invalid block."""
         self.leave(self._state.view + 1)
 
@@ -68,17 +70,17 @@ class Changing:
         # Durable before the `ViewChange` is sent. A vote in the old view after a restart could
         # commit a block that the new view does not know of.
         state.persist(Left(view, state.height))
-        self._voting.forget_question()
+        self._voting.cancel_validation()
         self._voting.refuse_reads()
-        state.wait_no_more()
-        state.wait()
-        self._say()
-        self._begin()
+        state.cancel_timer()
+        state.start_timer()
+        self._send_view_change()
+        self._try_start_view()
 
-    def _say(self) -> None:
+    def _send_view_change(self) -> None:
         state = self._state
         change = ViewChange(state.view, state.height, state.tip, state.locked)
-        self._left[state.name] = (change, state.framing.signature(change, state.name))
+        self._view_changes[state.name] = (change, state.framing.signature(change, state.name))
         state.send_voters(change)
         leader = state.members.leader(state.view, state.height + 1)
         if leader == state.name:
@@ -91,32 +93,32 @@ class Changing:
     def on_view_change(self, peer: str, message: ViewChange, data: bytes) -> None:
         """Record a view change, join it at f + 1 senders, and start the view at a quorum."""
         state = self._state
-        previous = self._left.get(peer)
+        previous = self._view_changes.get(peer)
         if previous is None or previous[0] != message:
             if previous is not None and previous[0].view > message.view:
                 return
-            if not state.checker.is_sound(message):
+            if not state.checker.is_valid_view_change(message):
                 state.suspect(peer, data)
                 return
-            self._left[peer] = (message, signature_of(data))
-        self.tell(peer, message.view)
+            self._view_changes[peer] = (message, signature_of(data))
+        self.resend_new_view(peer, message.view)
         later = {
             name: change.view
-            for name, (change, _) in self._left.items()
+            for name, (change, _) in self._view_changes.items()
             if change.view > state.view
         }
         # With f + 1 senders one is correct, so Byzantine replicas alone cannot force a change.
         if state.members.has_honest(later):
             self.leave(min(later.values()))
         else:
-            self._begin()
+            self._try_start_view()
 
-    def _begin(self) -> None:
+    def _try_start_view(self) -> None:
         """On a view-change quorum, send `NewView` as the leader or else restart the timer."""
         state = self._state
         messages = {
             name: signed_change
-            for name, signed_change in self._left.items()
+            for name, signed_change in self._view_changes.items()
             if signed_change[0].view == state.view
         }
         if state.entered is not None or not state.members.is_quorum(messages):
@@ -124,19 +126,19 @@ class Changing:
         if state.members.starter(state.view) != state.name:
             if self._timed < state.view:
                 self._timed = state.view
-                state.wait_no_more()
-                state.wait()
+                state.cancel_timer()
+                state.start_timer()
         else:
             changes = [(name, *messages[name]) for name in sorted(messages)]
             height, _ = start_of(change for _, change, _ in changes)
-            self._begun = NewView(state.view, height, changes)
-            self._enter(self._begun)
-            state.send_all(self._begun)
-            self._voting.go_on()
+            self._new_view = NewView(state.view, height, changes)
+            self._enter(self._new_view)
+            state.send_all(self._new_view)
+            self._voting.advance()
 
-    def tell(self, peer: str, view: int) -> None:
+    def resend_new_view(self, peer: str, view: int) -> None:
         """As the leader, retransmit `NewView` to a replica that may have missed it."""
-        state, new_view = self._state, self._begun
+        state, new_view = self._state, self._new_view
         if (
             new_view is not None
             and state.entered
@@ -151,13 +153,15 @@ class Changing:
         is_new = message.view > state.view or (message.view == state.view and not state.entered)
         if not is_new:
             return
-        if peer != state.members.starter(message.view) or not state.checker.begins(message):
+        if peer != state.members.starter(message.view) or not state.checker.is_valid_new_view(
+            message
+        ):
             state.suspect(peer, data)
             return
-        self._voting.forget_question()
+        self._voting.cancel_validation()
         self._voting.refuse_reads()
         self._enter(message)
-        self._voting.go_on()
+        self._voting.advance()
 
     def _enter(self, message: NewView) -> None:
         state = self._state
@@ -167,6 +171,6 @@ class Changing:
         state.view = message.view
         state.entered = Entered(message.view, height, digest, subject)
         state.persist(state.entered)
-        state.wait_no_more()
+        state.cancel_timer()
         if digest or height > state.height:
-            state.wait()
+            state.start_timer()

@@ -21,8 +21,8 @@ class Voting:
 
     def __init__(self, state: State) -> None:
         self._state = state
-        self._asked = 0
-        self.objects = False
+        self._validation_token = 0
+        self.saw_invalid_block = False
         """Whether the leader proposed an invalid block, which calls for a view change."""
         self._judging: PrePrepare | None = None
         """The proposal that the application is validating."""
@@ -32,13 +32,15 @@ class Voting:
         """Tokens of reads that wait for the next proposal."""
         self._reading: tuple[int, int, list[int]] = (0, 0, [])
         """View, height and tokens of the reads that wait for that proposal to commit."""
-        self._kept: dict[str, list[bytes]] = {}
+        self._carried_blocks: dict[str, list[bytes]] = {}
         """Blocks of earlier views by sender; see `Carried`."""
 
     @property
     def may_propose(self) -> bool:
         """Whether this replica leads and has no block in flight."""
-        return self._state.leader == self._state.name and self._is_free and not self._carried
+        return (
+            self._state.leader == self._state.name and self._may_vote and not self._required_digest
+        )
 
     @property
     def is_judging(self) -> bool:
@@ -46,14 +48,14 @@ class Voting:
         return self._judging is not None
 
     @property
-    def _is_free(self) -> bool:
+    def _may_vote(self) -> bool:
         """Whether this replica may still vote at the next height in the current view."""
         state, entered = self._state, self._state.entered
         begun = entered is not None and state.height >= entered.height
         return begun and state.votes and not state.has_voted() and self._judging is None
 
     @property
-    def _carried(self) -> bytes:
+    def _required_digest(self) -> bytes:
         """Digest of the block that must come next because it may have committed; else empty."""
         entered = self._state.entered
         is_next = entered is not None and entered.height == self._state.height
@@ -84,10 +86,10 @@ class Voting:
         state = self._state
         proposal = PrePrepare(state.view, state.height + 1, payload)
         state.next_slot.proposals[state.name] = proposal
-        state.wait()
-        self.go_on()
+        state.start_timer()
+        self.advance()
 
-    def show(self) -> None:
+    def propose_empty(self) -> None:
         """Ours: propose an empty block, to show that the leader is alive and has no backlog."""
         if self.may_propose:
             self._propose(b"")
@@ -100,7 +102,7 @@ class Voting:
         """
         if self._state.leader == self._state.name:
             self._reads.append(token)
-            self.show()
+            self.propose_empty()
         else:
             self._state.effects.append(Refused(token, self._state.leader))
 
@@ -116,8 +118,8 @@ class Voting:
         elif previous is None or previous.view < message.view:
             slot.proposals[peer] = message
             if message.view == state.view:
-                state.wait()
-            self.go_on()
+                state.start_timer()
+            self.advance()
         elif previous.view == message.view and previous.payload != message.payload:
             state.suspect(peer, data)
 
@@ -129,7 +131,7 @@ class Voting:
         if is_unexpected or not self._count(peer, message, signature_of(data)):
             state.suspect(peer, data)
         else:
-            self.go_on()
+            self.advance()
 
     def _count(self, peer: str, vote: Prepare | Commit, signature: bytes) -> bool:
         """Store a replica's latest vote; return False if it equivocates."""
@@ -143,7 +145,7 @@ class Voting:
 
     # Phase transitions
 
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Run the prepare, commit and decide phases as far as the received messages allow."""
         state = self._state
         while True:
@@ -160,21 +162,23 @@ class Voting:
         """Have the leader's proposal validated, or accept a block carried over from a lock."""
         state, proposal = self._state, slot.proposals.get(self._state.leader)
         # At most one vote per view and height, so two blocks cannot both be prepared.
-        if not self._is_free:
+        if not self._may_vote:
             return
         if proposal is not None and proposal.view < state.view:
             proposal = None
         # A block that may have committed in an earlier view is the only acceptable proposal.
-        if state.entered is not None and self._carried:
-            payload = proposal.payload if proposal else self._found(self._carried)
-            if payload is not None and digest_of(payload) == self._carried:
+        if state.entered is not None and self._required_digest:
+            payload = (
+                proposal.payload if proposal else self._find_carried_block(self._required_digest)
+            )
+            if payload is not None and digest_of(payload) == self._required_digest:
                 self._accept(payload, state.entered.subject)
         elif proposal is not None and proposal.view == state.view:
-            state.wait()  # the proposal may have arrived before the view started
+            state.start_timer()  # the proposal may have arrived before the view started
             if not proposal.payload:
                 self._accept(b"", OWN_SUBJECT)
                 return
-            self._asked += 1
+            self._validation_token += 1
             self._judging = proposal
             if is_own(proposal.payload):
                 self._judge_change(proposal)
@@ -183,7 +187,7 @@ class Voting:
 
     def _judge_block(self, proposal: PrePrepare) -> None:
         """Ask the application to validate a block."""
-        judge = Judge(self._asked, proposal.payload, self._state.members.voters)
+        judge = Judge(self._validation_token, proposal.payload, self._state.members.voters)
         self._state.effects.append(judge)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
@@ -191,38 +195,38 @@ class Voting:
         state, change = self._state, read_change(proposal.payload)
         weights = () if change is None else tuple(change.voters)
         if change != self._change(weights) or weights == state.members.voters:
-            self.on_judged(self._asked, b"")
+            self.on_judged(self._validation_token, b"")
         else:
-            state.effects.append(Judge(self._asked, b"", weights))
+            state.effects.append(Judge(self._validation_token, b"", weights))
 
-    def _found(self, digest: bytes) -> bytes | None:
+    def _find_carried_block(self, digest: bytes) -> bytes | None:
         """Return the block with this digest if this replica is the leader and has it."""
         state = self._state
         if state.leader != state.name:
             return None
         known = [vote.payload for vote in (state.accepted, state.prepared) if vote]
         known += [proposal.payload for proposal in state.next_slot.proposals.values()]
-        known += [payload for carried in self._kept.values() for payload in carried]
+        known += [payload for carried in self._carried_blocks.values() for payload in carried]
         return next((payload for payload in known if digest_of(payload) == digest), None)
 
     def keep(self, peer: str, payload: bytes) -> None:
         """Store a block that may have to be re-proposed, keeping the last two per sender."""
-        others = [block for block in self._kept.get(peer, []) if block != payload]
-        self._kept[peer] = [*others[-1:], payload]
+        others = [block for block in self._carried_blocks.get(peer, []) if block != payload]
+        self._carried_blocks[peer] = [*others[-1:], payload]
 
     def on_judged(self, token: int, subject: bytes) -> None:
         """Vote for the proposal if the application accepted it, or else object to the leader."""
         proposal = self._judging
-        if token != self._asked or proposal is None:
+        if token != self._validation_token or proposal is None:
             return
         self._judging = None
         if subject:
             self._accept(proposal.payload, OWN_SUBJECT if is_own(proposal.payload) else subject)
-            self.go_on()
+            self.advance()
         else:
-            self.objects = True
+            self.saw_invalid_block = True
 
-    def forget_question(self) -> None:
+    def cancel_validation(self) -> None:
         """Abandon the pending validation, so that its result is ignored."""
         self._judging = None
 
@@ -313,7 +317,7 @@ class Voting:
         """Answer the reads that waited for this commit, and reset the per-height state."""
         state = self._state
         self._judging = None
-        self._kept.clear()
+        self._carried_blocks.clear()
         view, height, tokens = self._reading
         if tokens and state.height >= height:
             tip = state.tip
@@ -324,9 +328,9 @@ class Voting:
                 state.effects.append(answer)
             self._reading = (0, 0, [])
         if state.leader in state.next_slot.proposals:
-            state.wait()
+            state.start_timer()
         if self._reads and state.leader == state.name:
-            self.show()
+            self.propose_empty()
         elif self._reads:
             self.refuse_reads()
 

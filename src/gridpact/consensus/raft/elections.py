@@ -40,7 +40,7 @@ class Elections:
 
     # Election timeout
 
-    def wait_for_leader(self) -> None:
+    def reset_timeout(self) -> None:
         """Start the election timeout from now."""
         state = self._state
         rank = state.membership.rank.get(state.name, len(state.membership.rank) + 1)
@@ -48,7 +48,7 @@ class Elections:
         self.deadline_ms = state.now_ms + self.timeout_ms
         state.effects.append(SetTimer(ELECTION, self.timeout_ms))
 
-    def heard_leader(self) -> None:
+    def record_leader_contact(self) -> None:
         """Extend the election deadline. The running timer is re-armed when it fires."""
         self._heard_leader_ms = self._state.now_ms
         self.deadline_ms = self._state.now_ms + self.timeout_ms
@@ -57,7 +57,7 @@ class Elections:
         """Forget the previous term's leader contact."""
         self._heard_leader_ms = None
 
-    def keeps_to_leader(self, message: RaftMessage) -> bool:
+    def has_live_leader(self, message: RaftMessage) -> bool:
         """Return whether to ignore a vote request because the leader is alive.
 
         This is leader stickiness. Source: [ONGARO14], section 6.2.
@@ -83,14 +83,14 @@ class Elections:
         left_ms = self.deadline_ms - state.now_ms
         if left_ms > 0:
             state.effects.append(SetTimer(ELECTION, left_ms))
-        elif not self.may_stand():
-            self.wait_for_leader()
+        elif not self.may_campaign():
+            self.reset_timeout()
         elif state.rules.trial_votes:
-            self._become_trial()
+            self._become_pre_candidate()
         else:
             self.become_candidate(asked_to=False)
 
-    def may_stand(self) -> bool:
+    def may_campaign(self) -> bool:
         """Return whether this replica may become a candidate.
 
         Members may. So may a replica whose removal is not yet committed, since it may have the only
@@ -104,12 +104,12 @@ class Elections:
         voters = (*previous.voters, *previous.before)
         return index > state.commit and any(voter.name == state.name for voter in voters)
 
-    def _become_trial(self) -> None:
+    def _become_pre_candidate(self) -> None:
         """Start a pre-vote, which leaves the term unchanged. Source: [ONGARO14], section 9.6."""
         state = self._state
         state.role, state.leader = TRIAL, ""
         self.votes = {state.name}
-        self.wait_for_leader()
+        self.reset_timeout()
         self._ask_for_votes(state.term + 1, trial=True, asked_to=False)
 
     def become_candidate(self, *, asked_to: bool) -> None:
@@ -121,9 +121,9 @@ class Elections:
         state.role, state.leader = CANDIDATE, ""
         state.term += 1
         state.voted_for = state.name
-        state.note_vote()
+        state.record_vote()
         self.votes = set()
-        self.wait_for_leader()
+        self.reset_timeout()
         self._ask_for_votes(state.term, trial=False, asked_to=asked_to)
         state.save()
         self._vote_token = state.token  # ours: the self-vote counts only once it is durable
@@ -152,7 +152,7 @@ class Elections:
         if request.term < state.term:
             state.send(peer, VoteReply(state.term, granted=False, trial=request.trial))
             return
-        if self.keeps_to_leader(request):
+        if self.has_live_leader(request):
             if request.trial:
                 state.send(peer, VoteReply(state.term, granted=False, trial=True))
             return
@@ -172,8 +172,8 @@ class Elections:
         if granted:
             if not state.voted_for:
                 state.voted_for = peer
-                state.note_vote()
-            self.wait_for_leader()
+                state.record_vote()
+            self.reset_timeout()
         state.send(peer, VoteReply(state.term, granted, trial=False))
 
     def on_vote_reply(self, peer: str, reply: VoteReply) -> None:

@@ -11,7 +11,7 @@ from gridpact.consensus.state_machine import Restore
 from gridpact.core.errors import invariant
 
 
-class Following:
+class FollowerRole:
     """The follower logic of one replica.
 
     Args:
@@ -33,18 +33,18 @@ class Following:
         if message.term < state.term:
             self._refuse(peer, 0, message.question)
             return
-        self._follow(peer)
+        self._accept_leader(peer)
         log, previous = state.log, message.previous_index
         if previous < log.snapshot.index:
             # Entries covered by the snapshot are committed and thus match; compare the rest.
             skipped = log.snapshot.index - previous
             if skipped > len(message.entries):
-                self._confirm(peer, log.snapshot.index, message.question)
+                self._acknowledge(peer, log.snapshot.index, message.question)
                 return
             entries, previous = message.entries[skipped:], log.snapshot.index
         elif log.term_at(previous) != message.previous_term:
             # Log Matching: accept entries only if the preceding entry matches the leader's.
-            self._refuse(peer, log.next_try(previous, state.commit), message.question)
+            self._refuse(peer, log.conflict_hint(previous, state.commit), message.question)
             return
         else:
             entries = message.entries
@@ -52,10 +52,10 @@ class Following:
         # were acknowledged since.
         for index, entry in enumerate(entries, start=previous + 1):
             if log.term_at(index) != entry.term:
-                self._copy(index, entries[index - previous - 1 :])
+                self._overwrite_from(index, entries[index - previous - 1 :])
                 break
         match_index = previous + len(entries)
-        self._confirm(peer, match_index, message.question)
+        self._acknowledge(peer, match_index, message.question)
         # Entries beyond `match_index` may be left over from another leader; never commit them.
         commit = min(message.commit, match_index)
         if commit > state.commit:
@@ -70,7 +70,7 @@ class Following:
         if message.term < state.term:
             self._refuse(peer, 0, message.question)
             return
-        self._follow(peer)
+        self._accept_leader(peer)
         if message.index > state.commit:
             keeps = state.log.term_at(message.index) == message.index_term
             snapshot = Snapshot(
@@ -79,16 +79,16 @@ class Following:
             state.take_snapshot(snapshot)
             state.commit = message.index
             state.effects.append(Restore(message.index, message.data))
-        self._confirm(peer, max(message.index, state.commit), message.question)
+        self._acknowledge(peer, max(message.index, state.commit), message.question)
 
-    def _follow(self, peer: str) -> None:
+    def _accept_leader(self, peer: str) -> None:
         """Recognise the sender as the leader of this term."""
         state = self._state
         if state.role is not FOLLOWER or state.leader != peer:
             self._become_follower(state.term, peer)
-        self._elections.heard_leader()
+        self._elections.record_leader_contact()
 
-    def _copy(self, index: int, entries: list[Entry]) -> None:
+    def _overwrite_from(self, index: int, entries: list[Entry]) -> None:
         """Write the leader's entries at `index`, discarding any conflicting suffix."""
         state = self._state
         # State Machine Safety: a committed entry is never overwritten.
@@ -96,9 +96,9 @@ class Following:
         state.log.replace_from(index, entries)
         state.durable = min(state.durable, index - 1)
         state.unsaved.append(Entries(index, entries))
-        state.recount()
+        state.refresh_membership()
 
-    def _confirm(self, peer: str, index: int, question: int) -> None:
+    def _acknowledge(self, peer: str, index: int, question: int) -> None:
         self._state.send(peer, AppendReply(self._state.term, True, index, question))
 
     def _refuse(self, peer: str, index: int, question: int) -> None:

@@ -27,7 +27,7 @@ READS_MAX = 10_000
 """Maximum number of reads that wait for confirmation by a quorum."""
 
 
-class Leading:
+class LeaderRole:
     """The leader logic of one replica.
 
     Args:
@@ -39,7 +39,7 @@ class Leading:
         self._state, self._become_follower = state, become_follower
         self.progress: dict[str, Progress] = {}
         """Replication progress of each follower."""
-        self._question = 0
+        self._heartbeat_round = 0
         self._reads: list[tuple[int, int, int]] = []
         """Pending reads as (heartbeat round, token, read index)."""
         self._transferee = ""
@@ -49,7 +49,7 @@ class Leading:
         """Take up leadership."""
         state = self._state
         self.progress, self._reads = {}, []
-        self._know_peers()
+        self._sync_progress()
         state.effects.append(SetTimer(HEARTBEAT, state.rules.heartbeat_ms))
         # ours: append a no-op. Entries of earlier terms commit only through one of this term.
         self._append(Entry(state.term, configuration=False, payload=b""))
@@ -61,7 +61,7 @@ class Leading:
         effects.extend([Refused(token, "") for _, token, _ in self._reads])
         self._reads, self.progress, self._transferee = [], {}, ""
 
-    def _know_peers(self) -> None:
+    def _sync_progress(self) -> None:
         """Keep exactly one `Progress` for each other member."""
         state = self._state
         for peer in state.peers:
@@ -102,8 +102,8 @@ class Leading:
         # Leader Append-Only: a leader never overwrites or removes entries of its own log.
         state.log.replace_from(first, [entry])
         if entry.configuration:
-            state.recount()
-            self._know_peers()
+            state.refresh_membership()
+            self._sync_progress()
         for peer in state.peers:
             self._send_entries(peer, self.progress[peer])
         state.unsaved.append(Entries(first, [entry]))
@@ -119,14 +119,14 @@ class Leading:
                 return
             entries = log.batch(progress.next_index)
             self._send_append(peer, progress, entries)
-            progress.sent(len(entries))
+            progress.record_send(len(entries))
 
     def _send_append(self, peer: str, progress: Progress, entries: list[Entry]) -> None:
         """Send without waiting for the disk; the leader counts itself only after `Persisted`."""
         state = self._state
         previous = progress.next_index - 1
         term = state.log.term_at(previous)
-        message = Append(state.term, previous, term, entries, state.commit, self._question)
+        message = Append(state.term, previous, term, entries, state.commit, self._heartbeat_round)
         state.effects.append(Send(peer, state.framing.seal(message, peer)))
 
     def _send_snapshot(self, peer: str, progress: Progress) -> None:
@@ -140,7 +140,7 @@ class Leading:
                 snapshot.term,
                 snapshot.configuration,
                 snapshot.data,
-                self._question,
+                self._heartbeat_round,
             ),
         )
 
@@ -157,7 +157,7 @@ class Leading:
             return
         if self._transferee and state.now_ms >= self._transfer_until_ms:
             self._transferee = ""  # ours: abort a leadership transfer that timed out
-        if state.rules.trial_votes and not self._is_heard():
+        if state.rules.trial_votes and not self._has_active_quorum():
             self._become_follower(state.term, "")
             return
         state.effects.append(SetTimer(HEARTBEAT, state.rules.heartbeat_ms))
@@ -175,7 +175,7 @@ class Leading:
             else:
                 self._send_append(peer, progress, [])
 
-    def _is_heard(self) -> bool:
+    def _has_active_quorum(self) -> bool:
         """Return whether a quorum responded within an election timeout ([ONGARO14], 6.2)."""
         state = self._state
         since_ms = state.now_ms - state.rules.timeouts.least_ms
@@ -197,14 +197,14 @@ class Leading:
         progress = self.progress.get(peer)
         if state.role is not LEADER or reply.term != state.term or progress is None:
             return
-        progress.heard(state.now_ms, min(reply.question, self._question))
+        progress.record_reply(state.now_ms, min(reply.question, self._heartbeat_round))
         if not reply.accepted:
-            more = progress.refused(min(reply.index, state.log.last_index + 1))
+            more = progress.record_rejection(min(reply.index, state.log.last_index + 1))
         elif reply.index > state.log.last_index:
             more = False  # ours: ignore an acknowledgement beyond the end of the log
         else:
             more = True
-            if progress.accepted(reply.index) and reply.index > state.commit:
+            if progress.record_match(reply.index) and reply.index > state.commit:
                 self.decide()
         # The commit may have removed the peer, or this leader, from the configuration.
         if more and peer in self.progress:
@@ -212,7 +212,7 @@ class Leading:
         if self._reads:
             self._answer_reads()
         if self._transferee == peer:
-            self._hand_over(peer)
+            self._try_transfer(peer)
 
     def decide(self) -> None:
         """Advance the commit index to the highest entry that is durable on a quorum.
@@ -237,7 +237,7 @@ class Leading:
         ]
         self._state.advance(commit, tuple(sorted(acknowledged)))
         if self._state.membership is not membership:
-            self._know_peers()
+            self._sync_progress()
         self._finish_change()
 
     # Linearizable reads
@@ -254,15 +254,15 @@ class Leading:
             self._refuse(token)
             return
         # Only replies to heartbeats sent after the request prove that this replica still leads.
-        self._question += 1
-        self._reads.append((self._question, token, state.commit))
+        self._heartbeat_round += 1
+        self._reads.append((self._heartbeat_round, token, state.commit))
         self._heartbeat()
         self._answer_reads()
 
     def _answer_reads(self) -> None:
         state = self._state
         answered = {peer: progress.answered for peer, progress in self.progress.items()}
-        answered[state.name] = self._question
+        answered[state.name] = self._heartbeat_round
         reached = state.membership.reached(answered)
         while self._reads and self._reads[0][0] <= reached:
             _, token, height = self._reads.pop(0)
@@ -313,9 +313,9 @@ class Leading:
         self._transferee = target
         self._transfer_until_ms = state.now_ms + state.rules.timeouts.least_ms
         self._send_entries(target, self.progress[target])
-        self._hand_over(target)
+        self._try_transfer(target)
 
-    def _hand_over(self, peer: str) -> None:
+    def _try_transfer(self, peer: str) -> None:
         """Send `TimeoutNow` once the transferee's log is up to date."""
         state = self._state
         progress = self.progress.get(peer)

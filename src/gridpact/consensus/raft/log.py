@@ -86,7 +86,7 @@ class Log:
             index -= 1
         return index
 
-    def next_try(self, previous: int, commit: int) -> int:
+    def conflict_hint(self, previous: int, commit: int) -> int:
         """Return the conflict hint: the end of this log, or the start of the conflicting term."""
         if previous > self.last_index:
             return self.last_index + 1
@@ -99,7 +99,7 @@ class Log:
                 return configuration
         return self.configurations[0][1]
 
-    def denies(self, message: Append | InstallSnapshot, commit: int) -> bool:
+    def conflicts_with_committed(self, message: Append | InstallSnapshot, commit: int) -> bool:
         """Return whether a leader's message conflicts with an entry at or below `commit`."""
         if isinstance(message, InstallSnapshot):
             return self._differs(message.index, message.index_term, commit)

@@ -29,14 +29,14 @@ class Progress:
         """Whether flow control allows another message with entries."""
         return not self.waiting and self.inflight < INFLIGHT_MAX
 
-    def heard(self, now_ms: int, question: int) -> None:
+    def record_reply(self, now_ms: int, question: int) -> None:
         """Record a reply, whether it accepts or rejects."""
         self.heard_ms = now_ms
         self.answered = max(self.answered, question)
         if self.inflight:
             self.inflight -= 1
 
-    def sent(self, entries: int) -> None:
+    def record_send(self, entries: int) -> None:
         """Record that a message with this many entries was sent."""
         if self.probing:
             self.waiting = True
@@ -48,7 +48,7 @@ class Progress:
         """Return to probing for the match index."""
         self.probing, self.waiting, self.inflight = True, False, 0
 
-    def refused(self, hint: int) -> bool:
+    def record_rejection(self, hint: int) -> bool:
         """Move `next_index` back after a failed consistency check.
 
         Args:
@@ -71,7 +71,7 @@ class Progress:
         self.next_index = next_index
         return True
 
-    def accepted(self, index: int) -> bool:
+    def record_match(self, index: int) -> bool:
         """Record a match up to `index`, and return whether the match index advanced."""
         advanced = index > self.matched
         if advanced or self.probing:

@@ -4,9 +4,9 @@ Every variant keeps Raft's safety rules, even where its paper omits them: term, 
 durable before a reply depends on them, votes go only to up-to-date logs, only conflicts truncate
 the log, and only entries of the leader's term commit by counting replicas.
 
-A replica consists of a `State` and three components that act on it: `Elections`, `Following` and
-`Leading`. This module dispatches events, validates peer messages and performs the role changes that
-involve more than one component.
+A replica consists of a `State` and three components that act on it: `Elections`, `FollowerRole` and
+`LeaderRole`. This module dispatches events, validates peer messages and performs the role changes
+that involve more than one component.
 
 Sources: [ONGARO14] (Raft), [XIONG23], section 4.1 (weights). Additions are marked `# ours:`.
 """
@@ -19,8 +19,8 @@ from typing import Any, ClassVar
 
 from gridpact.consensus.frames import EVIDENCE_MAX, Framing
 from gridpact.consensus.raft.elections import Elections
-from gridpact.consensus.raft.follower import Following
-from gridpact.consensus.raft.leader import Leading
+from gridpact.consensus.raft.follower import FollowerRole
+from gridpact.consensus.raft.leader import LeaderRole
 from gridpact.consensus.raft.log import Log
 from gridpact.consensus.raft.membership import Membership
 from gridpact.consensus.raft.messages import (
@@ -62,8 +62,8 @@ class RaftReplica:
     """One member of a Raft group."""
 
     elections_kind: ClassVar[type[Elections]] = Elections
-    following_kind: ClassVar[type[Following]] = Following
-    leading_kind: ClassVar[type[Leading]] = Leading
+    following_kind: ClassVar[type[FollowerRole]] = FollowerRole
+    leading_kind: ClassVar[type[LeaderRole]] = LeaderRole
     """Classes of the components. The simulator's mutants override them."""
 
     def __init__(
@@ -109,22 +109,22 @@ class RaftReplica:
         snapshot = state.log.snapshot
         if snapshot.index:
             state.effects.append(Restore(snapshot.index, snapshot.data))
-        self.elections.wait_for_leader()
+        self.elections.reset_timeout()
         return state.finish()
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
         """Process one event and return its effects."""
         state = self.state
-        state.look_at(now_ms)
+        state.advance_clock(now_ms)
         if type(event) is Received:  # the most frequent event
             self._receive(event.peer, event.data)
         elif type(event) is Persisted:
             self._on_persisted(event.token)
         else:
-            self._take(event)
+            self._handle_local_event(event)
         return state.finish()
 
-    def _take(self, event: Event) -> None:
+    def _handle_local_event(self, event: Event) -> None:
         """Dispatch a host request or a timer."""
         match event:
             case TimerFired(timer):
@@ -146,7 +146,7 @@ class RaftReplica:
     def _on_persisted(self, token: int) -> None:
         """Count the replica's own vote or entries. Ours: they count only once they are durable."""
         self.elections.on_persisted(token)
-        if self.state.saved(token) and self.state.role is LEADER:
+        if self.state.mark_durable(token) and self.state.role is LEADER:
             self.leading.decide()
 
     def _on_compact(self, height: int, data: bytes) -> None:
@@ -170,13 +170,13 @@ class RaftReplica:
             state.effects.append(Suspect(peer, Reason.FUTURE_TERM, data[:EVIDENCE_MAX]))
             return
         # Validate before adopting the term, so that an invalid message changes no state.
-        if not is_well_formed(message) or self._denies(message, peer):
+        if not is_well_formed(message) or self._is_contradiction(message, peer):
             state.effects.append(Suspect(peer, Reason.CONTRADICTION, data[:EVIDENCE_MAX]))
             return
         # A later term forces a step down, except for pre-votes and under leader stickiness.
         if ahead > 0:
             trial = isinstance(message, VoteRequest | VoteReply) and message.trial
-            if not trial and not self.elections.keeps_to_leader(message):
+            if not trial and not self.elections.has_live_leader(message):
                 self._become_follower(message.term, "")
         self._receivers[type(message)](peer, message)
 
@@ -195,7 +195,7 @@ class RaftReplica:
         )
         return self._contacts.union(membership.members, voters)
 
-    def _denies(self, message: RaftMessage, peer: str) -> bool:
+    def _is_contradiction(self, message: RaftMessage, peer: str) -> bool:
         """Return whether a message conflicts with a committed entry or with the term's leader.
 
         Messages of earlier terms are exempt, because a correct but deposed leader can send those.
@@ -205,13 +205,13 @@ class RaftReplica:
             return False
         if message.term == state.term and state.leader not in ("", peer):
             return True
-        return state.log.denies(message, state.commit)
+        return state.log.conflicts_with_committed(message, state.commit)
 
     def _on_timeout_now(self, peer: str, message: TimeoutNow) -> None:
         """Start an election at the leader's request. Source: [ONGARO14], section 3.10."""
         state = self.state
         asked = message.term == state.term and peer == state.leader
-        if asked and self.elections.may_stand():
+        if asked and self.elections.may_campaign():
             self.elections.become_candidate(asked_to=True)
 
     # Role changes. `Elections` handles the candidate and pre-candidate roles.
@@ -227,13 +227,13 @@ class RaftReplica:
         # The vote is cleared only when the term increases; otherwise it could be cast twice.
         if term > state.term:
             state.term, state.voted_for = term, ""
-            state.note_vote()
+            state.record_vote()
             self.elections.begin_term()
         state.role, state.leader = FOLLOWER, leader
         self.elections.votes = set()
         if was_leader:
             self.leading.end()
-            self.elections.wait_for_leader()
+            self.elections.reset_timeout()
 
     def _become_leader(self) -> None:
         """Take up leadership. Source: [XIONG23], section 4.1.1, election, step 3."""

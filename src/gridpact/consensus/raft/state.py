@@ -33,7 +33,7 @@ class State:
         self.leader = ""
         self.log = Log(stored)
         self.commit = stored.snapshot.index
-        self._count_with(self._configuration())
+        self._set_membership(self._configuration())
         self.now_ms = 0
         self._host_ms = 0
         """The last reading of the host's clock. `now_ms` is its monotonic counterpart."""
@@ -53,7 +53,7 @@ class State:
         """Initialise the clock."""
         self._host_ms = self.now_ms = now_ms
 
-    def look_at(self, now_ms: int) -> None:
+    def advance_clock(self, now_ms: int) -> None:
         """Advance the monotonic clock. Ours: backward jumps are ignored, so no timeout grows."""
         if now_ms > self._host_ms:
             self.now_ms += now_ms - self._host_ms
@@ -77,7 +77,7 @@ class State:
             self._saving[self.token] = (self.log.last_index, self.log.last_term)
             self.effects.append(Persist(records, self.token))
 
-    def saved(self, token: int) -> bool:
+    def mark_durable(self, token: int) -> bool:
         """Record a completed `Persist`, and return whether its last entry is still in the log."""
         index, term = self._saving.pop(token, (0, -1))
         # The entries may have been overwritten while the write was in flight. By Log Matching, an
@@ -94,7 +94,7 @@ class State:
             self.save()
         self.effects.append(Send(peer, self.framing.seal(message, peer)))
 
-    def note_vote(self) -> None:
+    def record_vote(self) -> None:
         """Queue a record of the changed term or vote."""
         self.unsaved.append(Vote(self.term, self.voted_for))
 
@@ -113,7 +113,7 @@ class State:
         for index in range(first, commit + 1):
             entry = self.log.entry(index)
             if entry.configuration:
-                self.recount()
+                self.refresh_membership()
             elif entry.payload:
                 effect = Decide(index, entry.payload, _CRASH, acknowledged=acknowledged)
                 self.effects.append(effect)
@@ -124,21 +124,21 @@ class State:
         # Indices that the snapshot discarded must not count as durable when they are refilled.
         self.durable = min(self.durable, self.log.last_index)
         self.unsaved.append(snapshot)
-        self.recount()
+        self.refresh_membership()
         self.save()
 
     # Membership
 
-    def recount(self) -> None:
+    def refresh_membership(self) -> None:
         """Rebuild the membership if the configuration in force has changed."""
         configuration = self._configuration()
         if configuration is not self.membership.configuration:
-            self._count_with(configuration)
+            self._set_membership(configuration)
 
     def _configuration(self) -> Configuration:
         return self.rules.change.in_force(self.log, self.commit)
 
-    def _count_with(self, configuration: Configuration) -> None:
+    def _set_membership(self, configuration: Configuration) -> None:
         self.membership = Membership(configuration, self.rules.quorum)
         self.peers = sorted(self.membership.members - {self.name})
         """All other members."""

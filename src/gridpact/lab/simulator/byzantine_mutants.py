@@ -12,12 +12,12 @@ from gridpact.consensus.pbft import PbftReplica
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import NewView
 from gridpact.consensus.pbft.records import Accepted, Decided, Locked, open_record, record_bytes
-from gridpact.consensus.pbft.view_change import Changing
+from gridpact.consensus.pbft.view_change import ViewChanger
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.quorum import half, majority
 from gridpact.consensus.sdbft.hardened.replica import DelegateReplica
-from gridpact.consensus.sdbft.hardened.view_change import PausingChanging
-from gridpact.consensus.sdbft.hardened.voting import WaitingVoting
+from gridpact.consensus.sdbft.hardened.view_change import SynchronousViewChanger
+from gridpact.consensus.sdbft.hardened.voting import SynchronousVoting
 from gridpact.consensus.state_machine import Effect, Event, Persist
 from gridpact.lab.simulator.subjects import with_parts
 
@@ -47,17 +47,17 @@ def _without_votes(records: Iterable[bytes], blocks: Mapping[int, bytes]) -> Ite
             yield data
 
 
-class HidingChanging(Changing):
+class HidingChanging(ViewChanger):
     """Omits the prepared certificate from view-change messages."""
 
-    def _say(self) -> None:
+    def _send_view_change(self) -> None:
         state = self._state
         locked, state.locked = state.locked, None
-        super()._say()
+        super()._send_view_change()
         state.locked = locked
 
 
-class CarelessChanging(Changing):
+class CarelessChanging(ViewChanger):
     """Starts a new view without the prepared block, although the view changes reported it."""
 
     def _enter(self, message: NewView) -> None:
@@ -71,7 +71,7 @@ class CarelessChanging(Changing):
 class WaitingLeader(Voting):
     """A new leader waits to receive the prepared block, although only it may propose that block."""
 
-    def _found(self, digest: bytes) -> bytes | None:
+    def _find_carried_block(self, digest: bytes) -> bytes | None:
         return None
 
 
@@ -91,7 +91,7 @@ class HalfProposers(Proposers):
         return half(self.weight(names), self.total)
 
 
-class HastyVoting(WaitingVoting):
+class HastyVoting(SynchronousVoting):
     """Commits a block without waiting for evidence of a conflicting one."""
 
     def _accept(self, payload: bytes, subject: bytes) -> None:
@@ -99,12 +99,12 @@ class HastyVoting(WaitingVoting):
         self._settled = self._settling
 
 
-class AbruptChanging(PausingChanging):
+class AbruptChanging(SynchronousViewChanger):
     """Delegates report immediately on leaving a view, before they can learn of prepared blocks."""
 
     def leave(self, view: int) -> None:
-        """Leave the view without the pause of `PausingChanging`."""
-        Changing.leave(self, view)
+        """Leave the view without the pause of `SynchronousViewChanger`."""
+        ViewChanger.leave(self, view)
 
 
 HidingReplica = with_parts(PbftReplica, changing_kind=HidingChanging)

@@ -12,8 +12,8 @@ from gridpact.consensus.configuration import Configuration, configuration_of
 from gridpact.consensus.quorum import CountedQuorum, QuorumRule, WeightMajority
 from gridpact.consensus.raft import JointChange, RaftReplica, Role, Rules
 from gridpact.consensus.raft.elections import Elections
-from gridpact.consensus.raft.follower import Following
-from gridpact.consensus.raft.leader import Leading
+from gridpact.consensus.raft.follower import FollowerRole
+from gridpact.consensus.raft.leader import LeaderRole
 from gridpact.consensus.raft.messages import Append, VoteRequest
 from gridpact.consensus.raft.records import Entries, RaftRecord, Vote, record_bytes
 from gridpact.consensus.state_machine import Effect, Event, Persist, ReadReady, Send
@@ -65,7 +65,7 @@ class HastyReplica(RaftReplica):
         return sorted(effects, key=lambda effect: not isinstance(effect, Send))
 
 
-class OldTermCounting(Leading):
+class OldTermCounting(LeaderRole):
     """Commits entries of earlier terms by counting replicas. Source: Ongaro 2014, figure 3.7."""
 
     def decide(self) -> None:
@@ -77,7 +77,7 @@ class OldTermCounting(Leading):
             self._advance(reached)
 
 
-class BoastfulCounting(Leading):
+class BoastfulCounting(LeaderRole):
     """A leader counts its own entries before they are durable."""
 
     def decide(self) -> None:
@@ -86,7 +86,7 @@ class BoastfulCounting(Leading):
         super().decide()
 
 
-class HastyReading(Leading):
+class HastyReading(LeaderRole):
     """Serves reads without confirming its leadership, until it learns of another leader.
 
     Raft without sections 6.2 and 6.4 of Ongaro 2014.
@@ -99,11 +99,11 @@ class HastyReading(Leading):
         else:
             self._refuse(token)
 
-    def _is_heard(self) -> bool:
+    def _has_active_quorum(self) -> bool:
         return True
 
 
-class EagerTruncating(Following):
+class EagerTruncating(FollowerRole):
     """An append drops all later entries, whether they conflict or not."""
 
     def on_append(self, peer: str, message: Append) -> None:

@@ -34,7 +34,7 @@ class ElectedCommittee(Proposers):
             notes = Round(Queue(sorted(weights), []), merits, bytes(32), "", [])
         super().__init__(weights, notes.queue)
         self.seed, self.merits = notes.seed, dict(notes.merits)
-        f = self.liars(len(self.names))
+        f = self.max_faults(len(self.names))
         self.supervisors = sort_by_right(self.names, self.merits, self.seed)[: 2 * f + 1]
         """Source: the members with the highest right. Ours: 2f + 1, so that most are correct."""
 
@@ -59,7 +59,7 @@ class ElectedCommittee(Proposers):
             for name, word, _ in words
             if word.nonce is not None and wins(self.seed, name, word.nonce, self.merits)
         ]
-        if len(agents) <= self.liars(len(self.merits)):
+        if len(agents) <= self.max_faults(len(self.merits)):
             return list(self.names)
         votes = Counter(name for word in agents for name in set(word.named))
         by_right = sort_by_right(self.merits, self.merits, self.seed)

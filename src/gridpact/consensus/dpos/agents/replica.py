@@ -42,7 +42,7 @@ class AgentVoting(QueueVoting):
 
     def send_report(self) -> None:
         """Once per turn, draw a lottery ticket and broadcast this validator's report."""
-        state, members, height = self._state, self._elected, self._state.office.height
+        state, members, height = self._state, self._elected, self._state.period.height
         previous = self._words.get(state.name)
         if state.name not in members.merits or (
             previous is not None and previous[0].height == height
@@ -65,7 +65,7 @@ class AgentVoting(QueueVoting):
     def on_word(self, peer: str, message: Word, data: bytes) -> None:
         """Store a validator's latest report, unless its ticket is invalid."""
         members, previous = self._elected, self._words.get(peer)
-        nonce = message.nonce if message.height == self._state.office.height else None
+        nonce = message.nonce if message.height == self._state.period.height else None
         if nonce is not None and not wins(members.seed, peer, nonce, members.merits):
             self._state.suspect(peer, data)
         elif previous is None or previous[0].height < message.height:
@@ -75,7 +75,7 @@ class AgentVoting(QueueVoting):
         self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
     ) -> Change:
         """Build the change that ends this turn from the reports collected here."""
-        height = self._state.office.height
+        height = self._state.period.height
         words = [
             (name, *self._words[name])
             for name in sorted(self._words.keys() & self._elected.merits.keys())
@@ -101,7 +101,7 @@ class AgentVoting(QueueVoting):
         """Accept a change only if the turn is over and the change follows from its evidence."""
         change = read_change(proposal.payload)
         is_valid = self._is_due and change is not None and self._is_valid_change(change)
-        self.on_judged(self._asked, OWN_SUBJECT if is_valid else b"")
+        self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")
 
     def _is_valid_change(self, change: Change) -> bool:
         try:
@@ -109,7 +109,7 @@ class AgentVoting(QueueVoting):
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
         state, evidence = self._state, notes.queue.doubled
-        vouches, height = state.framing.vouches, state.office.height
+        vouches, height = state.framing.vouches, state.period.height
         return (
             _are_sorted([proof.name for proof in evidence])
             and _are_sorted([name for name, _, _ in notes.words])
@@ -141,6 +141,6 @@ class AgentReplica(ScoreReplica):
         self._voting.heard.add(peer)
         super()._dispatch(peer, message, data)
 
-    def _settle(self) -> None:
+    def _after_event(self) -> None:
         self._voting.send_report()
-        super()._settle()
+        super()._after_event()

@@ -46,7 +46,7 @@ class QueueVoting(Voting):
     @property
     def _is_due(self) -> bool:
         """Whether the next block ends the turn."""
-        return self._state.height + 1 >= self._state.office.height + TURN_BLOCKS
+        return self._state.height + 1 >= self._state.period.height + TURN_BLOCKS
 
     def end_turn(self) -> None:
         """Propose the block that hands over to the next proposer, if the turn is over."""
@@ -72,7 +72,7 @@ class QueueVoting(Voting):
     def _judge_block(self, proposal: PrePrepare) -> None:
         """Reject an application block once the turn is over; otherwise have it validated."""
         if self._is_due:
-            self.on_judged(self._asked, b"")
+            self.on_judged(self._validation_token, b"")
         else:
             super()._judge_block(proposal)
 
@@ -80,11 +80,11 @@ class QueueVoting(Voting):
         """Validate a change. The application is asked only if the voters or weights change."""
         change = read_change(proposal.payload)
         if change is None or not self._is_valid_change(change):
-            self.on_judged(self._asked, b"")
+            self.on_judged(self._validation_token, b"")
         elif tuple(change.voters) != self._members.voters:
-            self._state.effects.append(Judge(self._asked, b"", tuple(change.voters)))
+            self._state.effects.append(Judge(self._validation_token, b"", tuple(change.voters)))
         else:
-            self.on_judged(self._asked, OWN_SUBJECT if self._is_due else b"")
+            self.on_judged(self._validation_token, OWN_SUBJECT if self._is_due else b"")
 
     def _is_valid_change(self, change: Change) -> bool:
         try:
@@ -132,6 +132,6 @@ class ScoreReplica(PbftReplica):
         self._voting.compare(message.certificate)
         super()._on_answer(peer, message, data)
 
-    def _settle(self) -> None:
-        super()._settle()
+    def _after_event(self) -> None:
+        super()._after_event()
         self._voting.end_turn()

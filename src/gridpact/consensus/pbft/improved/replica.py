@@ -27,7 +27,7 @@ class TurnVoting(Voting):
     def _judge_change(self, proposal: PrePrepare) -> None:
         change = read_change(proposal.payload)
         is_valid = change is not None and self.turns.is_valid(change)
-        self.on_judged(self._asked, OWN_SUBJECT if is_valid else b"")
+        self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")
 
     def end_turn(self) -> None:
         """Propose the next committee if a rotation is due."""
@@ -53,6 +53,6 @@ class ImprovedReplica(PbftReplica):
             self._voting.turns.on_checkpoint(event.height, event.data)
         return super().step(event, now_ms)
 
-    def _settle(self) -> None:
-        super()._settle()
+    def _after_event(self) -> None:
+        super()._after_event()
         self._voting.end_turn()

@@ -127,7 +127,7 @@ class Turns:
         return turn.presents[0][1].height if turn is not None else 0
 
     def _last_turn(self) -> Turn | None:
-        committed = self._state.succession.latest.shown
+        committed = self._state.history.latest.shown
         change = None if committed is None else read_change(committed.payload)
         return None if change is None else _decode_turn(change)
 

@@ -16,7 +16,7 @@ class Delegates(Members):
     finality = Finality.SYNCHRONOUS
     leaders_prepare = True
 
-    def liars(self, members: int) -> int:
+    def max_faults(self, members: int) -> int:
         """Return the largest minority of this many members."""
         return (members - 1) // 2
 

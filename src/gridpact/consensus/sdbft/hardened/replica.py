@@ -10,19 +10,19 @@ from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import WINDOW
 from gridpact.consensus.sdbft.hardened.members import Delegates
 from gridpact.consensus.sdbft.hardened.messages import Blame, Blames, Claim, Shown
-from gridpact.consensus.sdbft.hardened.view_change import QUIT, PausingChanging
-from gridpact.consensus.sdbft.hardened.voting import SETTLE, WaitingVoting
+from gridpact.consensus.sdbft.hardened.view_change import QUIT, SynchronousViewChanger
+from gridpact.consensus.sdbft.hardened.voting import SETTLE, SynchronousVoting
 
 
 class DelegateReplica(PbftReplica):
     """A PBFT replica that also echoes the leader's votes and exchanges blames."""
 
     members_kind = Delegates
-    voting_kind = WaitingVoting
-    changing_kind = PausingChanging
+    voting_kind = SynchronousVoting
+    changing_kind = SynchronousViewChanger
     of_a_turn = (*PbftReplica.of_a_turn, Claim, Blame, Blames, Shown)
-    _voting: WaitingVoting
-    _changing: PausingChanging
+    _voting: SynchronousVoting
+    _changing: SynchronousViewChanger
 
     def _other_receivers(self) -> Receivers:
         return {
@@ -34,7 +34,7 @@ class DelegateReplica(PbftReplica):
 
     def _on_claim(self, peer: str, message: Claim, data: bytes) -> None:
         """Verify an echoed leader vote, and blame the view if the leader equivocated."""
-        self._voting.notice(peer, message.height)
+        self._voting.check_delay(peer, message.height)
         state = self.state
         vote = Prepare(message.view, message.height, message.digest, message.subject)
         leader = state.members.leader(message.view, message.height)
@@ -43,8 +43,8 @@ class DelegateReplica(PbftReplica):
             return
         if not state.framing.vouches(leader, message.receiver, vote, message.signature):
             state.suspect(peer, data)
-        elif not self._voting.hear(message) and message.height == state.height + 1:
-            self._changing.refuse()
+        elif not self._voting.echo(message) and message.height == state.height + 1:
+            self._changing.accuse_leader()
 
     def _on_timer(self, timer: str) -> None:
         if timer == SETTLE:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.state import State
-from gridpact.consensus.pbft.view_change import Changing
+from gridpact.consensus.pbft.view_change import ViewChanger
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.sdbft.hardened.messages import Blame, Blames
 from gridpact.consensus.sdbft.hardened.voting import delta_ms
@@ -19,7 +19,7 @@ QUIT = "quit"
 """The timer that runs from leaving a view until the delegate sends its `ViewChange`."""
 
 
-class PausingChanging(Changing):
+class SynchronousViewChanger(ViewChanger):
     """A view change that needs a blame certificate and delays `ViewChange` by 2 delta."""
 
     def __init__(self, state: State, voting: Voting) -> None:
@@ -28,14 +28,14 @@ class PausingChanging(Changing):
         """The latest blame of each delegate, with its signature for this replica."""
         self._pauses = False
 
-    def on_patience(self) -> None:
+    def on_timeout(self) -> None:
         """Blame the view. A delegate never leaves a view alone, even one that has not started."""
         if self._state.entered is None:
-            self._say()
-        self.refuse()
-        self._state.wait()
+            self._send_view_change()
+        self.accuse_leader()
+        self._state.start_timer()
 
-    def refuse(self) -> None:
+    def accuse_leader(self) -> None:
         """Blame the view, but stay in it until a blame certificate forms."""
         state = self._state
         blame = Blame(state.view, 0)
@@ -89,9 +89,9 @@ class PausingChanging(Changing):
         """Send `ViewChange` now that the pause is over."""
         self._pauses = False
         if self._state.entered is None:
-            self._say()
-            self._begin()
+            self._send_view_change()
+            self._try_start_view()
 
-    def _say(self) -> None:
+    def _send_view_change(self) -> None:
         if not self._pauses:
-            super()._say()
+            super()._send_view_change()

@@ -22,7 +22,7 @@ DELTAS = 20
 """Ratio of the view-change timeout to the synchrony bound delta."""
 
 
-class WaitingVoting(Voting):
+class SynchronousVoting(Voting):
     """PBFT voting with echoes of the leader's vote and a 2 delta wait before `Commit`."""
 
     def __init__(self, state: State) -> None:
@@ -51,10 +51,10 @@ class WaitingVoting(Voting):
         if isinstance(message, Prepare) and peer == state.members.leader(
             message.view, message.height
         ):
-            self.hear(_make_claim(message, state.name, signature_of(data)))
+            self.echo(_make_claim(message, state.name, signature_of(data)))
         super().on_vote(peer, message, data)
 
-    def hear(self, claim: Claim) -> bool:
+    def echo(self, claim: Claim) -> bool:
         """Echo a leader's vote; return False if it conflicts with an earlier one."""
         state = self._state
         if claim.view != state.view or not state.entered:
@@ -79,7 +79,7 @@ class WaitingVoting(Voting):
         state.send_voters(claim)
         return True
 
-    def notice(self, peer: str, height: int) -> None:
+    def check_delay(self, peer: str, height: int) -> None:
         """Report a peer whose echo violates the synchrony bound.
 
         The peer received this delegate's echo within delta, so its own must arrive within 2 delta.
@@ -100,7 +100,7 @@ class WaitingVoting(Voting):
                 return
             if digest_of(proposal.payload) != vote.digest:
                 return
-            if not self.hear(_make_claim(vote, state.name, signature)):
+            if not self.echo(_make_claim(vote, state.name, signature)):
                 return
         if not self._leader_equivocated:
             super()._consider(slot)
@@ -120,7 +120,7 @@ class WaitingVoting(Voting):
     def on_settled(self) -> None:
         """Send `Commit` if the wait has ended without evidence of equivocation."""
         self._settled = self._settling
-        self.go_on()
+        self.advance()
 
     def may_commit(self) -> bool:
         """Return whether the locked block is the accepted one and its wait ended cleanly."""
@@ -155,7 +155,7 @@ class WaitingVoting(Voting):
             return
         state.locked = certificate
         state.persist(Locked(certificate.view, certificate.height, certificate))
-        self.go_on()
+        self.advance()
 
 
 def delta_ms(state: State) -> int:
