@@ -16,12 +16,12 @@ from tests.unit.apps.cli.small_run import call as command
 
 import gridpact
 from gridpact.core.errors import InputError
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.studies.auction.year import load_year
 from gridpact.lab.studies.ethereum import study
 from gridpact.lab.studies.ethereum.books import Trade, clear_on_evm, random_book
 from gridpact.lab.studies.ethereum.day import (
     FROM_S,
-    HOUR_S,
     MEMBERS,
     RULES,
     bill_day,
@@ -44,7 +44,7 @@ pytestmark = [pytest.mark.service, pytest.mark.studies]
 
 SUNNY = 160
 """A day of the year."""
-SLOT = FROM_S + HOUR_S
+SLOT = FROM_S + SECONDS_PER_HOUR
 SELL, BUY = (False, 1_000, 500_000, 450_000), (True, 1_000, 600_001, 670_000)
 MONTH_S = 30 * 86_400
 
@@ -129,8 +129,8 @@ def test_reverts_give_a_reason_and_change_nothing(play: Executor) -> None:
     ]
     calls = [*setup_calls(3), order_call(1, [(SLOT, SELL)]), order_call(2, [(SLOT, BUY)])]
     expected: list[str | None] = [None] * len(calls)
-    for stage, at_s in zip(stages, (SLOT - 60, SLOT, SLOT + HOUR_S), strict=True):
-        first = Call("clear", [SLOT + 9 * HOUR_S], at_s=at_s)
+    for stage, at_s in zip(stages, (SLOT - 60, SLOT, SLOT + SECONDS_PER_HOUR), strict=True):
+        first = Call("clear", [SLOT + 9 * SECONDS_PER_HOUR], at_s=at_s)
         calls += [first, *(made for made, _ in stage)]
         expected += ["the gate is open", *(reason for _, reason in stage)]
     calls += [Call("balances", [member]) for member in range(4)]
@@ -144,7 +144,7 @@ def test_reverts_give_a_reason_and_change_nothing(play: Executor) -> None:
 
 def test_each_account_can_withdraw_exactly_its_balance(play: Executor) -> None:
     """Covers a member in debt and an absent operator, and ends with an empty contract."""
-    owing, later = 4, SLOT + HOUR_S
+    owing, later = 4, SLOT + SECONDS_PER_HOUR
     calls = setup_calls(3)
     calls += [
         Call("register", [owing]),
@@ -153,7 +153,7 @@ def test_each_account_can_withdraw_exactly_its_balance(play: Executor) -> None:
         Call("clear", [SLOT], at_s=SLOT),
         Call("settle", [SLOT, [900, -1_100, 0, -500]], at_s=later),
         Call("clear", [later]),
-        Call("release", [later], sender=2, at_s=later + HOUR_S + MONTH_S),
+        Call("release", [later], sender=2, at_s=later + SECONDS_PER_HOUR + MONTH_S),
     ]
     balances = [Call("balances", [member]) for member in range(5)]
     results = play(CallSequence(RULES, [*calls, *balances], FROM_S, node=False))

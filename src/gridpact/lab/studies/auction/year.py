@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import TieRule
-from gridpact.core.units import money_nano
+from gridpact.core.units import SECONDS_PER_HOUR, money_nano
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.markets.auction.matching import match
 from gridpact.simulation.scenario.simbench import INTERVAL_S, read_profiles
@@ -79,7 +79,7 @@ class AuctionResults:
 def load_year() -> Days:
     """Load the bundled profiles for the year 2016."""
     profiles, _ = read_profiles()
-    per_hour = 3600 // INTERVAL_S
+    per_hour = SECONDS_PER_HOUR // INTERVAL_S
 
     def scale(names: tuple[str, ...], mean_wh: float) -> IntArray:
         hourly = np.array([profiles[name] for name in names], dtype=float)

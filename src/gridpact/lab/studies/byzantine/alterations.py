@@ -12,7 +12,7 @@ import msgspec
 import numpy as np
 
 from gridpact.core.model.microgrids import Column
-from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import NANO_PER_CURRENCY, PICO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.byzantine.clearing import Market, Result
 from gridpact.lab.studies.microgrids.windows import unpack_certificate
 from gridpact.markets.microgrid.exact import (
@@ -24,7 +24,6 @@ from gridpact.markets.microgrid.exact import (
     without_trade,
 )
 
-PICO_PER_CURRENCY = 10**12
 PERCENT = 100
 TILTS_MICRO = (-1, 1)
 """Perturbations of the first hour's price per kWh, used to find other plans of equal cost."""

@@ -26,6 +26,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.assets import Battery, Planning
 from gridpact.core.model.scenario import HomePattern
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.requests.settings import Requesting
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 HOURS = 24
-HOUR_S = 3600
 FIRST_DAY = date(2012, 11, 15)
 """A Thursday: the tariff has its peak on working days."""
 START_S = 1_352_898_000
@@ -98,7 +98,7 @@ def simbench() -> ProfileSet:
     village = builtin_scenario()
     profiles = load_profiles(village)
     traded = slice(profiles.history, None)
-    per_hour = HOUR_S // village.slot_length_s
+    per_hour = SECONDS_PER_HOUR // village.slot_length_s
 
     def hourly(energy_wh: IntArray) -> IntArray:
         summed: IntArray = energy_wh[:, traded].reshape(-1, HOURS, per_hour).sum(axis=2)
@@ -131,7 +131,9 @@ def neighbourhood(
     pv_wh[generators:] = 0
     fee = 0 if trading else PEAK
     profiles = Profiles(
-        slots=tuple(Slot(START_S + HOUR_S * hour, HOUR_S) for hour in range(HOURS)),
+        slots=tuple(
+            Slot(START_S + SECONDS_PER_HOUR * hour, SECONDS_PER_HOUR) for hour in range(HOURS)
+        ),
         days=((0, HOURS),),
         history=HOURS,
         load_wh=np.tile(load_wh, 2),
@@ -146,7 +148,7 @@ def neighbourhood(
         time_zone="Australia/Sydney",
         first_day=FIRST_DAY,
         days=1,
-        slot_length_s=HOUR_S,
+        slot_length_s=SECONDS_PER_HOUR,
         market_id="neighbourhood",
         tie=TieRule.PRO_RATA,
         orders_per_slot=1,

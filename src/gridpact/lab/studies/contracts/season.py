@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from gridpact.core.model import BillLine, SlotTariff
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.studies.consensus.market import (
     DEFAULT_PERMILLE,
     DEFAULTERS,
@@ -23,7 +24,6 @@ from gridpact.markets.bilateral.io.settlement import Round, Settled
 from gridpact.markets.bilateral.rules import BilateralRules
 
 ROUNDS = 200
-DAY_S = 86_400
 DEFAULT_EVERY = 2
 """Days from one default to the next; the paper does not say how often."""
 TARIFF = SlotTariff(750_000, 400_000, 40_000, "study", "")
@@ -71,7 +71,7 @@ def simulate_season(
                 settled.scores.setdefault(name, NEW_MEMBER)
         before = {name: len(lines) for name, lines in settled.lines.items()}
         day = Round(settled, TARIFF, rules)
-        day.slot(number * DAY_S, agreed, _read_meters(agreed, number))
+        day.slot(number * SECONDS_PER_DAY, agreed, _read_meters(agreed, number))
         day.end(number)
         credit.append(
             {name: parts.credit_micro / POINT_MICRO for name, parts in settled.scores.items()}

@@ -10,7 +10,7 @@ from random import Random
 import numpy as np
 
 from gridpact.core.model import Contract, FeePayer, Quality, Reading, Side, SlotTariff
-from gridpact.core.units import split_half_unit
+from gridpact.core.units import SECONDS_PER_HOUR, split_half_unit
 from gridpact.lab.studies.auction.year import (
     BUYERS,
     FEED_IN,
@@ -33,12 +33,11 @@ from gridpact.lab.studies.ethereum.evm_client import (
 )
 from gridpact.ledger.settlement import NO_BILL, add_lines, imbalance_line, trade_lines
 
-HOUR_S = 3600
 FROM_S = 1_451_606_400
 """2016-01-01T00:00:00Z."""
 MARKET = "ethereum"
 TARIFF = SlotTariff(RETAIL, FEED_IN, 0, "local", "2016-01-01")
-RULES = Rules(HOUR_S, FEED_IN, RETAIL, 1_000_000)
+RULES = Rules(SECONDS_PER_HOUR, FEED_IN, RETAIL, 1_000_000)
 MEMBERS = len(BUYERS) + len(SELLERS)
 """Buyers come first."""
 MISSED = 0.1
@@ -135,14 +134,16 @@ def bill_on_evm(
         start_s = _start_s(number)
         placed = [(member, order) for member, order in enumerate(hour.book, 1) if order[1]]
         calls += [
-            order_call(member, [(start_s, order)], start_s - HOUR_S // 2 if first == 0 else None)
+            order_call(
+                member, [(start_s, order)], start_s - SECONDS_PER_HOUR // 2 if first == 0 else None
+            )
             for first, (member, order) in enumerate(placed)
         ]
         calls.append(Call("clear", [start_s], sender=1, at_s=start_s))
         if number:
-            calls.append(Call("settle", [start_s - HOUR_S, hours[number - 1].net_wh]))
+            calls.append(Call("settle", [start_s - SECONDS_PER_HOUR, hours[number - 1].net_wh]))
     last_s = _start_s(len(hours) - 1)
-    calls.append(Call("settle", [last_s, hours[-1].net_wh], at_s=last_s + HOUR_S))
+    calls.append(Call("settle", [last_s, hours[-1].net_wh], at_s=last_s + SECONDS_PER_HOUR))
     calls += [Call("balances", [member]) for member in range(MEMBERS + 1)]
     results = play(CallSequence(RULES, calls, FROM_S, node))
     operator, *members = (answer.value - DEPOSIT_NANO for answer in results.answers[-MEMBERS - 1 :])
@@ -150,4 +151,4 @@ def bill_on_evm(
 
 
 def _start_s(number: int) -> int:
-    return FROM_S + (1 + number) * HOUR_S
+    return FROM_S + (1 + number) * SECONDS_PER_HOUR

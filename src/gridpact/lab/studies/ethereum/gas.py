@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from random import Random
 from statistics import mean
 
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.studies.auction.year import FEED_IN, HOURS, RETAIL
 from gridpact.lab.studies.ethereum.books import clear_book
-from gridpact.lab.studies.ethereum.day import FROM_S, HOUR_S, RULES
+from gridpact.lab.studies.ethereum.day import FROM_S, RULES
 from gridpact.lab.studies.ethereum.evm_client import (
     Call,
     CallSequence,
@@ -48,10 +49,10 @@ class Gas:
 def measure(play: Executor, members: int, rng: Random) -> Gas:
     """Trade one slot on a local node."""
     book = [_order(rng, buys=bool(row % 2)) for row in range(members)]
-    start_s, later_s = FROM_S + HOUR_S, FROM_S + 2 * HOUR_S
+    start_s, later_s = FROM_S + SECONDS_PER_HOUR, FROM_S + 2 * SECONDS_PER_HOUR
     first = setup_calls(members)
     placed = [order_call(member, [(start_s, order)]) for member, order in enumerate(book, 1)]
-    day = order_call(1, [(later_s + hour * HOUR_S, book[0]) for hour in range(HOURS)])
+    day = order_call(1, [(later_s + hour * SECONDS_PER_HOUR, book[0]) for hour in range(HOURS)])
     net_wh = [-wh if buys else wh for buys, wh, _, _ in book]
     closing = [
         Call("clear", [start_s], at_s=start_s),

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.benches.day import processor_s
 from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
 from gridpact.lab.studies.auction.year import BUYERS, FEED_IN, RETAIL, load_year
@@ -183,7 +184,7 @@ def _year_of_gas(cost: Gas) -> Table:
 
 
 def _year_of_ledger(day: LedgerDay) -> Table:
-    spent = short(365 * day.processor_s / 3600), short(365 * day.store_mb / 1000)
+    spent = short(365 * day.processor_s / SECONDS_PER_HOUR), short(365 * day.store_mb / 1000)
     return Table(
         "The same on a gridpact ledger",
         ("slots of", "hours of one core", "GB on disk"),

@@ -16,12 +16,11 @@ import numpy as np
 
 from gridpact.core.model import MicrogridBid
 from gridpact.core.model.microgrids import Column, Row
-from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import NANO_PER_CURRENCY, PICO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.microgrids.rolling_day import Clearing, clear_checked
 from gridpact.markets.microgrid.exact import Solution, account_of, window_of
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 
-PICO = 1e12
 Bid = TypeVar("Bid", bound=msgspec.Struct)
 """A microgrid's bid, or a part of it."""
 
@@ -126,7 +125,7 @@ def _costs(window: MicrogridWindow, clearing: Clearing) -> list[float]:
     microgrids, periods = clearing.plan.shape[1:]
     duals = np.zeros((len(Row), microgrids, periods), np.int64)
     plan = Solution(clearing.plan, duals, np.zeros(periods, np.int64))
-    return [pico / PICO for pico in account_of(checked, plan).costs]
+    return [pico / PICO_PER_CURRENCY for pico in account_of(checked, plan).costs]
 
 
 def null_player(window: MicrogridWindow, number: int | None) -> float:

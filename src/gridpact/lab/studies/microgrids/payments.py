@@ -14,7 +14,7 @@ import numpy as np
 
 from gridpact.core.errors import invariant
 from gridpact.core.model import MicrogridBid
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, PICO_PER_NANO, WH_PER_KWH
 from gridpact.lab.studies.microgrids.rolling_day import Day, Slot, settle
 from gridpact.markets.microgrid.agents.sites import PERFECT, MicrogridSites
 from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
@@ -24,7 +24,6 @@ from gridpact.markets.microgrid.solver import pair_prices, programme_of, solve_a
 if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
-PICO_PER_NANO = 1000
 TILT = 1e-5
 """Relative cost perturbation; it selects only among plans whose costs differ by less than this."""
 DELIVERED_PERCENT = tuple(range(0, 101, 10))

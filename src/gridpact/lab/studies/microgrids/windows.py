@@ -15,6 +15,7 @@ from gridpact.core.model import (
     Storage,
     Turbine,
 )
+from gridpact.core.model.assets import UWH_PER_WH
 from gridpact.markets.microgrid.exact import Solution, Window, window_of
 from gridpact.markets.microgrid.exact.certificate import solutions_of
 from gridpact.markets.microgrid.solver import Programme
@@ -23,7 +24,6 @@ from gridpact.markets.microgrid.solver.sparse import form_of, piqp_point
 
 ENERGY_WH = 1_000_000
 """Default unit of which the sizes of microgrids are multiples."""
-UWH_PER_WH = 10**6
 
 
 @dataclass(frozen=True, slots=True)
