@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
@@ -27,9 +27,14 @@ from gridpact.apps.cli.output import print_json, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import written_aside
+from gridpact.core.text.translation import list_languages
 
 if TYPE_CHECKING:
     from gridpact.community.preview import Preview
+
+    Language = str
+else:
+    Language = Literal[tuple(list_languages())]  # a choice of the installed catalogues
 
 community = typer.Typer(
     name="community", no_args_is_help=True, help="Energy communities: who pays and gets what."
@@ -80,8 +85,8 @@ def try_(
     key: SharingKey = "dynamic",
     name: Annotated[str, typer.Option(help="The community's, for the pages.")] = "",
     language: Annotated[
-        str | None,
-        typer.Option(help="Language of the pages, such as de or en. Default: the member table's."),
+        Language | None,
+        typer.Option(help="Language of the pages. Default: the member table's."),
     ] = None,
     time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
     settings: FileForm = None,
