@@ -63,5 +63,5 @@ def test_the_study_reports_published_and_own_results(
     assert done.code == 0, done.err
     assert done.json["claims"][0]["theirs"] == "16.7\u00a0%"
     assert len(done.json["buyer_gain"]) == days.load_wh.shape[1]
-    assert "What a day brings" in (tmp_path / "out" / "index.html").read_text("utf-8")
+    assert "Daily gains, sorted" in (tmp_path / "out" / "index.html").read_text("utf-8")
     assert call("study", "auction", "--seeds", 2).code == 2

@@ -170,7 +170,7 @@ class Study:
         try:
             folder.mkdir(parents=True, exist_ok=True)
         except OSError as error:
-            message = f"{folder}: cannot be made: {error.strerror}; name a folder that can"
+            message = f"{folder}: cannot be created: {error.strerror}; choose a writable location"
             raise StoreError(message) from error
         text = json.dumps(self.json, indent=1, allow_nan=False)
         write_atomically(folder / self.numbers_file, f"{text}\n".encode())

@@ -38,10 +38,10 @@ TRADERS = len(BUYERS) + len(SELLERS)
 SHADING_SELLER = len(BUYERS)
 """Trader index of the seller that shades its quote: the first seller."""
 LEAD = (
-    "Claims of Wang et al. (2024), section 4.1, played again on each day of a year: feeding in "
-    "brings 0.45, the grid sells at 0.67 yuan/kWh, and the two-stage auction clears every hour. "
-    "The paper's day and data are not in its text; these are profiles of SimBench, with as much "
-    "generation for the load as the two published gains imply."
+    "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
+    "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
+    "hour. The paper does not give its day or data, so we use SimBench profiles, scaled to the "
+    "generation-to-load ratio that the two published gains imply."
 )
 
 
@@ -114,9 +114,9 @@ def _days_plot(honest: AuctionResults) -> Plot:
         ]
     return draw_lines(
         "days",
-        "What a day brings, the days in order",
-        "Sellers gain most on dull days, when all that they have finds a buyer; buyers gain most "
-        "on bright ones. The most that can be gained is 24.4 and 16.4 %.",
+        "Daily gains, sorted",
+        "Sellers gain most on cloudy days, when all their energy finds a buyer; buyers gain most "
+        "on sunny days. The upper bounds of the gains are 24.4 and 16.4 %.",
         ("days", "gain over the grid (%)"),
         lines,
     )
@@ -125,11 +125,11 @@ def _days_plot(honest: AuctionResults) -> Plot:
 def _shading_plot(shading: dict[str, list[float]]) -> Plot:
     return draw_lines(
         "shading",
-        "What a seller gains by asking for more",
-        "Who asks for more than honest sellers is served after them. Where all shade alike, "
-        "nothing changes up to the middle, and beyond it nothing is traded. Among random quotes "
-        "a little more pays a little.",
-        ("part of the room between grid prices that it asks for (%)", "gain (%)"),
+        "A seller's gain by markup",
+        "A seller with a markup is matched after truthful sellers. If all traders shade equally, "
+        "nothing changes up to the midpoint, and beyond it nothing is traded. Among random "
+        "quotes, a small markup pays slightly.",
+        ("markup (% of the spread between grid prices)", "gain (%)"),
         [
             Line(name, [100 * kept for kept in MARKUPS], [100 * gain for gain in gains], colour)
             for (name, gains), colour in zip(shading.items(), "abc", strict=True)

@@ -55,9 +55,9 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
         draw_lines(
             "times",
             "Time for one block",
-            f"Every protocol waits for three messages of {ONE_WAY_MS} ms one after the other; the "
-            "work on signatures grows with the delegates. The hardened profile also waits until "
-            "a second result would have been seen.",
+            f"Every protocol waits for three sequential message delays of {ONE_WAY_MS} ms, and "
+            "the signature work grows with the number of delegates. The hardened profile also "
+            "waits long enough to detect a conflicting result.",
             ("delegates", "ms until all have decided"),
             lines(lambda block: block.took_ms),
         ),
@@ -77,7 +77,7 @@ def round_plot(result: Round) -> Plot:
         ]
     return draw_lines(
         "round",
-        "A leader that changes prices is passed over",
+        "A leader that alters prices is replaced",
         f"SDBFT, profile paper. {result.leaders[0]} sends a result that pays its rival less. Both "
         f"others call for the next leader, {result.leaders[-1]} solves again, and its result is "
         "signed. Each line is a message, from its sender to its receiver.",

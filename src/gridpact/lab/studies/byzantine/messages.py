@@ -104,7 +104,7 @@ def decide_block(protocol: str, delegates: int, payload: bytes) -> Block:
     decisions, begun_us = record_decisions(world), world.now_us
     world.step(world.hosts[0], Propose(1, payload))
     world.run(begun_us + SECOND_US)
-    invariant(len(decisions) == delegates, f"{protocol}: {len(decisions)} have decided")
+    invariant(len(decisions) == delegates, f"{protocol}: only {len(decisions)} delegates committed")
     return Block(
         protocol=protocol,
         delegates=delegates,

@@ -189,5 +189,6 @@ def count_committed_results(profile: str, for_rival: Result, for_buyer: Result) 
     try:
         world.run(world.now_us + LIMIT_US)
     except Violation:
+        # The invariant checker stops the run at the first pair of conflicting commits.
         return 2
     return len({decision.payload for decision in clients.decisions if decision.host in honest})

@@ -39,11 +39,11 @@ SEED = 0
 
 
 LEAD = (
-    "Claims of Wang et al. (2022), section 3.3, about microgrids that agree on their own "
-    "clearing, played again with real replicas on a simulated network. Leaders solve the stand-in "
-    "day of the microgrid study, and the other delegates check the result in whole numbers. mg2, "
-    "mg3 and mg4 are delegates, mg1 is not; mg2 and mg3 sell, and mg2 leads first. SDBFT has two "
-    "profiles: paper follows the text, hardened is what validators run."
+    "Claims of Wang et al. (2022), section 3.3, about microgrids that reach consensus on their "
+    "own clearing, tested with real replicas on a simulated network. Leaders solve the stand-in "
+    "day of the microgrid study, and the other delegates verify the result in integers. mg2, mg3 "
+    "and mg4 are delegates, mg1 is not; mg2 and mg3 sell, and mg2 is the first leader. SDBFT has "
+    "two profiles: paper follows the text, and validators run hardened."
 )
 
 

@@ -36,8 +36,8 @@ def round_table(rounds: Sequence[Round], correct: bytes) -> Table:
         "One bad delegate of three",
         ("what happens", *(f"profile {name}" for name in PROFILES)),
         [(case, *cells) for case, cells in rows.items()],
-        "Cases 1 and 2 are the paper's. Times count from the first leader's result until every "
-        "delegate that is up has decided.",
+        "Cases 1 and 2 are from the paper. Times run from the first leader's result until every "
+        "live delegate has committed.",
     )
 
 
@@ -56,7 +56,7 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
             )
         )
     return Table(
-        "What a leader could gain",
+        "Payoff of tampering with a result",
         (
             f"{LEADER} leads and ...",
             *altered[0].changes,
@@ -64,10 +64,10 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
             "only the own bid known",
         ),
         rows,
-        "How much more each microgrid would gain over the day than by the right result, in USD. "
-        "On a ledger delegates know all bids and refuse each of these. In the paper bids go to "
-        "the leader alone. Then a delegate misses no bid but its own: its refusal changes the "
-        "leader in the paper's profile, and is outvoted in the hardened one.",
+        "Change of each microgrid's daily gain against the correct result, in USD. On a ledger, "
+        "delegates know all bids and reject each of these results. In the paper, bids go only to "
+        "the leader, so a delegate notices only the omission of its own bid. Its rejection "
+        "changes the leader in the paper's profile and is outvoted in the hardened one.",
     )
 
 
@@ -75,7 +75,7 @@ def choice_table(choice: Choice) -> Table:
     """Tabulate the first-hour costs under the correct result and under the leader's choice."""
     before, after = choice.costs
     return Table(
-        "A choice that nobody refuses",
+        "A manipulation that passes validation",
         ("first hour", "right result, USD", f"choice of {LEADER}", "change"),
         [
             (
@@ -86,11 +86,11 @@ def choice_table(choice: Choice) -> Table:
             )
             for name in before
         ],
-        "Plans may cost the same. Only the first hour of a clearing is executed and paid, and "
-        f"storages let costs fall into it or into a later one. {LEADER} takes the plan with the "
-        "smallest cost of the hour for itself, and the one with the largest for each of the "
-        f"others. Over the day these plans cost {choice.dearer_nano} nano-USD more. What each "
-        "pays for the hour:",
+        "Several plans can have the same cost. Only the first hour of a clearing is executed and "
+        f"paid, and storage can shift costs between that hour and later ones. {LEADER} picks the "
+        "plan with the lowest first-hour cost for itself, and the plan with the highest for each "
+        f"of the others. Over the day these plans cost {choice.dearer_nano} nano-USD more. Each "
+        "microgrid's cost in the first hour:",
     )
 
 
@@ -107,20 +107,20 @@ def ledger_table(ledgers: Sequence[LedgerRun]) -> Table:
                 (str(number), description, verdict_text, paid if position == len(sent) else "")
             )
     return Table(
-        "The same on a ledger",
+        "Tampered clearings on a ledger",
         ("ledger", "clearing, in the order of sending", "answer", "who receives what, USD"),
         rows,
-        "The operator and every validator may send a clearing. A bad one is refused and changes "
-        "no leader. Of good ones the one that leaves out fewest counts, then the cheapest, then "
-        "the one with the smaller hash, and a sender can try proofs until it has that. Three "
-        "ledgers, and the first hour of each:",
+        "The operator and every validator may submit a clearing. An invalid one is rejected and "
+        "causes no leader change. Among valid ones, the clearing that excludes the fewest bids "
+        "wins, then the cheapest, then the one with the smaller hash, which a sender can obtain "
+        "by grinding proofs. The first hour of three ledgers:",
     )
 
 
 def block_table(blocks: Sequence[Block], size: int) -> Table:
     """Tabulate the cost of a block of `size` bytes, by protocol and number of delegates."""
     return Table(
-        "What a block costs",
+        "Cost of a block",
         ("protocol", "delegates", "messages", "kB", "ms"),
         [
             (
@@ -161,11 +161,11 @@ def attack_table(raft: Mapping[str, AttackOutcome], pbft: Mapping[str, AttackOut
     """Tabulate the outcome of each attack by protocol."""
     harm = [sum(answer.harm for answer in outcomes.values()) for outcomes in (raft, pbft)]
     return Table(
-        "The lies of the weighted-Raft study, told to PBFT",
-        ("lie", "weighted Raft", "PBFT"),
+        "Attacks on weighted Raft and on PBFT",
+        ("attack", "weighted Raft", "PBFT"),
         [(lie, raft[lie].outcome, pbft[lie].outcome) for lie in raft],
-        f"By the same members with the same weights. Of {len(raft)} lies {harm[0]} do harm to "
-        f"weighted Raft and {harm[1]} to PBFT. A member with a third of the weight can stop PBFT "
-        "by silence; weights like that stay out of force on a ledger. Its proofs show who voted, "
-        "not who was first.",
+        f"Both protocols have the same members and weights. Of {len(raft)} attacks, {harm[0]} "
+        f"harm weighted Raft and {harm[1]} harm PBFT. A member with a third of the weight can "
+        "halt PBFT by staying silent; a ledger never activates such weights. PBFT's certificates "
+        "show which members voted, but not in which order.",
     )

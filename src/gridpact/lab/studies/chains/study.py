@@ -216,7 +216,7 @@ def _orders_plot(rounds: Sequence[Round]) -> Plot:
     return draw_lines(
         "orders",
         "Orders per second of all communities",
-        "Each chain on machines of its own; the master chain is far from being full.",
+        "Each chain runs on its own machines; the master chain is far from saturated.",
         ("communities", "orders per second"),
         [
             Line("chains of their own", counts, [slot.own_per_s for slot in rounds], "a"),
@@ -243,8 +243,8 @@ def study_of(
     return Study(
         "chains",
         "One chain, or one for each community",
-        "Why Sun et al. (2023), section 3.1, take a master chain and slave chains, and collect by "
-        "UDP, measured.",
+        "Measurements of the reasons for which Sun et al. (2023), section 3.1, use a master "
+        "chain with slave chains and collect parameters over UDP.",
         [_work_table(rounds), _orders_plot(rounds), _collecting_table(collected)],
         {
             "rounds": [
@@ -291,7 +291,9 @@ def _work(
         try:
             before_s = process_time()
             verdicts = set(await send(engine, signed))
-            invariant(verdicts == {Verdict.ACCEPTED}, f"a slot was told {verdicts}")
+            invariant(
+                verdicts == {Verdict.ACCEPTED}, f"the workload was not fully accepted: {verdicts}"
+            )
             return 1000 * (process_time() - before_s), signed
         finally:
             await engine.close()

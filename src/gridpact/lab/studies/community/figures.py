@@ -41,13 +41,13 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
         return Line(name, list(days), ours, colour, dashed=dashed, marks=not dashed)
 
     paper = [100 * share for share in PAPER_CONSUMERS.values()]
-    axes = ("homes that generate (%)", "% of what their loads cost from the grid")
+    axes = ("homes that generate (%)", "% of grid-only cost")
     return [
         draw_lines(
             "consumers",
-            "What consumers pay",
-            "Without the market it is always 100 %. The more homes generate, the more hours of the "
-            "day neighbours can serve, and the lower the price.",
+            "Cost of consumers",
+            "Without the market the cost is always 100 %. The more households generate, the more "
+            "hours neighbours can supply, and the lower the price.",
             axes,
             [
                 line("with the market", trading, CONSUMERS, "a"),
@@ -56,9 +56,9 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
         ),
         draw_lines(
             "generators",
-            "What homes with a plant and a battery pay",
-            "Below zero they earn money. Each sells less and for less where more generate, so what "
-            "the market brings one of them shrinks.",
+            "Cost of households with PV and a battery",
+            "Negative values are net income. As more households generate, each sells less and at "
+            "a lower price, so its benefit from the market shrinks.",
             axes,
             [
                 line("with the market", trading, GENERATORS, "b"),
@@ -77,8 +77,8 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
     return [
         draw_lines(
             "usage",
-            "What a home needs, and what of it the grid gives",
-            "Where half of the homes generate. Neighbours serve what is between the lines.",
+            "Demand and grid import of a household",
+            "Half of the households generate. Neighbours supply the energy between the two lines.",
             AXES,
             [
                 Line("needs", range(HOURS), per_home_kwh(half, "need_wh"), "e"),
@@ -87,30 +87,30 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
         ),
         _by_hour(
             "need-by-size",
-            "What a home needs, by number of homes",
-            "The number of homes changes nothing; which ones are drawn does.",
+            "Demand per household, by number of households",
+            "Demand depends on which households are sampled, not on their number.",
             "need_wh",
             counts,
         ),
         _by_hour(
             "grid-by-size",
-            "What a home takes from the grid, by number of homes",
-            "In the paper it falls at noon as homes are added. Here 15 homes serve each other as "
-            "well as 300.",
+            "Grid import per household, by number of households",
+            "In the paper, the import at noon falls as households are added. Here 15 households "
+            "supply each other as well as 300 do.",
             "grid_wh",
             counts,
         ),
         _by_hour(
             "need",
-            "What a home takes from others and from the grid",
-            "Plants serve their owners first, so the need falls by day.",
+            "Import per household from neighbours and the grid",
+            "PV plants supply their owners first, so the import falls in the daytime.",
             "need_wh",
             shares,
         ),
         _by_hour(
             "grid",
-            "What a home takes from the grid",
-            "Where half of the homes generate, neighbours serve all of it in the afternoon.",
+            "Grid import per household",
+            "If half of the households generate, neighbours supply all demand in the afternoon.",
             "grid_wh",
             shares,
         ),
@@ -149,10 +149,10 @@ def price_plot() -> Plot:
     """Plot how the suggested price drifts away from the value of the energy."""
     return draw_lines(
         "price",
-        "Mean price where the same is requested at each gate",
-        "The paper's price is a mean of what was accepted. The cheapest offers are accepted first, "
-        "so it falls to the floor where energy is left over, and does not rise where it is short. "
-        "With scarcity_percent = 25 it does.",
+        "Mean price under constant demand",
+        "The paper's price is a mean of accepted offers. The cheapest offers are accepted first, "
+        "so the price falls to the floor in a surplus and does not rise in a shortage. With "
+        "scarcity_percent = 25 it does rise.",
         ("gate", "price per kWh, between 0.08 and 0.27"),
         [
             Line(
@@ -182,8 +182,9 @@ def size_plot(sizes: ByShare) -> Plot:
     shares = [100 * local_supply_share(days) for days in sizes.values()]
     return draw_lines(
         "sizes",
-        "What neighbours serve of the need, by number of homes",
-        "30 % of the homes generate, and all request once an hour. Means are over 120 or more.",
+        "Demand supplied by neighbours, by number of households",
+        "30 % of the households generate, and all request once an hour. Each mean is over at "
+        "least 120 households.",
         ("homes", "%"),
         [Line("served", list(sizes), shares, "a", marks=True)],
     )

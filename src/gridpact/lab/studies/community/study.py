@@ -51,13 +51,14 @@ SIZES_SHARE = 30
 SEEDS = 2
 MINUTE_HOMES = 60
 LEAD = (
-    "Claims of Wang et al. (2023) about homes that request energy from each other, played again "
-    "on one working day. Each day is traded and settled by the market's own rules and simulated "
-    "members, each of which requests energy for 5 to 60 minutes at a time. Costs are in percent "
-    "of what the same loads cost from the grid alone.\n\nLoads are mean days of 16 homes in New "
-    "South Wales in November, scaled so that plants on half of the homes generate what all use, "
-    "as the paper has it. Plants are computed for Sydney under a clear sky. The paper's tariff, "
-    "loads and plants are not in its text, so single numbers can differ."
+    "Claims of Wang et al. (2023) about households that request energy from each other, "
+    "simulated for one working day. The market's own rules trade and settle each day for "
+    "simulated members, each of which requests energy for 5 to 60 minutes at a time. Costs are "
+    "in percent of the cost of the same loads supplied by the grid alone.\n\nLoads are mean "
+    "November days of 16 households in New South Wales. As in the paper, they are scaled so that "
+    "PV plants on half of the households cover the total consumption. Generation is computed for "
+    "Sydney under a clear sky. The paper's text gives neither its tariff nor its loads and "
+    "plants, so individual numbers can differ."
 )
 
 
@@ -162,7 +163,7 @@ class CommunityResults:
             for share in self.simbench
         ]
         return Table(
-            "The same with other homes",
+            "Costs with other household profiles",
             ("homes that generate", "consumers", "generators", "SimBench: consumers", "generators"),
             rows,
             "Customers and plants of a German village on a sunny day in June, at the same prices.",

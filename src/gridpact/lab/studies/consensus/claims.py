@@ -22,6 +22,8 @@ from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts
 from gridpact.ledger.settlement.scores import Delivery, after_round, after_trades
 
 PAIRS = 15
+DECAY = 0.951229
+"""Factor exp(-0.05) by which credit decays every 30 rounds."""
 PAPER_WON = {"p01": 146, "p02": 24, "p05": 30}
 """Wins in 200 weighted elections; no other participant wins. Source: [XIONG23], section 5.2.1."""
 
@@ -63,7 +65,7 @@ def score_claims() -> list[Claim]:
     """Compare numbers of the credit curves."""
     complying, defaulting = credit_curves(900)
     mild = credit_curves(60, 100)[1]
-    after_first = complying[29] * 0.951229
+    after_first = complying[29] * DECAY
     below = next(k for k, points in enumerate(defaulting, 1) if points < 1)
     mild_below = next(k for k, points in enumerate(mild, 1) if points < 1)
     rows = [
@@ -77,7 +79,7 @@ def score_claims() -> list[Claim]:
         (
             "limit cycle (N)",
             "99.30, 94.46",
-            f"{complying[899]:.2f}, {complying[899] * 0.951229:.2f}",
+            f"{complying[899]:.2f}, {complying[899] * DECAY:.2f}",
         ),
         ("30 % short each round: credit after 10 (N)", "2.8", f"{defaulting[9]:.1f}"),
         ("30 % short each round: below 1 after (N)", "13 rounds", f"{below} rounds"),

@@ -61,9 +61,9 @@ def credit_plots(
     return [
         draw_lines(
             "credit",
-            "Credit of who keeps contracts, and of who does not",
-            "It climbs ever slower to a saw-tooth: every 30 rounds decay takes 5 %, and the next "
-            "30 bring it back. Defaults bring it below 1 in 13 rounds.",
+            "Credit of a complying and a defaulting participant",
+            "Credit converges to a saw-tooth: every 30 rounds decay removes 5 %, and the next 30 "
+            "rounds restore it. Defaults bring it below 1 in 13 rounds.",
             (ROUND, "credit (points)"),
             [
                 Line("always complies, from 0", rounds, complying, "a"),
@@ -73,9 +73,10 @@ def credit_plots(
         draw_lines(
             "certificates",
             "Share of green certificates",
-            "Who has the only certificate of a day has 100 points, which is left out. Then: 1 "
-            "and 3 generate and sell every 20 rounds, 16 and 25 buy: who sold has a smaller "
-            "part, who bought a larger one that then thins out as others are issued more.",
+            "The holder of the only certificate on a day has 100 points, which is not shown. "
+            "Participants 1 and 3 generate and sell every 20 rounds, and 16 and 25 buy. A sale "
+            "lowers the seller's share and raises the buyer's, which is then diluted as more "
+            "certificates are issued to others.",
             (ROUND, "part (points)"),
             [
                 Line(
@@ -89,8 +90,9 @@ def credit_plots(
         ),
         draw_lines(
             "scores",
-            "Total score, before what taking part in consensus adds",
-            "Each grows to a level and then moves within a band. 17 defaults every day.",
+            "Total score without consensus participation",
+            "Each score levels off and then stays within a band. Participant 17 defaults every "
+            "day.",
             (ROUND, "score (points)"),
             [Line(_participant(name), rounds, scores[name], colour) for name, colour in SHOWN],
         ),
@@ -105,7 +107,7 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
     """Draw the paper's tables 3 and 4."""
     return draw_bars(
         "elections",
-        "Who wins 200 elections",
+        "Winners of 200 elections",
         "With ranks the heaviest replica of the day always wins, so three share all elections; "
         "with random timeouts everybody leads at times.",
         ("participant", "elections won"),
@@ -166,7 +168,7 @@ def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:
     series = [(bounds, by_kind) for bounds, by_kind in savings.items() if bounds.startswith("U")]
     return draw_bars(
         "savings",
-        "Time saved over 200 rounds, by what is counted",
+        "Time saved over 200 rounds, by quorum rule",
         "Raw scores save about 9 % and 14 %. Counting 13 replies of 30, with no weights at all, "
         "saves nearly as much and asks elections for 18 votes instead. Weights bounded so that 9 "
         "or 13 may crash save less. Whiskers: standard error over seeds.",
@@ -191,14 +193,14 @@ def correlation_plot(points: Sequence[CorrelationPoint]) -> Plot:
     without = [100 * point.without_part.mean for point in points]
     return draw_lines(
         "correlation",
-        "Weights save time when who is heavy is near, and cost time when not",
-        "Left heavy members are near, right they are far. Nothing makes a good trader a near "
-        "neighbour. The part for taking part follows the links by itself, which is where the "
-        "saving comes from: it measures distance, not merit.",
+        "Weights save time if heavy members are near, and cost time otherwise",
+        "Heavy members are near on the left and far away on the right. A good trader need not "
+        "have a fast link. The participation score follows the link delays, and that causes the "
+        "saving: it measures distance, not merit.",
         ("rank correlation of score and delay", "% of time saved"),
         [
             Line("scores", xs, with_part, "a", marks=True),
-            Line("scores without the part for taking part", xs, without, "b", marks=True),
+            Line("scores without participation", xs, without, "b", marks=True),
         ],
     )
 
@@ -209,8 +211,8 @@ def crash_plot(result: Crash) -> Plot:
     return draw_lines(
         "crash",
         f"The 8 heaviest followers crash in round {CRASH_ROUND}",
-        "The crashed keep their weight, so the others must bring together more than before: "
-        "weighted rounds are slower than plain ones until those that answer have gained weight.",
+        "Crashed members keep their weight, so the quorum needs more of the others. Weighted "
+        "rounds are slower than plain ones until the live followers have gained weight.",
         (ROUND, "ms"),
         [
             Line(name, rounds, [us / 1000 for us in times_us], colour, dashed, steps=True)
@@ -232,10 +234,11 @@ def timeout_plot(points: Sequence[SweepPoint]) -> Plot:
     return draw_lines(
         "timeouts",
         f"How long {points[0].members} replicas take to elect a leader",
-        "The paper's timeouts elect while votes come back within its shortest, 105 ms: up to "
-        "about 50 ms one way. Further out everybody stands again before the votes for them "
-        f"arrive.{nobody} Ranks fitted to the delay elect everywhere; they wait ten round trips "
-        "before they suspect a leader, so they are slow on slow links.",
+        "The paper's timeouts elect a leader if votes return within the shortest timeout, 105 "
+        "ms, which allows about 50 ms one way. On slower links every candidate times out before "
+        f"its votes arrive.{nobody} Rank timeouts scaled to the delay elect a leader on every "
+        "network. They wait ten round trips before suspecting a leader, so they are slow on slow "
+        "links.",
         ("one-way delay (ms)", "ms"),
         [
             Line(kind, xs, [point.median_ms[kind] for point in points], colour, marks=True)

@@ -58,10 +58,10 @@ SEED = 0
 
 
 LEAD = (
-    "Claims of Xiong et al. (2023) about Raft with scores as voting weights, with 30 "
-    "participants, played again from the formulas. The paper gives no delays, volumes or tariffs, "
-    "so shapes can match and single numbers can not. Lines marked (N) are not printed in the "
-    "paper: they are our own earlier reading of its formulas."
+    "Claims of Xiong et al. (2023) about Raft with scores as voting weights, simulated from the "
+    "paper's formulas with 30 participants. The paper gives no delays, volumes or tariffs, so "
+    "trends can match but individual numbers cannot. Rows marked (N) are not printed in the "
+    "paper: they come from our own earlier reading of its formulas."
 )
 
 
@@ -108,7 +108,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     }
     return Study(
         "consensus",
-        "What weights do to Raft",
+        "Raft with weighted votes",
         f"{LEAD} Averages are over {seeds} seeds, with standard error.",
         [
             _time_table(three),
@@ -150,8 +150,8 @@ def _time_table(results: Sequence[Scenario]) -> Table:
 
 def _attack_table(lies: Mapping[str, AttackOutcome]) -> Table:
     return Table(
-        "One liar",
-        ("lie", "what came of it", "harm"),
+        "One Byzantine member",
+        ("attack", "outcome", "harm"),
         [(lie, result.outcome, "yes" if result.harm else "no") for lie, result in lies.items()],
-        "Raft trusts its members. What one of them can do when it lies, played with real replicas:",
+        "Raft trusts its members. These attacks by a single member were run with real replicas:",
     )

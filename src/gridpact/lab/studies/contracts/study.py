@@ -21,11 +21,11 @@ HEAD = ("participant", "kWh", "yuan/kWh", "damages", "fine", "share of fines", "
 
 
 LEAD = (
-    "Section 5.1 of Xiong et al. (2023), played again: 15 generators and 15 consumers trade on "
-    "200 days, and on every second one 17 and 29 do not keep their contracts. Of the paper's "
-    "tables we have only what the text says of them, and it gives no volumes, so single numbers "
-    "cannot match. Lines marked (N) are not printed in the paper: they are our own earlier "
-    "reading of its formulas."
+    "A simulation of section 5.1 of Xiong et al. (2023): 15 generators and 15 consumers trade on "
+    "200 days, and on every second day participants 17 and 29 default. We know the paper's "
+    "tables only from its text, which gives no volumes, so individual numbers cannot match. Rows "
+    "marked (N) are not printed in the paper: they come from our own earlier reading of its "
+    "formulas."
 )
 
 
@@ -202,7 +202,8 @@ def _credit_plot(season: Season) -> Plot:
     return draw_lines(
         "credit",
         "Credit over 200 days",
-        "Who trades more gains credit faster. 17 takes 70 % of what it bought on every second day.",
+        "Credit grows faster with a larger volume. Every second day, participant 17 consumes "
+        "only 70 % of its purchases.",
         ("day", "credit (points)"),
         [
             Line(f"participant {int(name[1:])}", days, [day[name] for day in season.credit], colour)

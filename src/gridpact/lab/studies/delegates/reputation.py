@@ -56,12 +56,14 @@ def malicious_share(rules: Rules, seed: int) -> FloatArray:
             score = REPUTATION * delivered + (1 - REPUTATION) * amount if rules.by_score else amount
             delegates = queue = elect(score, ban_left == 0)
             if rules.heals:
+                # Nodes whose ban ends with this election are honest again.
                 malicious &= ban_left != 1
             ban_left = np.maximum(ban_left - 1, 0)
         malicious |= (rng.random(NODES) < TURNS) & (ban_left == 0)
         shares[number] = malicious[delegates].mean()
         detected = delegates[malicious[delegates]]
         if rules.by_queue:
+            # The queue advances to its first honest delegate; only those before it are detected.
             honest = np.flatnonzero(~malicious[queue])
             proposed = honest[0] + 1 if len(honest) else len(queue)
             detected, queue = np.intersect1d(detected, queue[:proposed]), queue[proposed:]

@@ -110,16 +110,16 @@ class DelegateResults:
             draw_lines(
                 "shares",
                 "Malicious delegates",
-                "Medians; nine of ten draws lie between dashed lines. While enough honest nodes "
-                "are left, only those that have just turned are elected.",
+                "Medians, with 90 % of the samples between the dashed lines. While enough honest "
+                "nodes remain, the only malicious delegates are those that have just turned.",
                 ("round", "of all delegates (%)"),
                 lines,
             ),
             draw_lines(
                 "bans",
-                "How long a ban may last",
-                "Long bans leave too few to elect, and malicious nodes that were never delegates "
-                "come in. Nine of ten draws stay below the line.",
+                "Effect of the ban length",
+                "Long bans leave too few candidates, so malicious nodes that were never "
+                "delegates are elected. 90 % of the samples stay below the line.",
                 ("elections that a malicious delegate misses", "of all delegates (%)"),
                 [Line("worst round", BANS, [100 * peak for peak in self.worst], "b", marks=True)],
             ),
@@ -170,10 +170,10 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
         "halves_fork": forks,
     }
     lead = (
-        f"Claims of Wang et al. (2024), section 4.2, played again: {NODES} nodes elect {DELEGATES} "
-        f"delegates by composite score for {ROUNDS} rounds, and each honest one turns malicious "
-        f"with a chance of {percent(TURNS)} a round. This is a model of reputation, and says "
-        "nothing of what liars can do to a chain."
+        f"A simulation of the claims of Wang et al. (2024), section 4.2: {NODES} nodes elect "
+        f"{DELEGATES} delegates by composite score for {ROUNDS} rounds, and each honest node "
+        f"turns malicious with a probability of {percent(TURNS)} per round. This is a model of "
+        "reputation; it does not show how Byzantine delegates affect a chain."
     )
     claims = [*results.claims, _half_claim(forks)]
     return Study("delegates", "Malicious delegates", lead, results.plots, numbers, claims)

@@ -2,31 +2,31 @@
 """
 The two-stage double auction of [WANG24], section 3.2.2, in the integers of gridpact.
 
-A row of a book is an order. Among equal prices the smaller row comes first.
+Each row of a book is one order. Between equal prices, the lower row has priority.
 """
 
-MOST: constant(uint256) = 128  # orders of both sides
+MOST: constant(uint256) = 128  # maximum number of bids and offers together
 PRICE_MAX: constant(uint256) = 2**31 - 1
 
 struct Order:
     buys: bool
     wh: uint256  # 0: no order
     price: uint256  # micro-currency per kWh
-    limit: uint256  # the most a buyer pays, the least a seller takes, in the second stage
+    limit: uint256  # a buyer's maximum or a seller's minimum price in the second stage
 
 struct Trade:
     stage: uint256
     seller: uint256  # row
     buyer: uint256  # row
     wh: uint256
-    price_sum: uint256  # twice the price, so that the middle of two quotes is exact
+    price_sum: uint256  # twice the price, so that the midpoint of two quotes is exact
 
 
 @external
 @pure
 def match(book: DynArray[Order, MOST]) -> DynArray[Trade, 2 * MOST]:
     """
-    @notice Match any book. Costs nothing when called from outside: try your order here.
+    @notice Match any book. An off-chain call costs no gas, so it can be used to test an order.
     """
     for order: Order in book:
         assert max(order.wh, max(order.price, order.limit)) <= PRICE_MAX, "a number is above 2^31-1"
@@ -37,7 +37,7 @@ def match(book: DynArray[Order, MOST]) -> DynArray[Trade, 2 * MOST]:
 @pure
 def _match(book: DynArray[Order, MOST]) -> DynArray[Trade, 2 * MOST]:
     """
-    @dev What the first stage leaves is matched again at its mean price, within the limits.
+    @dev Energy left after the first stage is matched at that stage's mean price, within the limits.
     """
     trades: DynArray[Trade, 2 * MOST] = self._stage(1, book)
     if len(trades) == 0:
@@ -64,7 +64,7 @@ def _match(book: DynArray[Order, MOST]) -> DynArray[Trade, 2 * MOST]:
 @pure
 def _stage(stage: uint256, orders: DynArray[Order, MOST]) -> DynArray[Trade, MOST]:
     """
-    @dev Cheapest offers meet highest bids, each pair in the middle of its two prices.
+    @dev Match the cheapest offers with the highest bids, each pair at the midpoint of its prices.
     """
     sellers: DynArray[uint256, MOST] = self._queue(orders, False)
     buyers: DynArray[uint256, MOST] = self._queue(orders, True)
@@ -98,7 +98,7 @@ def _stage(stage: uint256, orders: DynArray[Order, MOST]) -> DynArray[Trade, MOS
 @pure
 def _queue(orders: DynArray[Order, MOST], buys: bool) -> DynArray[uint256, MOST]:
     """
-    @dev Rows of one side, the best price first.
+    @dev Return the rows of one side in price priority.
     """
     keys: DynArray[uint256, MOST] = []
     for row: uint256 in range(len(orders), bound=MOST):
@@ -114,7 +114,7 @@ def _volume(
     orders: DynArray[Order, MOST], sellers: DynArray[uint256, MOST], buyers: DynArray[uint256, MOST]
 ) -> uint256:
     """
-    @dev The largest energy at which supply and demand meet at one price.
+    @dev Return the largest volume at which supply and demand cross.
     """
     volume: uint256 = 0
     supply: uint256 = 0
@@ -144,11 +144,11 @@ def _filled(
     orders: DynArray[Order, MOST], queue: DynArray[uint256, MOST], volume: uint256
 ) -> DynArray[uint256, MOST]:
     """
-    @dev What each of a queue trades of the volume. Orders at the last price share what is left in
-         proportion to energy; single Wh go to the largest remainders.
+    @dev Allocate the volume to a queue. Orders at the marginal price share the rest pro rata, with
+         largest-remainder rounding.
     """
-    before: uint256 = 0  # energy at better prices than the last
-    level: uint256 = 0  # energy at the last price
+    before: uint256 = 0  # energy at prices better than the marginal price
+    level: uint256 = 0  # energy at the marginal price
     last: uint256 = max_value(uint256)
     for row: uint256 in queue:
         if orders[row].price != last:
@@ -182,7 +182,7 @@ def _filled(
 @pure
 def _rows_by_key(keys: DynArray[uint256, MOST]) -> DynArray[uint256, MOST]:
     """
-    @dev Sort by insertion, then keep of each key the row that is its last part.
+    @dev Insertion-sort the keys and return the row encoded in each (key % MOST).
     """
     rows: DynArray[uint256, MOST] = keys
     for i: uint256 in range(len(rows), bound=MOST):

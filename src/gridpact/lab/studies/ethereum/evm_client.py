@@ -118,7 +118,7 @@ def machine() -> Iterator[Executor]:
             requests.write(encode(sequence) + b"\n")
             requests.flush()
             response = responses.readline()
-            invariant(response != b"", "the program ended; what it wrote above says why")
+            invariant(response != b"", "the EVM subprocess exited; see its output above")
             return decode(response, type=CallResults)
 
         yield play

@@ -38,16 +38,16 @@ OPERATOR: public(immutable(address))
 SLOT_S: public(immutable(uint256))
 FEED_IN: public(immutable(uint256))
 RETAIL: public(immutable(uint256))
-WH_MAX: public(immutable(uint256))  # what a home's connection carries in a slot
+WH_MAX: public(immutable(uint256))  # capacity of a household's connection per slot
 
 members: public(uint256)  # number 0 is the operator, who does not trade
 numbers: public(HashMap[address, uint256])
 balances: public(HashMap[uint256, int256])  # nano, by number; below 0: owed to the operator
-owed: public(int256)  # all that members owe; the operator's balance counts it, but cannot spend it
+owed: public(int256)  # members' total debt; part of the operator's balance, but not withdrawable
 phases: public(HashMap[uint256, uint256])
 orders: HashMap[uint256, uint256[auction.MOST]]
-# By slot and number, in fields of 32 bits: buys, Wh, price, limit. Once the slot is cleared: buys,
-# Wh traded, and, in the rest, the nano that come back when it is settled.
+# Orders by slot and member, packed in 32-bit fields: buys, Wh, price, limit. After clearing: buys,
+# Wh traded and, in the remaining bits, the nano to credit at settlement.
 
 
 @deploy
@@ -66,7 +66,7 @@ def __init__(slot_s: uint256, feed_in: uint256, retail: uint256, wh_max: uint256
 @external
 def register(home: address):
     """
-    @notice Let a home take part. Only the operator knows who has a meter.
+    @notice Register a household. Only the operator may, because it manages the meters.
     """
     assert msg.sender == OPERATOR, "only the operator registers"
     assert home != OPERATOR and self.numbers[home] == 0, "registered already"
@@ -92,7 +92,7 @@ def deposit():
 @external
 def withdraw(nano: uint256):
     """
-    @notice Get back what no order holds.
+    @notice Withdraw funds that are not in escrow for an order.
     """
     number: uint256 = self._number()
     reserved: int256 = self.owed if number == 0 else 0
@@ -104,8 +104,8 @@ def withdraw(nano: uint256):
 @external
 def place(quotes: DynArray[Quote, QUOTES]):
     """
-    @notice Order for one slot or many, until each begins. A new order takes the place of yours for
-            the same slot; one of 0 Wh withdraws it.
+    @notice Place orders for slots that have not begun. A new order replaces your order for the same
+            slot, and an order of 0 Wh cancels it.
     """
     number: uint256 = self._number()
     assert number > 0, "the operator does not trade"
@@ -133,7 +133,7 @@ def place(quotes: DynArray[Quote, QUOTES]):
 @external
 def clear(slot: uint256):
     """
-    @notice Match the orders of a slot that has begun. Anybody may ask for it, once.
+    @notice Match the orders of a slot that has begun. Anybody may call this, once per slot.
     """
     assert slot <= block.timestamp, "the gate is open"
     assert self.phases[slot] == OPEN, "cleared already"
@@ -147,7 +147,7 @@ def clear(slot: uint256):
     trades: DynArray[auction.Trade, 2 * auction.MOST] = auction._match(book)
     for trade: auction.Trade in trades:
         doubled: int256 = convert(trade.wh * trade.price_sum, int256)
-        # Of half a nano the buyer pays all and the seller gets nothing; the operator keeps it.
+        # Half a nano rounds up for the buyer and down for the seller; the operator keeps the rest.
         nano[trade.buyer] -= (doubled + 1) // 2
         nano[trade.seller] += doubled // 2
         halves += doubled % 2
@@ -174,7 +174,7 @@ def clear(slot: uint256):
 def settle(slot: uint256, net_wh: DynArray[int256, auction.MOST]):
     """
     @notice Bill a slot that is over.
-    @param net_wh What each home's meter gave less what it took, by number from 1.
+    @param net_wh Export minus import of each household's meter, by member number from 1.
     """
     assert msg.sender == OPERATOR, "only the operator reads meters"
     assert slot + SLOT_S <= block.timestamp, "the slot is not over"
@@ -187,7 +187,7 @@ def settle(slot: uint256, net_wh: DynArray[int256, auction.MOST]):
 @external
 def release(slot: uint256):
     """
-    @notice Bill a slot as if all had kept their contracts, where the operator brings no readings.
+    @notice Bill a slot as if all contracts were fulfilled, if the operator submits no readings.
     """
     assert slot + SLOT_S + PATIENCE_S <= block.timestamp, "the operator may still bring readings"
     net_wh: DynArray[int256, auction.MOST] = []
@@ -199,7 +199,7 @@ def release(slot: uint256):
 @internal
 def _settle(slot: uint256, net_wh: DynArray[int256, auction.MOST]):
     """
-    @dev Contracts are paid in full; what a meter saw beyond or below them is with the grid.
+    @dev Contracts are paid in full; metered imbalances are settled at the grid's prices.
     """
     assert self.phases[slot] == CLEARED, "not cleared yet, or settled already"
     self.phases[slot] = SETTLED
@@ -224,7 +224,7 @@ def _settle(slot: uint256, net_wh: DynArray[int256, auction.MOST]):
 @view
 def _number() -> uint256:
     """
-    @dev The sender's number.
+    @dev Return the sender's member number.
     """
     number: uint256 = self.numbers[msg.sender]
     assert number > 0 or msg.sender == OPERATOR, "ask the operator to register you"
@@ -241,7 +241,7 @@ def _debt(balance: int256) -> int256:
 @view
 def _held(order: auction.Order) -> int256:
     """
-    @dev The most an order can cost: its limit, or what the grid takes for energy not delivered.
+    @dev Return an order's escrow: a bid's limit, or the retail price of an undelivered offer.
     """
     return convert(order.wh * (order.limit if order.buys else RETAIL), int256)
 
@@ -258,7 +258,7 @@ def _order(word: uint256) -> auction.Order:
 @pure
 def _contracted(word: uint256) -> int256:
     """
-    @dev What a home sold in a cleared slot, below 0 what it bought.
+    @dev Return a household's net sales in a cleared slot; purchases are negative.
     """
     wh: int256 = convert(word >> 32 & MASK, int256)
     return -wh if word & 1 == 1 else wh

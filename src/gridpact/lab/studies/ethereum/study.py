@@ -34,10 +34,11 @@ SLOTS = {"an hour": 365 * 24, "a quarter of an hour": 365 * 96}
 """Number of slots per year, by slot length."""
 NODES = {True: "anvil, a local node", False: "titanoboa, in process"}
 LEAD = (
-    "Wang et al. (2024), section 4.1, run their market as a contract on a private Ethereum chain, "
-    "for four sellers, three buyers and 24 hours. This is the two-stage auction with settlement "
-    "as a contract in Vyper, held against gridpact. The paper does not print its day: this one is "
-    "the day of a year whose gains are next to the paper's, so that they are no reproduction."
+    "Wang et al. (2024), section 4.1, run their market as a contract on a private Ethereum "
+    "chain, for four sellers, three buyers and 24 hours. This study implements the two-stage "
+    "auction and its settlement as a Vyper contract and compares it with gridpact. The paper "
+    "does not print its day, so we picked the day of a year whose gains are closest to the "
+    "paper's. These gains are therefore not a reproduction."
 )
 FORMULA = (
     "A year costs the figure x gas price in gwei x price of one unit of the chain's currency. By "
@@ -153,7 +154,8 @@ def study_of(
             )
             for row in costs
         ],
-        "An order is a transaction of its own, or one of 24 for a day. A trade is its part of all.",
+        "An order is either a transaction of its own or one of 24 in a daily transaction. The "
+        "gas per trade is the slot's total divided by its trades.",
     )
     return Study(
         name="ethereum",

@@ -56,10 +56,10 @@ def storage_plot(window: MicrogridWindow, day: Day) -> Plot:
         )
     return draw_lines(
         "storage",
-        "What the storages hold",
-        "Counted at their output, rolling clearing, perfect forecasts. They store green energy "
-        "only and end the day as full as it began. They are alike and see the same prices, so "
-        "their curves cover each other for most of the day.",
+        "State of charge",
+        "Measured at the storage output, with rolling clearing and perfect forecasts. The units "
+        "store only green energy and end the day at their initial level. They are identical and "
+        "see the same prices, so their curves overlap for most of the day.",
         (HOURS, "kWh"),
         lines,
     )
@@ -81,10 +81,10 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, total: int) -> P
     return draw_lines(
         "prices",
         "Prices of pairs, one choice of many",
-        "Only what each receives in all is determined; with two sellers and two buyers many prices "
-        "pay it. These are the nearest to the middle of the tariffs. Equal gains push them far: "
-        f"{outside} of {total} lie below feed-in or above what the buyer loses without the energy. "
-        "Gaps: nothing is sold.",
+        "Only each microgrid's total transfer is determined; with two sellers and two buyers, "
+        "many sets of prices realise it. These are the closest to the midpoint of the tariffs. "
+        f"Equal gains push them far from it: {outside} of {total} lie below the feed-in price or "
+        "above the buyer's shortfall cost. A gap means that nothing is sold.",
         (HOURS, "USD/kWh"),
         [
             *lines,
@@ -136,10 +136,11 @@ def penalty_plot(compared: Sequence[Comparison]) -> Plot:
         bars.append(Bars(name, [float(np.mean(sample)) for sample in sums], colour, errors))
     return draw_bars(
         "penalties",
-        "Penalties for what was sold and not delivered",
-        "Of all sellers in a day, mean over seeds with standard error; both ways see the same "
-        "forecasts, so their difference is surer than the whiskers say. How fast errors grow with "
-        "the lead decides what rolling saves, and the paper's text does not give it.",
+        "Penalties for undelivered energy",
+        "Daily total of all sellers, as a mean over seeds with its standard error. Both methods "
+        "see the same forecasts, so their difference is more certain than the error bars "
+        "suggest. The saving of rolling clearing depends on how fast errors grow with lead time, "
+        "which the paper's text does not give.",
         ("error of forecasts", "USD a day"),
         [comparison.error for comparison in compared],
         bars,
@@ -155,17 +156,17 @@ def surplus_plot(day: Day) -> Plot:
     left = [nano / NANO_PER_CURRENCY for nano in day_surpluses_nano(day)]
     return draw_lines(
         "surpluses",
-        "What is shared in each hour",
-        f"Rolling clearing, perfect forecasts. The first rule hands out {sum(first):,.0f} USD "
-        f"over the day, the second {sum(left):,.0f} USD, which is the surplus of the day. Storage "
-        "moves gains between hours, so both have hours in which all lose. The deepest is the "
-        "evening hour in which trade has emptied the storages: from then on who stood alone "
-        "could not fill them again by midnight, and what is left to save grows by what that "
-        "would cost.",
+        "Surplus distributed in each hour",
+        f"Rolling clearing with perfect forecasts. The first rule distributes {sum(first):,.0f} "
+        f"USD over the day, and the second {sum(left):,.0f} USD, which is the day's surplus. "
+        "Storage shifts gains between hours, so both rules have hours in which all lose. The "
+        "largest loss is in the evening hour in which trade has emptied the storage units: from "
+        "then on a microgrid without trade could not refill its unit by midnight, and the "
+        "remaining savings grow by the cost of that deficit.",
         (HOURS, "USD"),
         [
             step_line("first period of both plans", first, "b"),
-            step_line("what is left of the day, less what is left later", left, "a"),
+            step_line("drop in remaining savings", left, "a"),
         ],
     )
 
@@ -177,14 +178,15 @@ def delivery_plot(buyer: str, costs: Sequence[DeliveryCost]) -> Plot:
     delivery = [cost.paid_by_delivery for cost in costs]
     return draw_lines(
         "delivery",
-        f"What an hour costs {buyer}, by how much its sellers deliver",
-        "Both get the compensation of eq. (19), retail price and green loss of each kWh that is "
-        "missing. Who pays for the contract is nearly indifferent, and saves the network fee and, "
-        "near the right edge, is paid for the loss of green energy that it bought and had no green "
-        "demand for. Who pays for what comes earns by not being served.",
+        f"Hourly cost of {buyer} by delivered share",
+        "Both rules include the compensation of eq. (19): the retail price and the green loss of "
+        "each missing kWh. A buyer that pays on contract is nearly indifferent to a shortfall. "
+        "It saves the network fee and, near the right edge, is compensated for green energy that "
+        "it bought beyond its green demand. A buyer that pays on delivery profits from a "
+        "shortfall.",
         ("% of purchases delivered", "USD in the hour"),
         [
-            Line("pays for the contract", xs, contract, "a", marks=True),
-            Line("pays for what comes", xs, delivery, "b", marks=True),
+            Line("pays on contract", xs, contract, "a", marks=True),
+            Line("pays on delivery", xs, delivery, "b", marks=True),
         ],
     )

@@ -46,6 +46,7 @@ def day_surpluses_nano(day: Day) -> list[int]:
 def _slot_savings_pico(day: Day) -> list[list[int]]:
     left = [0] * len(day.end_nano)
     by_slot = []
+    # Walk backwards: a slot's share is its window's savings minus those of the next window.
     for window in reversed(day.windows):
         now = left
         if window is not None:

@@ -23,9 +23,10 @@ from gridpact.core.model import (
     MicrogridTerms,
     SlotTariff,
 )
+from gridpact.core.model.assets import UWH_PER_WH
 from gridpact.core.units import money_nano
 from gridpact.markets.microgrid.agents.costs import realised_cost_nano
-from gridpact.markets.microgrid.agents.sites import UWH_PER_WH, ForecastError, MicrogridSites
+from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.bargaining import agreements_of
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, plan_of, verify
 from gridpact.markets.microgrid.io.window import MicrogridWindow
@@ -110,7 +111,7 @@ def clear_checked(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Cleari
     """Clear a whole day, and raise InvariantError if its proof is rejected."""
     clearing = clear(terms, bids)
     if clearing is None:
-        raise InvariantError("no clearing of the window is accepted")
+        raise InvariantError("the proof of the day's clearing was rejected")
     return clearing
 
 

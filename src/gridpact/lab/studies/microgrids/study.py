@@ -63,10 +63,9 @@ from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrid
 
 SEEDS = 10
 LEAD = (
-    "Claims of Wang et al. (2022) about trade of green energy between four microgrids, played "
-    "again on a stand-in day: the paper's loads, prices and devices are not in its text, so "
-    "directions can match and single amounts can not. Every clearing is proposed and proved as on "
-    "the ledger."
+    "Claims of Wang et al. (2022) about green-energy trading between four microgrids, simulated "
+    "on a stand-in day. The paper's text gives no loads, prices or devices, so directions can "
+    "match but individual amounts cannot. Every clearing is proposed and proved as on the ledger."
 )
 REPORTED_PERMILLE = (0, 300, 800, 1300)
 SELLER_REPORTED_PERMILLE = (300, 1300)
@@ -256,31 +255,31 @@ def _manipulation_table(
         ),
     ]
     return Table(
-        "What the bargain does not protect against",
-        ("what somebody does", "honest gain, USD", "gain, USD", "change"),
+        "Manipulations that the bargain does not prevent",
+        ("manipulation", "honest gain, USD", "gain, USD", "change"),
         [(*cells, change.replace("-", MINUS)) for *cells, change in rows],
-        "Equal gains for all who take part need true costs and closed membership. Gains by true "
-        "costs:",
+        "Equal gains for all participants require truthful costs and closed membership. Gains "
+        "are valued at true costs:",
     )
 
 
 def _transfers(window: MicrogridWindow, paid: Payments, green: Bargain) -> Table:
     rows = zip(window.ids, paid.by_first, paid.by_left, green.transfers, strict=True)
     return Table(
-        "Two ways to pay while rolling",
+        "Two payment rules for rolling clearing",
         ("microgrid", "by first periods, USD", "by what is left, USD", "whole day at once, USD"),
         [(name, *map(_money, amounts)) for name, *amounts in rows],
-        "The paper pays each hour's part of the two plans. Plans of equal cost may put their "
-        "savings into different hours, and whoever proposes chooses among them. What is still to "
-        "be saved from now on, less what is to be saved from the next hour on, depends on least "
-        "costs alone. Transfers of the day with perfect forecasts, + receives:",
+        "The paper settles each hour by that hour's part of the two plans. Plans of equal cost "
+        "can place their savings in different hours, and the proposer chooses among them. The "
+        "drop in remaining savings from one hour to the next depends only on optimal costs. "
+        "Daily transfers with perfect forecasts, positive for a receiver:",
     )
 
 
 def _compensations(paid: list[Compensation]) -> Table:
     return Table(
-        "Pay for the contract, or for what comes",
-        ("buyer", "did not come", "compensation, USD", "too much if it pays for deliveries, USD"),
+        "Payment on contract or on delivery",
+        ("buyer", "undelivered", "compensation, USD", "too much if it pays for deliveries, USD"),
         [
             (
                 buyer.who,
@@ -291,9 +290,9 @@ def _compensations(paid: list[Compensation]) -> Table:
             for buyer in paid
             if buyer.missing_kwh
         ],
-        "One day with forecasts that are wrong as documented (seed 0). Compensation pays for "
-        "replacing the energy and for its green loss; who then need not pay for the energy "
-        "either is paid for it twice.",
+        "One day with the documented forecast errors (seed 0). Compensation covers the "
+        "replacement energy and the green loss. A buyer that also need not pay for the "
+        "undelivered energy is compensated twice.",
     )
 
 

@@ -97,7 +97,7 @@ def unpack_certificate(window: Window, proof: Certificate) -> tuple[Solution, So
     """Return the joint solution and the no-trade solution of a valid certificate."""
     solutions = solutions_of(window, proof)
     if solutions is None:
-        raise InvariantError("a certificate that was made here cannot be read")
+        raise InvariantError("a locally generated certificate is malformed")
     return solutions
 
 
@@ -107,5 +107,5 @@ def piqp_seconds(programme: Programme) -> float:
     started = perf_counter()
     point = piqp_point(form)
     seconds = perf_counter() - started
-    invariant(bool(point.status), "PIQP has ended")
+    invariant(bool(point.status), "PIQP returned no status")
     return seconds

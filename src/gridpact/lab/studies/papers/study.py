@@ -50,9 +50,10 @@ STUDIES: dict[str, Callable[[], Study]] = {
 """The studies, longest first, so that no long one starts last and delays the end."""
 PROCESSES = 2
 LEAD = (
-    "What the five papers that gridpact builds on claim, with each of their tables and plots, and "
-    "what comes out here. All numbers of ours are from the studies, played anew. Figures that draw "
-    "a method are left out, and so are numbers that a paper quotes from others."
+    "The claims of the five papers on which gridpact builds, including each of their tables and "
+    "plots, compared with our results. All our numbers come from a fresh run of the studies. "
+    "Figures that illustrate a method are omitted, as are numbers that a paper quotes from "
+    "others."
 )
 
 

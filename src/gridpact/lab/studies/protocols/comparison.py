@@ -79,9 +79,12 @@ def build_report(costs: Sequence[Cost], tolerances: Sequence[FaultTolerance]) ->
         "",
         [
             Table(
-                f"Faults that {faults.MEMBERS} members bear", FAULT_HEAD, fault_rows, FAULT_NOTES
+                f"Faults that {faults.MEMBERS} members tolerate",
+                FAULT_HEAD,
+                fault_rows,
+                FAULT_NOTES,
             ),
-            Table("What a decision costs", COST_HEAD, cost_rows, COST_NOTES),
+            Table("Cost of a decision", COST_HEAD, cost_rows, COST_NOTES),
             _plot(costs, "messages", "Messages per decision", lambda cost: cost.messages),
             _plot(costs, "bytes", "Kilobytes per decision", lambda cost: cost.sent_kb),
             _plot(costs, "latency", "Milliseconds to a decision", lambda cost: cost.latency_ms),

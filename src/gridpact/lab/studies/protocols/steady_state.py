@@ -95,7 +95,7 @@ def plan_for(protocol: str, members: int, seed: int) -> Plan:
         protocol,
         Profile.HARDENED,
         seed,
-        {f"n{index}": 1 + index % 3 * weighted for index in range(members)},
+        {f"n{index}": 1 + index % 3 if weighted else 1 for index in range(members)},
         spare=0,
         rules=rules,
         unit_ms=unit_ms,

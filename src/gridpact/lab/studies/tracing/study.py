@@ -39,9 +39,10 @@ MASKS = {"diagonal": diagonal_mask, "sparse": sparse_mask, "dense": dense_mask}
 SEED = 5
 """Seed of the masks."""
 LEAD = (
-    "Section 4.3 of Sun et al. (2023), played again: a provider traces carbon in a system of four "
-    "nodes from masked data, and a second one checks it. The paper's numbers are in a table that "
-    "is not in its text; the data here are those of the paper's own source, Wang et al. (2022)."
+    "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
+    "system from masked data, and a second provider checks it. The paper's numbers are in a "
+    "table that its text does not reproduce, so the data here are from the paper's own source, "
+    "Wang et al. (2022)."
 )
 
 
@@ -131,6 +132,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     """Run the case and compare it with the paper."""
     results = run_case()
     progress(1, 1)
+    # The first entry is the honest case, which passes without being a missed attack.
     missed = [attack for attack, passed in results.told.items() if passed.double][1:]
     real = results.real
     total = float(real.source_t_per_h.sum())
@@ -202,7 +204,7 @@ def _unit_table(results: TracingResults) -> Table:
         "Real and virtual data of the units",
         ("", "real", *(f"virtual, {number}" for number in range(1, 1 + len(MASKS)))),
         rows,
-        "Virtual is what a provider computes and gives back. Each task is masked anew.",
+        "Virtual values are those that a provider computes and returns. Each task gets a new mask.",
     )
 
 
@@ -247,6 +249,6 @@ def _attack_table(results: TracingResults) -> Table:
             (attack, describe(passed.double, index == 0), describe(passed.residual, index == 0))
             for index, (attack, passed) in enumerate(results.told.items())
         ],
-        "The paper compares two answers. Putting one answer into the equations needs one provider "
-        "only, and is ours.",
+        "The paper compares two answers. Our residual check substitutes an answer into the "
+        "equations and needs only one provider.",
     )
