@@ -1,9 +1,9 @@
-"""Voltages, flows, loadings and losses against pandapower on its own networks and on ours.
+"""Voltages, flows, loadings and losses compared with pandapower, on its networks and ours.
 
-Method: each network is written by pandapower with `to_json`, read by gridpact without it, and
-solved by both. pandapower runs to 1e-10 MVA, as its default of 1e-8 leaves 1.2e-7 pu in the longest
-feeder. It comes with the dependency group `oracle`; where everything is meant to be installed a
-missing one counts as a failure (`tests/conftest.py`).
+Method: pandapower writes each network with `to_json`, gridpact reads it without pandapower, and
+both solve it. pandapower's tolerance is 1e-10 MVA, because its default of 1e-8 leaves an error of
+1.2e-7 pu in the longest feeder. It comes with the `oracle` dependency group; in a full installation
+its absence counts as a failure (`tests/conftest.py`).
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ from gridpact.lab.benches.powerflow import load_of, pandapower_net
 from gridpact.simulation.scenario import builtin_scenario
 
 with warnings.catch_warnings():
-    warnings.simplefilter("ignore")  # its own deprecations
+    warnings.simplefilter("ignore")  # pandapower emits deprecation warnings on import.
     pandapower = pytest.importorskip("pandapower")
     networks = pytest.importorskip("pandapower.networks")
 
 pytestmark = [pytest.mark.filterwarnings("ignore"), pytest.mark.slow]
 
 VOLTAGE_PU = 1e-9
-"""The project promises 1e-6; the differences found are at most 6.3e-11."""
+"""Voltage tolerance; the project promises 1e-6, and the largest observed error is 6.3e-11."""
 NAMES = (
     "create_kerber_landnetz_freileitung_1",
     "create_kerber_landnetz_freileitung_2",
@@ -55,7 +55,7 @@ NAMES = (
     "lv_schutterwald",
     "case33bw",
 )
-"""Networks whose voltages only external grids hold: no generators with voltage control."""
+"""pandapower networks without PV buses, that is, without voltage-controlling generators."""
 
 
 def solve(net: Any) -> None:
@@ -68,7 +68,7 @@ def built_in_network(scenario: Scenario) -> Network:
 
 
 def assert_same(flow: Any, net: Any, row: int = 0) -> None:
-    """One snapshot against pandapower's results."""
+    """Compare one snapshot with pandapower's results."""
     theirs = net.res_bus.vm_pu.to_numpy()
     np.testing.assert_array_equal(np.isnan(flow.vm_pu[row]), np.isnan(theirs))
     assert np.nanmax(np.abs(flow.vm_pu[row] - theirs)) < VOLTAGE_PU
@@ -92,8 +92,8 @@ def assert_same(flow: Any, net: Any, row: int = 0) -> None:
 
 @pytest.mark.parametrize("name", NAMES)
 def test_networks_of_pandapower(name: str, tmp_path: Path) -> None:
-    made = getattr(networks, name)()
-    net = made[0] if isinstance(made, tuple) else made
+    created = getattr(networks, name)()
+    net = created[0] if isinstance(created, tuple) else created
     pandapower.to_json(net, str(tmp_path / "net.json"))
     network = load_network("pandapower:net.json", tmp_path)
     flow = power_flow(network, *nominal_load(network))
@@ -102,8 +102,8 @@ def test_networks_of_pandapower(name: str, tmp_path: Path) -> None:
     assert_same(flow, net)
 
 
-def test_loads_that_follow_the_voltage(tmp_path: Path) -> None:
-    """Shares of constant impedance and current, others for active than for reactive power."""
+def test_voltage_dependent_loads(tmp_path: Path) -> None:
+    """ZIP loads have different shares for active and for reactive power."""
     net = networks.mv_oberrhein()
     shares = {"const_z_p": 30.0, "const_i_p": 50.0, "const_z_q": 100.0, "const_i_q": 0.0}
     for name, percent in shares.items():
@@ -117,7 +117,7 @@ def test_loads_that_follow_the_voltage(tmp_path: Path) -> None:
 
 
 def substation(**tap: Any) -> Any:
-    """A loaded transformer with a tap away from neutral."""
+    """Build a loaded transformer with the given tap changer settings."""
     net = pandapower.create_empty_network()
     high, low = pandapower.create_bus(net, 20), pandapower.create_bus(net, 0.4)
     pandapower.create_ext_grid(net, high)
@@ -132,7 +132,7 @@ def substation(**tap: Any) -> Any:
 
 
 def solved_by_both(net: Any, folder: Path, written: Any = None) -> Any:
-    """Our flow of the file `written`, of `net` itself when left out; the other's is in `net`."""
+    """Solve `net` in pandapower, and return our flow for `written`, which defaults to `net`."""
     pandapower.to_json(net if written is None else written, str(folder / "net.json"))
     network = load_network("pandapower:net.json", folder)
     solve(net)
@@ -155,7 +155,7 @@ def test_taps_that_shift_the_phase(
     percent: float,
     degree: float,
 ) -> None:
-    """Cross regulators, and ideal phase shifters whose step is given in percent or in degrees."""
+    """Cases include cross regulators, and ideal phase shifters with steps in percent or degrees."""
     net = substation(
         tap_side=side,
         tap_neutral=0,
@@ -171,13 +171,13 @@ def test_taps_that_shift_the_phase(
     assert_same(solved_by_both(net, tmp_path, written), net)
 
 
-def test_unequal_leakage_moves_the_voltage_by_no_more_than_is_said(tmp_path: Path) -> None:
+def test_unequal_leakage_error_is_within_the_reported_bound(tmp_path: Path) -> None:
     net = substation()
     net.trafo["leakage_resistance_ratio_hv"] = 0.5
     net.trafo["leakage_reactance_ratio_hv"] = 0.2
     flow = solved_by_both(net, tmp_path)
-    (said,) = load_network("pandapower:net.json", tmp_path).unsupported
-    assert said == (
+    (note,) = load_network("pandapower:net.json", tmp_path).unsupported
+    assert note == (
         "trafo 0: leakage_reactance_ratio_hv = 0.2 is taken as 0.5, which moves the voltage behind "
         "it by up to 9e-05 pu"
     )
@@ -185,7 +185,7 @@ def test_unequal_leakage_moves_the_voltage_by_no_more_than_is_said(tmp_path: Pat
 
 
 def test_every_switch_of_a_real_grid_opened_in_turn(tmp_path: Path) -> None:
-    """Switches of mv_oberrhein, one at a time: what loses supply, and every voltage."""
+    """Toggle switches of mv_oberrhein one at a time, comparing energisation and all voltages."""
     net = networks.mv_oberrhein()
     for switch in net.switch.index[::23]:
         net.switch.loc[switch, "closed"] = not net.switch.loc[switch, "closed"]
@@ -197,7 +197,7 @@ def test_every_switch_of_a_real_grid_opened_in_turn(tmp_path: Path) -> None:
 
 
 def test_the_built_in_grid_through_its_day() -> None:
-    """Every twelfth slot of the built-in day, built up in pandapower from our tables."""
+    """Compare every twelfth slot of the built-in day, rebuilt in pandapower from our tables."""
     scenario = builtin_scenario()
     network = built_in_network(scenario)
     p_w, q_var = load_of(scenario, network)
@@ -210,7 +210,7 @@ def test_the_built_in_grid_through_its_day() -> None:
 
 
 def test_the_built_in_grid_at_its_nominal_load() -> None:
-    """All loads at once, with the reactive power of the source: far beyond any real slot."""
+    """All loads run at nominal active and reactive power, far above any real slot."""
     network = load_network("simbench:1-LV-rural2--0-sw", Path())
     p_w, q_var, _ = nominal_load(network)
     flow = power_flow(network, p_w, q_var)
@@ -221,8 +221,10 @@ def test_the_built_in_grid_at_its_nominal_load() -> None:
 
 
 def test_grids_of_the_simbench_package(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A network of pandapower in the place of one that the package would return; of 381 MB only
-    the two functions matter that are called. Its transformer has a tap without a kind."""
+    """Replace the 381 MB simbench package by its two functions that gridpact calls.
+
+    They return a pandapower network whose transformers, like simbench's, have no tap changer type.
+    """
     net = networks.mv_oberrhein()
     net.trafo["tap_changer_type"] = None
     package = ModuleType("simbench")
@@ -238,7 +240,7 @@ def test_grids_of_the_simbench_package(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_both_fail_beyond_the_same_load() -> None:
-    """At 87 % of forty times the evening both converge, at 110 % neither does."""
+    """At 86 % of forty times the evening load both converge; at 110 % neither does."""
     scenario = builtin_scenario()
     network = built_in_network(scenario)
     p_w, q_var = (values[[30]] * 40 for values in load_of(scenario, network))

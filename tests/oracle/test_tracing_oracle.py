@@ -1,6 +1,6 @@
-"""Tracing on AC power flows of pandapower: carbon is kept, and a dense solve agrees.
+"""Tracing of pandapower's AC power flows conserves carbon and agrees with a dense solve.
 
-What is left over is what the power flow left at each bus, so it is solved to 1e-12 MVA.
+The carbon residual comes from the bus mismatches, so the power flow is solved to 1e-11 MVA.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import dense
+from tests.unit.energy.carbon.flows import solve_dense
 
 from gridpact.core.model.carbon import SolvedFlow
 from gridpact.energy.carbon import Tracer, allocate, dense_shares, trace
 from gridpact.energy.carbon.io.solved_flow import read_solved_flow
 
 with warnings.catch_warnings():
-    warnings.simplefilter("ignore")  # its own deprecations
+    warnings.simplefilter("ignore")  # pandapower emits deprecation warnings on import.
     pandapower = pytest.importorskip("pandapower")
     networks = pytest.importorskip("pandapower.networks")
 
@@ -31,12 +31,12 @@ LOSSES_MW = {
     "case30": 2.443803,
     "case118": 133.169694,
 }
-"""Of the published cases."""
+"""Total losses of the published test cases."""
 
 
 def solved_file(net: Any, path: Path) -> Path:
-    """The results of pandapower as a solved-flow file; intensities differ from source to source."""
-    chance = np.random.default_rng(7)
+    """Write pandapower's results as a solved-flow file, with a different intensity per source."""
+    rng = np.random.default_rng(7)
     load = dict.fromkeys(net.bus.index.tolist(), 0.0)
     for table, results in ((net.load, net.res_load), (net.shunt, net.res_shunt)):
         for bus, p in zip(table.bus, results.p_mw, strict=True):
@@ -46,9 +46,9 @@ def solved_file(net: Any, path: Path) -> Path:
         for index, bus in net[kind].bus.items():
             p = float(net[f"res_{kind}"].p_mw[index])
             source = {"id": f"{kind}-{index}", "bus": str(bus), "p_mw": p}
-            source["t_per_mwh"] = float(chance.uniform(0.0, 1.0))
+            source["t_per_mwh"] = float(rng.uniform(0.0, 1.0))
             sources.append(source | ({"kind": "import"} if kind == "ext_grid" else {}))
-    for bus in [bus for bus, p in load.items() if p < 0.0]:  # negative loads are plants
+    for bus in [bus for bus, p in load.items() if p < 0.0]:  # Negative loads are generators.
         p = -load[bus]
         sources.append({"id": f"load-{bus}", "bus": str(bus), "p_mw": p, "t_per_mwh": 0.2})
         load[bus] = 0.0
@@ -82,7 +82,7 @@ def assert_traced(flow: SolvedFlow, t_per_mwh: np.ndarray, losses_mw: float | No
     total = result.source_t_per_h.sum()
     assert abs(result.residual_t_per_h[0]) < 1e-11 * total
     network = flow.network
-    through, x = dense(flow)
+    through, x = solve_dense(flow)
     buses = len(network.bus_ids)
     rho = np.divide(x @ t_per_mwh[0], through, where=through > 1e-9, out=np.full(len(x), np.nan))
     np.testing.assert_allclose(result.bus_t_per_mwh[0], rho[:buses], rtol=1e-9)
@@ -96,20 +96,20 @@ def assert_traced(flow: SolvedFlow, t_per_mwh: np.ndarray, losses_mw: float | No
 def test_published_cases(name: str, tmp_path: Path) -> None:
     net = getattr(networks, name)()
     solve(net)
-    found = read_solved_flow(solved_file(net, tmp_path / "flow.json"))
-    assert_traced(found.flow, found.low_t_per_mwh, LOSSES_MW[name])
+    traceable = read_solved_flow(solved_file(net, tmp_path / "flow.json"))
+    assert_traced(traceable.flow, traceable.low_t_per_mwh, LOSSES_MW[name])
 
 
-@pytest.mark.parametrize("sun_mw", [(0.0, 0.0), (1.5, 1.0), (4.0, 3.0)])
-def test_a_radial_feeder_with_sun(sun_mw: tuple[float, float], tmp_path: Path) -> None:
-    """With 1.5 and 1.0 MW lines turn; with 4 and 3 MW the feeder exports."""
+@pytest.mark.parametrize("pv_mw", [(0.0, 0.0), (1.5, 1.0), (4.0, 3.0)])
+def test_radial_feeder_with_pv(pv_mw: tuple[float, float], tmp_path: Path) -> None:
+    """With 1.5 and 1.0 MW of PV some flows reverse; with 4 and 3 MW the feeder exports."""
     net = networks.case33bw()
-    for bus, p_mw in zip((17, 32), sun_mw, strict=True):
+    for bus, p_mw in zip((17, 32), pv_mw, strict=True):
         pandapower.create_sgen(net, bus, p_mw)
     # The tie lines are open, and pandapower keeps their results at 0.
     solve(net)
-    found = read_solved_flow(solved_file(net, tmp_path / "flow.json"))
-    known = 0.145746 if sun_mw == (1.5, 1.0) else None
-    assert_traced(found.flow, found.low_t_per_mwh, known)
-    exported = found.flow.p_load_mw[0, -1]
-    assert (exported > 0.1) == (sun_mw == (4.0, 3.0))
+    traceable = read_solved_flow(solved_file(net, tmp_path / "flow.json"))
+    known = 0.145746 if pv_mw == (1.5, 1.0) else None
+    assert_traced(traceable.flow, traceable.low_t_per_mwh, known)
+    exported = traceable.flow.p_load_mw[0, -1]
+    assert (exported > 0.1) == (pv_mw == (4.0, 3.0))

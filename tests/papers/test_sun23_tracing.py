@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import solved
+from tests.unit.energy.carbon.flows import make_flow
 
 from gridpact.core.model.carbon import SolvedFlow
 from gridpact.energy.carbon import Tracer, dense_shares, trace
@@ -25,7 +25,7 @@ def shares_of(flow: SolvedFlow) -> np.ndarray:
 
 
 def bialek() -> SolvedFlow:
-    return solved(
+    return make_flow(
         [
             ("1", "2", 60.0, -59.0),
             ("1", "3", 225.0, -218.0),

@@ -1,6 +1,6 @@
-"""Tracing on random networks: a dense solve agrees, carbon is kept, changes do what they must.
+"""Tracing on random networks: agreement with a dense solve, conservation and invariances.
 
-Networks have losses, rings of flow, branches that both ends feed, parallel and dead branches.
+The networks have losses, loop flows, branches fed from both ends, and parallel and idle branches.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
-from tests.unit.energy.carbon.flows import dense, random_flow, stacked
+from tests.unit.energy.carbon.flows import random_flow, solve_dense, stack_flows
 
 from gridpact.core.errors import InputError
 from gridpact.core.jit import force_path
@@ -44,7 +44,7 @@ def test_compiled_and_python_tracing_return_the_same_bits(flow: SolvedFlow, seed
     results = []
     for compiled in (True, False):
         with force_path(compiled=compiled):
-            traced = trace(stacked([flow, flow]), some_intensity(flow, seed))
+            traced = trace(stack_flows([flow, flow]), some_intensity(flow, seed))
             arrays = traced.bus_t_per_mwh, traced.branch_t_per_mwh, table(flow)
         results.append([array.tobytes() for array in arrays])
     assert results[0] == results[1]
@@ -65,7 +65,7 @@ def test_compiled_and_python_tracing_reject_the_same_flows(flow: SolvedFlow, loa
 def test_the_dense_solve_of_the_extended_network_agrees(flow: SolvedFlow) -> None:
     e = some_intensity(flow)
     result = trace(flow, e)
-    through, x = dense(flow)
+    through, x = solve_dense(flow)
     rho = np.divide(x @ e, through, out=np.full_like(through, np.nan), where=through > 0)
     buses = len(flow.network.bus_ids)
     np.testing.assert_allclose(result.bus_t_per_mwh[0], rho[:buses], rtol=1e-9)
@@ -74,7 +74,7 @@ def test_the_dense_solve_of_the_extended_network_agrees(flow: SolvedFlow) -> Non
 
 
 @given(flows)
-def test_carbon_and_power_are_kept(flow: SolvedFlow) -> None:
+def test_carbon_and_power_are_conserved(flow: SolvedFlow) -> None:
     e = some_intensity(flow)
     result = trace(flow, e)
     total = result.source_t_per_h.sum()
@@ -94,7 +94,7 @@ def test_carbon_and_power_are_kept(flow: SolvedFlow) -> None:
 
 @given(flows)
 def test_every_megawatt_of_every_source_is_delivered(flow: SolvedFlow) -> None:
-    """Tracing each source alone, loads and losses take all it gives."""
+    """When each source is traced alone, loads and losses account for all its power."""
     x = table(flow)
     through = x.sum(axis=1)
     share = np.divide(x, through[:, None], out=np.zeros_like(x), where=through[:, None] > 0)
@@ -153,22 +153,22 @@ def test_splitting_a_branch_changes_no_bus(flow: SolvedFlow, part: float, pick: 
 
 
 @given(flows, st.randoms(use_true_random=False))
-def test_labels_and_directions_do_not_matter(flow: SolvedFlow, chance: object) -> None:
-    """Buses are renumbered and branches read from their other end."""
+def test_labels_and_directions_do_not_matter(flow: SolvedFlow, rng: object) -> None:
+    """Buses are renumbered and every branch is reversed."""
     network = flow.network
     new = list(range(len(network.bus_ids)))
-    chance.shuffle(new)  # type: ignore[attr-defined]
-    at = np.array(new, dtype=np.int64)
+    rng.shuffle(new)  # type: ignore[attr-defined]
+    new_index = np.array(new, dtype=np.int64)
     ids = np.empty(len(new), dtype=object)
-    ids[at] = network.bus_ids
-    turned = SolvedFlow(
+    ids[new_index] = network.bus_ids
+    relabelled = SolvedFlow(
         replace(
             network,
             bus_ids=tuple(ids),
-            from_bus=at[network.to_bus],
-            to_bus=at[network.from_bus],
-            source_bus=at[network.source_bus],
-            load_bus=at[network.load_bus],
+            from_bus=new_index[network.to_bus],
+            to_bus=new_index[network.from_bus],
+            source_bus=new_index[network.source_bus],
+            load_bus=new_index[network.load_bus],
         ),
         flow.p_source_mw,
         flow.p_load_mw,
@@ -176,14 +176,14 @@ def test_labels_and_directions_do_not_matter(flow: SolvedFlow, chance: object) -
         flow.p_from_mw,
     )
     e = some_intensity(flow)
-    before, after = trace(flow, e), trace(turned, e)
-    np.testing.assert_allclose(after.bus_t_per_mwh[:, at], before.bus_t_per_mwh, rtol=1e-10)
+    before, after = trace(flow, e), trace(relabelled, e)
+    np.testing.assert_allclose(after.bus_t_per_mwh[:, new_index], before.bus_t_per_mwh, rtol=1e-10)
     np.testing.assert_allclose(after.branch_t_per_mwh, before.branch_t_per_mwh, rtol=1e-10)
 
 
 @given(flows, st.floats(0.01, 24.0))
 @example(random_flow(3, 5, 4), 1.0)
-def test_allocation_leaves_nothing(flow: SolvedFlow, hours: float) -> None:
+def test_allocation_has_no_residual(flow: SolvedFlow, hours: float) -> None:
     result = trace(flow, some_intensity(flow))
     allocation = allocate(result, hours)
     assert allocation.residual_ug == 0
@@ -199,10 +199,10 @@ def test_allocation_leaves_nothing(flow: SolvedFlow, hours: float) -> None:
     st.integers(1, 6),
     st.floats(0.0, 0.5),
 )
-def test_a_series_in_parts_of_any_size_is_one_batch(
+def test_batch_size_does_not_change_a_series(
     flow: SolvedFlow, scales: list[float], size: int, width: float
 ) -> None:
-    """Bounds too: each is the trace with its own intensities."""
+    """Each bound also equals the trace with its own intensities."""
     scaled = [
         replace(
             flow,
@@ -213,16 +213,18 @@ def test_a_series_in_parts_of_any_size_is_one_batch(
         )
         for factor in scales
     ]
-    whole = stacked(scaled)
+    whole = stack_flows(scaled)
     low = np.tile(some_intensity(flow), (len(scales), 1))
     high = low + width
     parts = (
-        FlowToTrace(stacked(scaled[first : first + size]), low[first:][:size], high[first:][:size])
+        FlowToTrace(
+            stack_flows(scaled[first : first + size]), low[first:][:size], high[first:][:size]
+        )
         for first in range(0, len(scales), size)
     )
-    found = list(trace_series(flow.network, parts))
+    batches = list(trace_series(flow.network, parts))
     for side, e in (("low", low), ("high", high)):
         expected = trace(whole, e)
         for name in ("bus_t_per_mwh", "branch_t_per_mwh"):
-            joined = np.concatenate([getattr(getattr(part, side), name) for part in found])
+            joined = np.concatenate([getattr(getattr(part, side), name) for part in batches])
             np.testing.assert_array_equal(joined, getattr(expected, name))

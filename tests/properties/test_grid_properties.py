@@ -1,9 +1,9 @@
-"""What holds for every network, every load and every set of trades.
+"""Properties of power flow, curtailment and network import for arbitrary small networks.
 
-Method: hypothesis makes small networks, radial and meshed, and loads that they carry. Power must
-balance at every bus; changes that mean nothing to physics must change nothing; curtailment must
-keep the limits and the energy; and a file with any one value replaced is either a network or a list
-of problems. Checks of curtailment are also held against twins that cut too little.
+Method: Hypothesis generates radial and meshed networks with feasible loads. Power must balance at
+every bus, and physically equivalent networks must give the same results. Curtailment must respect
+the limits and conserve energy; mutants that curtail too little must fail that check. A file with
+values replaced must load as a network or be rejected with a list of problems.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ from gridpact.energy.grid.pgm_json import load_pgm_json
 
 CASES = Path(__file__).resolve().parents[2] / "cases" / "grid"
 SAME_PU = 1e-9
-"""Two ways to write one network may differ by rounding and by the solver's last step, in pu."""
+"""Voltage tolerance between equivalent networks, for rounding and the solver's last step."""
 SLOT_S = 900
 FEW = settings(max_examples=60)
 FEWER = settings(max_examples=25)
@@ -75,7 +75,7 @@ def line(number: int, from_bus: str, to_bus: str, km: float, **changes: Any) -> 
 
 @st.composite
 def cases(draw: st.DrawFn) -> Case:
-    """Behind a substation at b1 a tree of cables, sometimes with extra ones that make meshes."""
+    """Generate a tree of cables behind a substation at b1, sometimes meshed by extra cables."""
     count = draw(st.integers(3, 9))
     names = [f"b{number}" for number in range(count)]
     buses = (
@@ -85,12 +85,12 @@ def cases(draw: st.DrawFn) -> Case:
     lengths = st.sampled_from([0.01, 0.05, 0.1, 0.25])
     pairs = [(draw(st.integers(1, end - 1)), end) for end in range(2, count)]
     for _ in range(draw(st.integers(0, 2))):
-        one, other = draw(st.integers(1, count - 1)), draw(st.integers(1, count - 1))
-        if one != other:
-            pairs.append((one, other))
+        first, second = draw(st.integers(1, count - 1)), draw(st.integers(1, count - 1))
+        if first != second:
+            pairs.append((first, second))
     lines = tuple(
-        line(number, names[one], names[other], draw(lengths))
-        for number, (one, other) in enumerate(pairs)
+        line(number, names[first], names[second], draw(lengths))
+        for number, (first, second) in enumerate(pairs)
     )
     substation = Transformer(
         transformer_id="t",
@@ -130,7 +130,7 @@ def by_id(flow: PowerFlow, names: list[str], values: np.ndarray, of: tuple[str, 
 def assert_same_buses(
     ours: PowerFlow, same: PowerFlow, rename: dict[str, str] | None = None
 ) -> None:
-    """Voltages of all buses of `ours`, under their names in `same`."""
+    """Compare the voltages of all buses of `ours` with those of the matching buses in `same`."""
     names = [(rename or {}).get(name, name) for name in ours.bus_ids]
     theirs = by_id(same, names, same.vm_pu, same.bus_ids)
     np.testing.assert_allclose(ours.vm_pu, theirs, atol=SAME_PU)
@@ -160,7 +160,7 @@ def test_power_balances_at_every_bus(case: Case) -> None:
 
 @given(cases())
 @FEW
-def test_losses_are_what_is_taken_and_not_used(case: Case) -> None:
+def test_losses_equal_import_minus_load(case: Case) -> None:
     flow = case.flow
     taken_w = flow.p_external_mw.sum(axis=1) * 1e6 - case.p_w.sum(axis=1)
     np.testing.assert_allclose(flow.losses_w, taken_w, atol=0.01)
@@ -168,32 +168,33 @@ def test_losses_are_what_is_taken_and_not_used(case: Case) -> None:
     assert (flow.p_from_mw + flow.p_to_mw >= -1e-12).all()
 
 
-# What changes nothing
+# Invariances
 
 
 @given(cases(), st.randoms(use_true_random=False))
 @FEWER
 def test_order_and_names_do_not_matter(case: Case, random: Any) -> None:
     count = len(case.network.buses)
-    places = list(range(count))
-    random.shuffle(places)
-    rename = {f"b{number}": f"bus-{places[number]}" for number in range(count)}
+    order = list(range(count))
+    random.shuffle(order)
+    rename = {f"b{number}": f"bus-{order[number]}" for number in range(count)}
     net = case.network
     lines = [
-        replace(one, from_bus=rename[one.from_bus], to_bus=rename[one.to_bus]) for one in net.lines
+        replace(cable, from_bus=rename[cable.from_bus], to_bus=rename[cable.to_bus])
+        for cable in net.lines
     ]
     random.shuffle(lines)
     (unit,), (grid,) = net.transformers, net.external_grids
     renamed = replace(
         net,
-        buses=tuple(replace(net.buses[place], bus_id=rename[f"b{place}"]) for place in places),
+        buses=tuple(replace(net.buses[index], bus_id=rename[f"b{index}"]) for index in order),
         lines=tuple(lines),
         transformers=(replace(unit, from_bus=rename["b0"], to_bus=rename["b1"]),),
         external_grids=(replace(grid, bus=rename["b0"]),),
         shunts=tuple(replace(shunt, bus=rename[shunt.bus]) for shunt in net.shunts),
     )
     assert_same_buses(
-        case.flow, power_flow(renamed, case.p_w[:, places], case.q_var[:, places]), rename
+        case.flow, power_flow(renamed, case.p_w[:, order], case.q_var[:, order]), rename
     )
 
 
@@ -203,14 +204,14 @@ def test_a_line_is_two_parallel_ones_of_twice_the_impedance(
     case: Case, data: st.DataObject
 ) -> None:
     index = data.draw(st.integers(0, len(case.network.lines) - 1))
-    one = case.network.lines[index]
+    cable = case.network.lines[index]
     half = replace(
-        one,
-        r_ohm_per_km=2 * one.r_ohm_per_km,
-        x_ohm_per_km=2 * one.x_ohm_per_km,
-        c_nf_per_km=one.c_nf_per_km / 2,
-        g_us_per_km=one.g_us_per_km / 2,
-        max_i_a=one.max_i_a / 2,
+        cable,
+        r_ohm_per_km=2 * cable.r_ohm_per_km,
+        x_ohm_per_km=2 * cable.x_ohm_per_km,
+        c_nf_per_km=cable.c_nf_per_km / 2,
+        g_us_per_km=cable.g_us_per_km / 2,
+        max_i_a=cable.max_i_a / 2,
     )
     others = case.network.lines[:index] + case.network.lines[index + 1 :]
     flow = case.flow
@@ -218,26 +219,26 @@ def test_a_line_is_two_parallel_ones_of_twice_the_impedance(
     for lines in ((half, replace(half, line_id="twin")), (replace(half, parallel=2),)):
         split = power_flow(replace(case.network, lines=(*others, *lines)), case.p_w, case.q_var)
         assert_same_buses(flow, split)
-        twins = split.loading_percent[:, len(others) : len(others) + len(lines)]
-        np.testing.assert_allclose(twins, np.repeat(loading, len(lines), axis=1), atol=1e-5)
+        halves = split.loading_percent[:, len(others) : len(others) + len(lines)]
+        np.testing.assert_allclose(halves, np.repeat(loading, len(lines), axis=1), atol=1e-5)
 
 
 @given(cases(), st.data())
 @FEWER
-def test_a_line_turned_around_swaps_its_ends(case: Case, data: st.DataObject) -> None:
+def test_reversing_a_line_swaps_its_end_flows(case: Case, data: st.DataObject) -> None:
     index = data.draw(st.integers(0, len(case.network.lines) - 1))
     lines = list(case.network.lines)
     lines[index] = replace(lines[index], from_bus=lines[index].to_bus, to_bus=lines[index].from_bus)
     flow = case.flow
-    turned = power_flow(replace(case.network, lines=tuple(lines)), case.p_w, case.q_var)
-    assert_same_buses(flow, turned)
-    np.testing.assert_allclose(turned.p_to_mw[:, index], flow.p_from_mw[:, index], atol=1e-9)
+    reversed_flow = power_flow(replace(case.network, lines=tuple(lines)), case.p_w, case.q_var)
+    assert_same_buses(flow, reversed_flow)
+    np.testing.assert_allclose(reversed_flow.p_to_mw[:, index], flow.p_from_mw[:, index], atol=1e-9)
 
 
 @given(cases(), st.data())
 @FEWER
 def test_a_bus_is_two_with_a_closed_switch_between(case: Case, data: st.DataObject) -> None:
-    """A line moves to the new half of the bus; ring of switches, so that one is too many."""
+    """One line moves to the new bus; the switches form a loop, so one of them is redundant."""
     index = data.draw(st.integers(0, len(case.network.lines) - 1))
     lines = list(case.network.lines)
     bus = lines[index].from_bus
@@ -264,21 +265,21 @@ def test_a_bus_is_two_with_a_closed_switch_between(case: Case, data: st.DataObje
 @given(cases(), st.sampled_from([0.01, 3.0, 1000.0]))
 @FEWER
 def test_a_larger_copy_has_the_same_voltages(case: Case, scale: float) -> None:
-    """Powers and admittances times `scale`: per unit nothing changes, and loadings neither."""
+    """Scaling all powers and admittances leaves per-unit voltages and loadings unchanged."""
     net = case.network
     (unit,), (grid,) = net.transformers, net.external_grids
     larger = replace(
         net,
         lines=tuple(
             replace(
-                one,
-                r_ohm_per_km=one.r_ohm_per_km / scale,
-                x_ohm_per_km=one.x_ohm_per_km / scale,
-                c_nf_per_km=one.c_nf_per_km * scale,
-                g_us_per_km=one.g_us_per_km * scale,
-                max_i_a=one.max_i_a * scale,
+                cable,
+                r_ohm_per_km=cable.r_ohm_per_km / scale,
+                x_ohm_per_km=cable.x_ohm_per_km / scale,
+                c_nf_per_km=cable.c_nf_per_km * scale,
+                g_us_per_km=cable.g_us_per_km * scale,
+                max_i_a=cable.max_i_a * scale,
             )
-            for one in net.lines
+            for cable in net.lines
         ),
         transformers=(replace(unit, sn_mva=unit.sn_mva * scale, pfe_kw=unit.pfe_kw * scale),),
         external_grids=(replace(grid, short_circuit_mva=grid.short_circuit_mva * scale),),
@@ -299,11 +300,11 @@ def test_a_larger_copy_has_the_same_voltages(case: Case, scale: float) -> None:
 
 @given(cases())
 @FEWER
-def test_snapshots_come_in_any_order(case: Case) -> None:
+def test_snapshot_order_does_not_matter(case: Case) -> None:
     flow = case.flow
-    turned = power_flow(case.network, case.p_w[::-1], case.q_var[::-1])
-    assert np.array_equal(flow.vm_pu[::-1], turned.vm_pu)
-    assert np.array_equal(flow.losses_w[::-1], turned.losses_w)
+    reversed_flow = power_flow(case.network, case.p_w[::-1], case.q_var[::-1])
+    assert np.array_equal(flow.vm_pu[::-1], reversed_flow.vm_pu)
+    assert np.array_equal(flow.losses_w[::-1], reversed_flow.losses_w)
 
 
 # Curtailment
@@ -331,43 +332,48 @@ def trades_in(draw: st.DrawFn, case: Case) -> list[BusTrade]:
 def with_trades(case: Case, trades: list[BusTrade], delivered_wh: list[int]) -> np.ndarray:
     load_w = case.p_w[:1].copy()
     ids = [bus.bus_id for bus in case.network.buses]
-    for one, energy_wh in zip(trades, delivered_wh, strict=True):
-        load_w[0, ids.index(one.seller_bus)] -= energy_wh * 3600 / SLOT_S
-        load_w[0, ids.index(one.buyer_bus)] += energy_wh * 3600 / SLOT_S
+    for trade, energy_wh in zip(trades, delivered_wh, strict=True):
+        load_w[0, ids.index(trade.seller_bus)] -= energy_wh * 3600 / SLOT_S
+        load_w[0, ids.index(trade.buyer_bus)] += energy_wh * 3600 / SLOT_S
     return load_w
 
 
 def check_curtailment(
     case: Case, trades: list[BusTrade], limits: GridLimits, result: Curtailment
 ) -> None:
-    """Energy adds up; what is delivered breaks no limit, and worsens none that was broken."""
-    assert [left.trade_id for left in result.trades] == [one.trade_id for one in trades]
-    for one, left in zip(trades, result.trades, strict=True):
-        assert left.delivered_wh >= 0
-        assert left.curtailed_wh >= 0
-        assert left.delivered_wh + left.curtailed_wh == one.energy_wh
-        assert bool(left.bound_by) == bool(left.curtailed_wh)
+    """Check that energy balances, and that deliveries neither cause nor worsen a violation."""
+    assert [outcome.trade_id for outcome in result.trades] == [trade.trade_id for trade in trades]
+    for trade, outcome in zip(trades, result.trades, strict=True):
+        assert outcome.delivered_wh >= 0
+        assert outcome.curtailed_wh >= 0
+        assert outcome.delivered_wh + outcome.curtailed_wh == trade.energy_wh
+        assert bool(outcome.bound_by) == bool(outcome.curtailed_wh)
     model = GridModel(case.network)
-    alone = model.flow(case.p_w[:1], case.q_var[:1])
-    before = {(found.kind, found.element): found.value for found in violations(alone, limits)}
-    assert before.keys() == {(found.kind, found.element) for found in result.pre_existing}
-    delivered = [left.delivered_wh for left in result.trades]
+    base_case = model.flow(case.p_w[:1], case.q_var[:1])
+    before = {
+        (violation.kind, violation.element): violation.value
+        for violation in violations(base_case, limits)
+    }
+    assert before.keys() == {
+        (violation.kind, violation.element) for violation in result.pre_existing
+    }
+    delivered = [outcome.delivered_wh for outcome in result.trades]
     after = model.flow(with_trades(case, trades, delivered), case.q_var[:1])
-    for found in violations(after, limits):
-        slack = 0.1001 if found.kind == LimitKind.LOADING else 1.001e-4
-        sign = -1 if found.kind == LimitKind.UNDERVOLTAGE else 1
-        assert sign * (found.value - before[found.kind, found.element]) <= slack
+    for violation in violations(after, limits):
+        slack = 0.1001 if violation.kind == LimitKind.LOADING else 1.001e-4
+        sign = -1 if violation.kind == LimitKind.UNDERVOLTAGE else 1
+        assert sign * (violation.value - before[violation.kind, violation.element]) <= slack
 
 
 def full(trades: list[BusTrade]) -> Curtailment:
     return Curtailment(
-        tuple(DeliverableTrade(one.trade_id, one.energy_wh, 0, ()) for one in trades), (), ()
+        tuple(DeliverableTrade(trade.trade_id, trade.energy_wh, 0, ()) for trade in trades), (), ()
     )
 
 
 @given(cases(), LIMITS, st.sampled_from(CurtailmentRule), st.data())
 @FEW
-def test_what_is_delivered_keeps_the_limits(
+def test_delivered_energy_respects_the_limits(
     case: Case, limits: GridLimits, rule: CurtailmentRule, data: st.DataObject
 ) -> None:
     trades = data.draw(trades_in(case))
@@ -382,7 +388,9 @@ def test_what_is_delivered_keeps_the_limits(
     )
     check_curtailment(case, trades, limits, result)
     untouched = power_flow(
-        case.network, with_trades(case, trades, [one.energy_wh for one in trades]), case.q_var[:1]
+        case.network,
+        with_trades(case, trades, [trade.energy_wh for trade in trades]),
+        case.q_var[:1],
     )
     if not violations(untouched, limits):
         assert result.curtailed_wh == 0
@@ -392,25 +400,25 @@ def test_what_is_delivered_keeps_the_limits(
 
 @given(cases(), LIMITS, st.sampled_from(CurtailmentRule), st.data())
 @FEWER
-def test_the_order_given_does_not_matter(
+def test_trade_input_order_does_not_matter(
     case: Case, limits: GridLimits, rule: CurtailmentRule, data: st.DataObject
 ) -> None:
     trades = data.draw(trades_in(case))
-    turned = data.draw(st.permutations(trades))
+    shuffled = data.draw(st.permutations(trades))
     model = GridModel(case.network)
     ours, same = (
         curtail(model, given, case.p_w[0], rule, limits, slot_length_s=SLOT_S)
-        for given in (trades, turned)
+        for given in (trades, shuffled)
     )
-    assert {left.trade_id: left for left in ours.trades} == {
-        left.trade_id: left for left in same.trades
+    assert {outcome.trade_id: outcome for outcome in ours.trades} == {
+        outcome.trade_id: outcome for outcome in same.trades
     }
     assert ours.binding == same.binding
 
 
 @pytest.mark.parametrize("rule", list(CurtailmentRule))
-def test_twins_that_cut_too_little_are_caught(rule: CurtailmentRule) -> None:
-    """The check of this file sees 5 % too much, a forgotten trade, and energy that got lost."""
+def test_mutants_that_curtail_too_little_are_caught(rule: CurtailmentRule) -> None:
+    """The check detects 5 % excess delivery, a missing trade and unaccounted energy."""
     net = load_network("csv:csv_feeders", CASES)
     case = Case(net, np.zeros((1, 5)), np.zeros((1, 5)))
     trades = [BusTrade("a", "far", "other", 12_000, 1), BusTrade("b", "near", "other", 9_000, 2)]
@@ -421,14 +429,14 @@ def test_twins_that_cut_too_little_are_caught(rule: CurtailmentRule) -> None:
     more = right.trades[1].delivered_wh * 21 // 20
     last = replace(right.trades[1], delivered_wh=more, curtailed_wh=9_000 - more)
     lost = replace(right.trades[1], curtailed_wh=0)
-    for twin in (
+    for mutant in (
         full(trades),
         replace(right, trades=(right.trades[0], last)),
         replace(right, trades=(right.trades[0], lost)),
         replace(right, trades=right.trades[:1]),
     ):
         with pytest.raises((AssertionError, KeyError, ValueError)):
-            check_curtailment(case, trades, limits, twin)
+            check_curtailment(case, trades, limits, mutant)
 
 
 # Files with one value replaced
@@ -445,15 +453,15 @@ VALUES = st.one_of(
 
 
 def paths(value: Any, here: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
-    """The way to every value inside a JSON value, its tables in text included."""
-    found = [here] if here else []
+    """Return the key path of every value nested in a JSON value."""
+    result = [here] if here else []
     if isinstance(value, dict):
         for key, inner in value.items():
-            found += paths(inner, (*here, key))
+            result += paths(inner, (*here, key))
     elif isinstance(value, list):
         for index, inner in enumerate(value):
-            found += paths(inner, (*here, index))
-    return found
+            result += paths(inner, (*here, index))
+    return result
 
 
 def put(value: Any, path: tuple[Any, ...], new: Any) -> None:
@@ -462,15 +470,15 @@ def put(value: Any, path: tuple[Any, ...], new: Any) -> None:
     value[path[-1]] = new
 
 
-def opened(file: dict[str, Any]) -> dict[str, Any]:
-    """A file of pandapower with its tables as JSON instead of text."""
+def parse_tables(file: dict[str, Any]) -> dict[str, Any]:
+    """Parse the JSON strings that hold the tables of a pandapower file."""
     for table in file["_object"].values():
         if isinstance(table, dict) and isinstance(table.get("_object"), str):
             table["_object"] = json.loads(table["_object"])
     return file
 
 
-PANDAPOWER = opened(json.loads((CASES / "pandapower_3" / "net.json").read_text()))
+PANDAPOWER = parse_tables(json.loads((CASES / "pandapower_3" / "net.json").read_text()))
 PGM = json.loads((CASES / "power_grid_model" / "input.json").read_text())
 
 

@@ -103,7 +103,7 @@ def allot(
         weights = [max(wh, 0) for wh in energies_wh]
     if not any(weights):
         if total_ug:
-            raise TracingError(f"{total_ug} ug and nobody who takes a whole Wh")
+            raise TracingError(f"{total_ug} ug cannot be allocated: no consumer has at least 1 Wh")
         return weights
     return split_by_largest_remainder(total_ug, weights)
 

@@ -27,7 +27,7 @@ class Incidence:
     kept: IntArray | None
     """Indices of the branches that are not self-loops; None if there are no self-loops."""
     from_bus: IntArray
-    """From-bus index of each included branch."""
+    """Bus index at the from-end of each included branch."""
     to_bus: IntArray
     start: IntArray
     """Shape (B + 1,): the branches at bus i are `incident[start[i]:start[i + 1]]`."""

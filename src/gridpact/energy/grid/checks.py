@@ -49,11 +49,11 @@ def check_network(network: Network, source: Source) -> None:
             source.reference,
             "has no external grid in service, so there is no slack bus; add one",
         )
-    source.stop()
+    source.raise_if_invalid()
     _check_voltages(network, source)
-    source.stop()
+    source.raise_if_invalid()
     _check_busbars(network, source)
-    source.stop()
+    source.raise_if_invalid()
 
 
 def _check_ids(network: Network, source: Source) -> None:

@@ -213,16 +213,16 @@ def line_of(row: Row, line_id: str, from_bus: str, to_bus: str) -> Line:
         max_i_a=1000
         * row.number("max_i_ka", math.inf, low=POSITIVE, high=math.inf)
         * row.number("df", 1, low=POSITIVE),
-        parallel=row.whole("parallel", 1, low=1),
+        parallel=row.integer("parallel", 1, low=1),
         in_service=row.flag("in_service", default=True),
     )
 
 
 def _read_transformer(row: Row) -> Transformer:
-    neutral = row.whole("tap_neutral", 0, low=-1000)
-    lowest = row.whole("tap_min", -1000, low=-1000)
-    highest = row.whole("tap_max", 1000, low=-1000)
-    position = row.whole("tap_pos", neutral, low=-1000)
+    neutral = row.integer("tap_neutral", 0, low=-1000)
+    lowest = row.integer("tap_min", -1000, low=-1000)
+    highest = row.integer("tap_max", 1000, low=-1000)
+    position = row.integer("tap_pos", neutral, low=-1000)
     if not lowest <= position <= highest:
         row.problem(f"tap_pos = {position}; allowed: {lowest} to {highest}; correct it")
     steps = row.number("tap_step_percent", 0), row.number("tap_step_degree", 0)
@@ -263,7 +263,7 @@ def transformer_of(
         tap_neutral=tap.neutral,
         tap_step_percent=tap.step_percent,
         tap_step_degree=tap.step_degree,
-        parallel=row.whole("parallel", 1, low=1),
+        parallel=row.integer("parallel", 1, low=1),
         derating=row.number("df", 1, low=POSITIVE),
         circuit=EquivalentCircuit.T,
         in_service=row.flag("in_service", default=True),

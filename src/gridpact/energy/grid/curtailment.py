@@ -22,7 +22,7 @@ from gridpact.core.model.grid import (
     LimitKind,
     Violation,
 )
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR
 from gridpact.energy.grid.collapse import WHOLE_PERMILLE, explain_collapse
 from gridpact.energy.grid.limits import (
     Bounds,
@@ -60,7 +60,6 @@ ROUNDS_MAX = 100
 """Number of rounds after which all trades are curtailed together; a typical slot needs a few."""
 LEVELS = 65
 """Number of levels tried in one batch if full curtailment does not clear a violation."""
-SECONDS_PER_HOUR = 3600
 
 
 @dataclass(slots=True)

@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model.grid import PowerFlow
+from gridpact.core.units import W_PER_MW
 from gridpact.energy.grid.admittances import build_branches
 from gridpact.energy.grid.loads import factor_at
 from gridpact.energy.grid.pgm_arrays import build_solver
@@ -38,7 +39,6 @@ CHUNK_VALUES = 2**17
 
 Intermediate arrays of this size fit in the CPU cache, so the results dominate memory use.
 """
-W_PER_MW = 1e6
 BRANCH_ENDS = ("p_from", "p_to", "q_from", "q_to", "i_from", "i_to")
 """Branch attributes that are read from the solver's output."""
 BRANCH_RESULTS = (

@@ -144,7 +144,7 @@ def _check_supported(
 
 
 def _read_id(row: Row, kind: str, column: str = "index") -> str:
-    return f"{kind}-{row.whole(column, low=0)}"
+    return f"{kind}-{row.integer(column, low=0)}"
 
 
 def _read_bus(row: Row) -> Bus:
@@ -191,7 +191,7 @@ def _read_tap(row: Row, source: Source) -> Tap:
         kind = row.text("tap_changer_type", "")
     else:
         kind = "Ideal" if row.flag("tap_phase_shifter", default=False) else "Ratio"
-    if kind not in {"Ratio", "Symmetrical", "Ideal"} or not row.given("tap_side"):
+    if kind not in {"Ratio", "Symmetrical", "Ideal"} or not row.has_value("tap_side"):
         source.unsupported.append(
             f"{source.short(row.where)}: tap_pos = {position:g} has no effect, as tap_changer_type "
             "or tap_side does not say what it moves"
@@ -230,12 +230,12 @@ def _ideal_shift(row: Row, steps: float, step_percent: float, step_degree: float
 def _reject_unsupported_taps(row: Row) -> None:
     """Reject tap-dependent impedances and a second tap changer."""
     for column in ("tap_dependency_table", "tap_dependent_impedance"):
-        if row.given(column) and row.flag(column):
+        if row.has_value(column) and row.flag(column):
             row.problem(
                 f"{column} is true, and impedances that depend on the tap are not supported; "
                 "write the values at the present tap into the transformer and set it to false"
             )
-    if row.given("tap2_pos") and row.number("tap2_pos") != row.number("tap2_neutral", 0):
+    if row.has_value("tap2_pos") and row.number("tap2_pos") != row.number("tap2_neutral", 0):
         row.problem("a second tap changer is not supported; put tap2_pos into its neutral position")
 
 
@@ -275,7 +275,7 @@ def _read_switch(row: Row) -> Switch:
 def _read_shunt(row: Row) -> Shunt:
     """Read a shunt; its power is per step at its own rated voltage, and MW / kV^2 gives S."""
     voltage_squared = row.number("vn_kv", low=POSITIVE) ** 2
-    if row.given("step_dependency_table") and row.flag("step_dependency_table"):
+    if row.has_value("step_dependency_table") and row.flag("step_dependency_table"):
         row.problem("step_dependency_table is true, which is not supported; write p_mw and q_mvar")
     step = row.number("step", 1, low=0)
     return Shunt(

@@ -151,7 +151,7 @@ def _check_supported(name: str, rows: list[Row], source: Source) -> None:
     out_of_service = 0
     for row in rows:
         states = ("status", "from_status", "to_status", "status_1", "status_2", "status_3")
-        status_columns = [state for state in states if row.given(state)]
+        status_columns = [state for state in states if row.has_value(state)]
         if status_columns and not any(row.flag(state) for state in status_columns):
             out_of_service += 1
         else:
@@ -162,7 +162,7 @@ def _check_supported(name: str, rows: list[Row], source: Source) -> None:
 
 
 def _read_id(row: Row, kind: str, column: str = "id") -> str:
-    return f"{kind}-{row.whole(column, low=0)}"
+    return f"{kind}-{row.integer(column, low=0)}"
 
 
 def _read_bus(row: Row) -> Bus:
@@ -198,9 +198,9 @@ def _read_line(row: Row) -> Line:
 def _read_transformer(row: Row) -> Transformer:
     sn_va = row.number("sn", low=POSITIVE)
     from_v, to_v = row.number("u1", low=POSITIVE), row.number("u2", low=POSITIVE)
-    at_from = row.whole("tap_side", 0, low=0, high=1) == 0
-    low = row.whole("tap_min", low=-127, high=127)
-    high = row.whole("tap_max", low=-127, high=127)
+    at_from = row.integer("tap_side", 0, low=0, high=1) == 0
+    low = row.integer("tap_min", low=-127, high=127)
+    high = row.integer("tap_max", low=-127, high=127)
     neutral = _read_tap(row, "tap_nom", 0)
     position = _read_tap(row, "tap_pos", neutral)
     if not min(low, high) <= position <= max(low, high):
@@ -220,7 +220,7 @@ def _read_transformer(row: Row) -> Transformer:
         vkr_percent=100 * pk / sn_va,
         pfe_kw=row.number("p0", low=0) / 1000,
         i0_percent=100 * row.number("i0", low=0),
-        shift_degree=30.0 * row.whole("clock", low=-12, high=12),
+        shift_degree=30.0 * row.integer("clock", low=-12, high=12),
         tap_end=BranchEnd.FROM if at_from else BranchEnd.TO,
         tap_position=position,
         tap_neutral=neutral,
@@ -233,7 +233,7 @@ def _read_transformer(row: Row) -> Transformer:
 
 
 def _read_tap(row: Row, column: str, default: int) -> int:
-    value = row.whole(column, TAP_ABSENT, low=-128, high=127)
+    value = row.integer(column, TAP_ABSENT, low=-128, high=127)
     return default if value == TAP_ABSENT else value
 
 
@@ -304,7 +304,7 @@ def _read_loads(tables: Tables) -> list[NominalLoad]:
     for name, sign in (("sym_load", 1), ("sym_gen", -1), ("asym_load", 1), ("asym_gen", -1)):
         for row in tables.get(name, []):
             if row.flag("status"):
-                shares = VOLTAGE_SHARES[row.whole("type", 0, low=0, high=len(VOLTAGE_SHARES) - 1)]
+                shares = VOLTAGE_SHARES[row.integer("type", 0, low=0, high=len(VOLTAGE_SHARES) - 1)]
                 loads.append(
                     NominalLoad(
                         _read_id(row, name.replace("_", "-")),

@@ -13,12 +13,12 @@ import numpy as np
 
 from gridpact.core.model.routes import RouteBranch, RouteNetwork
 from gridpact.core.quantize import PPM, round_half_even
+from gridpact.core.units import W_PER_MW
 from gridpact.energy.grid.topology import topology_of
 
 if TYPE_CHECKING:
     from gridpact.core.model.grid import Line, Network, Transformer
 
-W_PER_MW = 1e6
 PERCENT = 100
 NUMBER_MAX = 2**40
 """Cap on capacity in W (a terawatt) and on loss in ppm per MW; unknown values also use it."""

@@ -44,7 +44,7 @@ class Source:
         """Strip the file name from a location, for lists that concern a single file."""
         return where.removeprefix(f"{self.reference}: ")
 
-    def stop(self) -> None:
+    def raise_if_invalid(self) -> None:
         """Raise an error if any problem has been recorded.
 
         Raises:
@@ -71,7 +71,7 @@ class Row:
         """Return whether the table has `column`, even if this row has no value in it."""
         return column in self._values
 
-    def given(self, column: str) -> bool:
+    def has_value(self, column: str) -> bool:
         """Return whether the row has a value in `column`."""
         value = self._values.get(column)
         if isinstance(value, str):
@@ -80,7 +80,7 @@ class Row:
 
     def text(self, column: str, default: str | None = None) -> str:
         """Read text, or a number as text; the value is required unless there is a default."""
-        if not self.given(column):
+        if not self.has_value(column):
             return self._use_default(column, "text", default) or ""
         value = self._values[column]
         if isinstance(value, str):
@@ -103,7 +103,7 @@ class Row:
         If `high` is infinite, the value may be too, as for an unlimited rating or an ideal source.
         """
         allowed = f"a number from {low:g} to {high:g}"
-        if not self.given(column):
+        if not self.has_value(column):
             absent = self._use_default(column, allowed, default)
             return PLACEHOLDER if absent is None else absent
         value = self._parse_float(column, allowed)
@@ -121,10 +121,12 @@ class Row:
         rows = [Row(self._source, self.where, {column: part}) for part in parts]
         return sum(row.number(column) for row in rows)
 
-    def whole(self, column: str, default: int | None = None, *, low: int, high: int = 10**9) -> int:
+    def integer(
+        self, column: str, default: int | None = None, *, low: int, high: int = 10**9
+    ) -> int:
         """Read an integer from `low` to `high`; the value is required unless there is a default."""
         allowed = f"a whole number from {low} to {high}"
-        if not self.given(column):
+        if not self.has_value(column):
             return self._use_default(column, allowed, default) or 0
         value = self._parse_float(column, allowed)
         if math.isnan(value):
@@ -136,7 +138,7 @@ class Row:
 
     def flag(self, column: str, default: bool | None = None) -> bool:
         """Read true or false, or 1 or 0; the value is required unless there is a default."""
-        if not self.given(column):
+        if not self.has_value(column):
             return bool(self._use_default(column, "true or false", default))
         value = self._values[column]
         word = str(value).strip().lower()
@@ -151,7 +153,7 @@ class Row:
         """Read one of `words`, ignoring case; the value is required unless there is a default."""
         known = list(words)
         allowed = " | ".join(known)
-        if not self.given(column):
+        if not self.has_value(column):
             return self._use_default(column, allowed, default) or known[0]
         value = self.text(column)
         if value.lower() in known:

@@ -29,13 +29,13 @@ def read_bus_trades(path: Path, buses: Collection[str]) -> list[BusTrade]:
     source = Source(path.name)
     trades: dict[int, BusTrade] = {}
     for row in _read_rows(path, source):
-        number = row.whole("trade", low=0, high=QUANTITY_MAX)
+        number = row.integer("trade", low=0, high=QUANTITY_MAX)
         if number in trades:
             row.problem(f"trade {number} occurs twice; give each trade one row and a unique number")
         ends = [_read_bus(row, column, buses) for column in ("seller_bus", "buyer_bus")]
-        energy_wh = row.whole("energy_wh", low=0, high=QUANTITY_MAX)
+        energy_wh = row.integer("energy_wh", low=0, high=QUANTITY_MAX)
         trades[number] = BusTrade(str(number), ends[0], ends[1], energy_wh, number)
-    source.stop()
+    source.raise_if_invalid()
     return list(trades.values())
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.codec import encode, tagged_hash
 from gridpact.core.errors import invariant
-from gridpact.core.units import floor_divide
+from gridpact.core.units import SECONDS_PER_HOUR, floor_divide
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.routes import PathQueue, RouteBranch, RouteNetwork
 
 _TAG = b"gridpact/paths/v1"
-SECONDS_PER_HOUR = 3600
 UWH_PER_PPM_MW = 10**6
 """Divisor from Wh x W x ppm/MW to micro-Wh; 1 ppm per MW is 10^-12 per W."""
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.energy.routing.queue import SECONDS_PER_HOUR
+from gridpact.core.units import SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
     from gridpact.core.model.routes import RouteNetwork

@@ -7,7 +7,8 @@ from enum import IntEnum
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from gridpact.energy.routing.queue import SECONDS_PER_HOUR, walk_path
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.routing.queue import walk_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -104,7 +104,7 @@ class SlotTracer:
         hours = length_s / SECONDS_PER_HOUR
         if self._homes is None:
             self._homes = HomeNetwork(self._network, flow, self._members, self._buses)
-        homes = self._homes.attached(flow, _power(hours, members))
+        homes = self._homes.attach(flow, _power(hours, members))
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         traced = tracer.trace(homes.flow, self._t_per_mwh(homes, mg_per_kwh, members))
         sums = _energies(hours, homes, traced, members)

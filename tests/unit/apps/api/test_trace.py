@@ -10,10 +10,10 @@ from typing import Any
 import numpy as np
 import polars as pl
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
-from tests.unit.energy.carbon.io.flow_lines import charged_and_given, lines
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
+from tests.unit.energy.carbon.io.flow_lines import charge_cycle, lines
 from tests.unit.energy.carbon.io.test_injections import TEXT
-from tests.unit.energy.carbon.io.test_solved_flow import FLOW, IMPORTS, grid_folder, written
+from tests.unit.energy.carbon.io.test_solved_flow import FLOW, IMPORTS, grid_folder, write_flow
 from tests.unit.energy.carbon.test_storage import BATTERY, schedule
 
 import gridpact
@@ -26,9 +26,9 @@ from gridpact.energy.carbon.tracing import Tracer
 
 def two_snapshots() -> SolvedFlow:
     """The second gains power in its branch."""
-    first = solved([("a", "b", 10.0, -9.9)], [("g", "a", 10.0)], [("l", "b", 9.9)])
-    second = solved([("a", "b", 10.0, -10.5)], [("g", "a", 10.0)], [("l", "b", 10.5)])
-    return stacked([first, second])
+    first = make_flow([("a", "b", 10.0, -9.9)], [("g", "a", 10.0)], [("l", "b", 9.9)])
+    second = make_flow([("a", "b", 10.0, -10.5)], [("g", "a", 10.0)], [("l", "b", 10.5)])
+    return stack_flows([first, second])
 
 
 def test_arrays_and_tables_agree() -> None:
@@ -55,7 +55,7 @@ def test_arrays_and_tables_agree() -> None:
 
 
 def test_null_where_nothing_flows() -> None:
-    flow = solved([("a", "b", 0.0, 0.0)], [("g", "a", 1.0)], [("l", "a", 1.0)])
+    flow = make_flow([("a", "b", 0.0, 0.0)], [("g", "a", 1.0)], [("l", "a", 1.0)])
     found = gridpact.trace(flow, [0.4])
     assert found.buses["t_per_mwh"].to_list() == [0.4, None]
     assert found.branches["t_per_mwh"].to_list() == [None]
@@ -64,7 +64,7 @@ def test_null_where_nothing_flows() -> None:
 
 
 def test_sources_by_name_kind_and_technology(tmp_path: Path) -> None:
-    path = written(tmp_path, FLOW)
+    path = write_flow(tmp_path, FLOW)
     found = gridpact.trace(path, {"import": (0.3, 0.5), "pv": "wind-onshore"})
     assert found.sources["t_per_h"].to_list() == pytest.approx([0.63, 0.0, 0.0], rel=1e-14)
     assert found.sources["t_per_h_max"].to_list() == pytest.approx([1.05, 0.0, 0.0], rel=1e-14)
@@ -143,7 +143,7 @@ def test_the_documented_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_parts_are_joined(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    path = lines(tmp_path, charged_and_given())
+    path = lines(tmp_path, charge_cycle())
     whole = gridpact.trace(path)
     monkeypatch.setattr(solved_flow_lines, "VALUES_AT_ONCE", 16)
     several = gridpact.trace(path)
@@ -201,7 +201,7 @@ def test_refusals(arguments: dict[str, Any], words: str) -> None:
 
 
 def test_what_files_do_not_take(tmp_path: Path) -> None:
-    path = written(tmp_path, FLOW)
+    path = write_flow(tmp_path, FLOW)
     with pytest.raises(InputError, match="t_per_mwh: an array is for flows in memory"):
         gridpact.trace(path, [0.4])
     with pytest.raises(InputError, match="stores: are for flows in memory"):
@@ -209,7 +209,7 @@ def test_what_files_do_not_take(tmp_path: Path) -> None:
     (tmp_path / "imports.csv").write_text(IMPORTS, encoding="utf-8")
     with pytest.raises(InputError, match=r"^imports: needs --at"):
         gridpact.trace(path, imports=tmp_path / "imports.csv")
-    many = lines(tmp_path, charged_and_given())
+    many = lines(tmp_path, charge_cycle())
     with pytest.raises(InputError, match=r"at: has no meaning here.*\nhours: has no meaning here"):
         gridpact.trace(many, at="2024-06-01T12:00:00Z", hours=1.0)
     with pytest.raises(InputError, match="factor battery: names a store"):
@@ -222,9 +222,9 @@ def test_an_interval_of_a_store_that_is_not_followed(tmp_path: Path) -> None:
     flow["sources"][2]["p_mw"] = 0.1
     flow["buses"][2]["load_mw"] = 0.6
     with pytest.raises(InputError, match=r"sources\[3\]\.t_per_mwh: 0 of t_per_mwh, technology"):
-        gridpact.trace(written(tmp_path, flow))
+        gridpact.trace(write_flow(tmp_path, flow))
     flow["sources"][2]["t_per_mwh"] = 0.2
-    assert gridpact.trace(written(tmp_path, flow)).store_states is None
+    assert gridpact.trace(write_flow(tmp_path, flow)).store_states is None
     del flow["sources"][2]["t_per_mwh"]
     flow["sources"][2]["store"] = {
         "capacity_mwh": 2.0,
@@ -233,6 +233,6 @@ def test_an_interval_of_a_store_that_is_not_followed(tmp_path: Path) -> None:
         "charge_efficiency": 1.0,
         "discharge_efficiency": 1.0,
     }
-    found = gridpact.trace(written(tmp_path, flow))
+    found = gridpact.trace(write_flow(tmp_path, flow))
     assert found.sources["t_per_h"][2] == pytest.approx(0.03, rel=1e-14)
     assert found.stores["energy_mwh"].to_list() == pytest.approx([0.9], rel=1e-14)

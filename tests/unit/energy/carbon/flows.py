@@ -1,4 +1,4 @@
-"""Small solved flows, random ones that balance, and the equations of the extended network."""
+"""Small and random balanced flows, and a dense reference solver for the extended network."""
 
 from __future__ import annotations
 
@@ -9,36 +9,36 @@ import numpy as np
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 
 Branch = tuple[str, str, float, float]
-"""From-bus, to-bus, power into the branch at each end."""
+"""A branch: its from-bus, its to-bus, and the power entering the branch at each end."""
 
 
-def solved(
+def make_flow(
     branches: Sequence[Branch],
     sources: Sequence[tuple[str, str, float]],
     loads: Sequence[tuple[str, str, float]],
     buses: Sequence[str] = (),
     kinds: dict[str, SourceKind | LoadKind] | None = None,
 ) -> SolvedFlow:
-    """One snapshot. Sources and loads are (id, bus, MW)."""
+    """Build one snapshot; sources and loads are given as (id, bus, MW)."""
     kinds = kinds or {}
     ends = [name for a, b, *_ in branches for name in (a, b)]
     names = list(dict.fromkeys([*buses, *ends, *(bus for _, bus, _ in [*sources, *loads])]))
-    at = {name: i for i, name in enumerate(names)}
+    bus_index = {name: i for i, name in enumerate(names)}
 
-    def whole(values: list[int]) -> np.ndarray:
+    def int_array(values: list[int]) -> np.ndarray:
         return np.array(values, dtype=np.int64)
 
     network = FlowNetwork(
         bus_ids=tuple(names),
         branch_ids=tuple(f"{a}-{b}-{i}" for i, (a, b, *_) in enumerate(branches)),
-        from_bus=whole([at[a] for a, *_ in branches]),
-        to_bus=whole([at[b] for _, b, *_ in branches]),
+        from_bus=int_array([bus_index[a] for a, *_ in branches]),
+        to_bus=int_array([bus_index[b] for _, b, *_ in branches]),
         source_ids=tuple(name for name, *_ in sources),
-        source_bus=whole([at[bus] for _, bus, _ in sources]),
-        source_kind=whole([kinds.get(s[0], SourceKind.GENERATION) for s in sources]),
+        source_bus=int_array([bus_index[bus] for _, bus, _ in sources]),
+        source_kind=int_array([kinds.get(s[0], SourceKind.GENERATION) for s in sources]),
         load_ids=tuple(name for name, *_ in loads),
-        load_bus=whole([at[bus] for _, bus, _ in loads]),
-        load_kind=whole([kinds.get(k[0], LoadKind.CONSUMPTION) for k in loads]),
+        load_bus=int_array([bus_index[bus] for _, bus, _ in loads]),
+        load_kind=int_array([kinds.get(k[0], LoadKind.CONSUMPTION) for k in loads]),
     )
 
     def row(values: list[float]) -> np.ndarray:
@@ -53,8 +53,8 @@ def solved(
     )
 
 
-def stacked(flows: Sequence[SolvedFlow]) -> SolvedFlow:
-    """Snapshots of one network, one after the other."""
+def stack_flows(flows: Sequence[SolvedFlow]) -> SolvedFlow:
+    """Concatenate snapshots of one network in time."""
     return SolvedFlow(
         flows[0].network,
         np.concatenate([flow.p_source_mw for flow in flows]),
@@ -67,29 +67,32 @@ def stacked(flows: Sequence[SolvedFlow]) -> SolvedFlow:
 def random_flow(
     seed: int, buses: int, branches: int, *, radial: bool = False, acyclic: bool = False
 ) -> SolvedFlow:
-    """A balanced snapshot with losses. Branches get any flow; each bus then gets the sources or
-    loads that make it balance, so that flows go in rings too unless `acyclic`."""
-    chance = np.random.default_rng(seed)
+    """Generate a balanced snapshot with losses.
+
+    Branches get random flows, and each bus then gets the sources or loads that balance it. Loop
+    flows can therefore occur unless `acyclic` is set.
+    """
+    rng = np.random.default_rng(seed)
     number = np.arange(1, buses)
-    other = (chance.random(buses - 1) * number).astype(np.int64)
+    other = (rng.random(buses - 1) * number).astype(np.int64)
     from_bus, to_bus = number, other
     if not radial:
-        extra = chance.integers(0, buses, (2, branches))
+        extra = rng.integers(0, buses, (2, branches))
         extra = extra[:, extra[0] != extra[1]]
         from_bus, to_bus = np.concatenate([number, extra[0]]), np.concatenate([other, extra[1]])
-    sent = chance.uniform(1.0, 10.0, len(from_bus))
-    got = sent * chance.uniform(0.9, 1.0, len(from_bus))
-    forward = from_bus > to_bus if acyclic else chance.random(len(from_bus)) < 0.5
-    p_from = np.where(forward, sent, -got)
-    p_to = np.where(forward, -got, sent)
-    dead = chance.random(len(from_bus)) < 0.05
+    sent = rng.uniform(1.0, 10.0, len(from_bus))
+    received = sent * rng.uniform(0.9, 1.0, len(from_bus))
+    forward = from_bus > to_bus if acyclic else rng.random(len(from_bus)) < 0.5
+    p_from = np.where(forward, sent, -received)
+    p_to = np.where(forward, -received, sent)
+    dead = rng.random(len(from_bus)) < 0.05
     p_from[dead] = p_to[dead] = 0.0
-    both = chance.random(len(from_bus)) < 0.05
+    both = rng.random(len(from_bus)) < 0.05
     p_from[both], p_to[both] = 0.3, 0.2
     need = np.zeros(buses)
     np.add.at(need, from_bus, p_from)
     np.add.at(need, to_bus, p_to)
-    through = chance.uniform(0.0, 5.0, buses) * (chance.random(buses) < 0.7)
+    through = rng.uniform(0.0, 5.0, buses) * (rng.random(buses) < 0.7)
     p_source = np.clip(need, 0.0, None) + through
     p_load = np.clip(-need, 0.0, None) + through
     first = 0.3 * p_source
@@ -115,8 +118,8 @@ def random_flow(
     )
 
 
-def dense(flow: SolvedFlow, snapshot: int = 0) -> tuple[np.ndarray, np.ndarray]:
-    """X of the extended network by a dense solve: A_u X = B with a virtual node per branch.
+def solve_dense(flow: SolvedFlow, snapshot: int = 0) -> tuple[np.ndarray, np.ndarray]:
+    """Solve A_u X = B densely for the extended network, which has a virtual node per branch.
 
     Returns:
         power through each of the (buses + branches) nodes; shape (nodes, sources), MW of each
@@ -134,9 +137,9 @@ def dense(flow: SolvedFlow, snapshot: int = 0) -> tuple[np.ndarray, np.ndarray]:
                 feeds[buses + branch, bus] += p
             else:
                 feeds[bus, buses + branch] -= p
-    brought = np.zeros((nodes, len(network.source_ids)))
+    injection = np.zeros((nodes, len(network.source_ids)))
     columns = np.arange(len(network.source_ids))
-    brought[network.source_bus, columns] = flow.p_source_mw[snapshot]
-    through = brought.sum(axis=1) + feeds.sum(axis=1)
+    injection[network.source_bus, columns] = flow.p_source_mw[snapshot]
+    through = injection.sum(axis=1) + feeds.sum(axis=1)
     share = np.divide(feeds, through, out=np.zeros_like(feeds), where=through > 0)
-    return through, np.linalg.solve(np.eye(nodes) - share, brought)
+    return through, np.linalg.solve(np.eye(nodes) - share, injection)

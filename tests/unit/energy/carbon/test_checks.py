@@ -1,4 +1,4 @@
-"""What is no solved flow is refused with the snapshot, the element and the value."""
+"""Invalid flows are rejected with the snapshot, the element and the value."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
 
 from gridpact.core.errors import InputError
 from gridpact.core.model.carbon import SolvedFlow
@@ -14,14 +14,14 @@ from gridpact.energy.carbon import check_flow, trace
 
 
 def two_buses() -> SolvedFlow:
-    return solved([("a", "b", 1.0, -0.9)], [("g", "a", 1.0)], [("l", "b", 0.9)])
+    return make_flow([("a", "b", 1.0, -0.9)], [("g", "a", 1.0)], [("l", "b", 0.9)])
 
 
-def changed(**values: float) -> SolvedFlow:
-    """Three snapshots, the last with other values."""
+def flow_with(**values: float) -> SolvedFlow:
+    """Build three snapshots, the last one with the given values."""
     flow = two_buses()
     last = replace(flow, **{name: np.array([[value]]) for name, value in values.items()})
-    return stacked([flow, flow, last])
+    return stack_flows([flow, flow, last])
 
 
 @pytest.mark.parametrize(
@@ -39,36 +39,36 @@ def changed(**values: float) -> SolvedFlow:
         ({"p_from_mw": -1.0}, "snapshot 2: branch a-b-0: 1 MW flows into its from-bus, and more"),
     ],
 )
-def test_refused(values: dict[str, float], words: str) -> None:
+def test_invalid_values_are_rejected(values: dict[str, float], words: str) -> None:
     with pytest.raises(InputError, match=words):
-        check_flow(changed(**values))
+        check_flow(flow_with(**values))
 
 
-def test_a_branch_that_feeds_both_its_buses_is_refused_though_they_balance() -> None:
-    flow = solved([("a", "b", -1.0, -0.9)], [], [("l", "a", 1.0), ("m", "b", 0.9)])
+def test_branch_feeding_both_ends_is_rejected_even_if_buses_balance() -> None:
+    flow = make_flow([("a", "b", -1.0, -0.9)], [], [("l", "a", 1.0), ("m", "b", 0.9)])
     with pytest.raises(InputError, match="branch a-b-0: 1 MW flows into its from-bus, and more"):
         check_flow(flow)
 
 
 def test_a_disconnected_load_is_a_bus_that_does_not_balance() -> None:
-    flow = solved(
+    flow = make_flow(
         [("a", "b", 1.0, -0.9)], [("g", "a", 1.0)], [("l", "b", 0.9), ("m", "alone", 0.2)]
     )
     with pytest.raises(InputError, match=r"bus alone: inflow less outflow is -0.2 MW"):
         trace(flow, np.array([0.5]))
 
 
-def test_what_a_solver_leaves_is_allowed() -> None:
-    check_flow(changed(p_load_mw=0.9 + 0.9e-7))
+def test_solver_residual_is_tolerated() -> None:
+    check_flow(flow_with(p_load_mw=0.9 + 0.9e-7))
     with pytest.raises(InputError, match="bus b"):
-        check_flow(changed(p_load_mw=0.9 + 3e-6))
-    check_flow(changed(p_load_mw=0.9 + 3e-6), relative=1e-5)
+        check_flow(flow_with(p_load_mw=0.9 + 3e-6))
+    check_flow(flow_with(p_load_mw=0.9 + 3e-6), relative=1e-5)
 
 
 @pytest.mark.parametrize("value", [-0.1, 3.1, 400.0, np.nan, np.inf])
 def test_absurd_intensities(value: float) -> None:
     with pytest.raises(InputError, match=r"snapshot 1: source g: \S+ t/MWh is not allowed"):
-        trace(changed(), np.array([[0.5], [value], [value]]))
+        trace(flow_with(), np.array([[0.5], [value], [value]]))
 
 
 def test_shapes() -> None:

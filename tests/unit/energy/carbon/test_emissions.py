@@ -1,4 +1,4 @@
-"""Emission factors and coal curves; their figures are in tests/papers."""
+"""Emission factors and coal curves; tests/papers checks the published examples."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from gridpact.energy.carbon.emissions import FUEL_KG_PER_TJ
 
 def test_a_unit_that_is_off_has_no_intensity() -> None:
     curve = CoalCurve(a=0.001, b=0.1, c=4.0)
-    found = curve.t_per_mwh(np.array([0.0, 100.0]))
-    assert np.isnan(found[0])
-    assert found[1] == pytest.approx(44 / 12 * (0.1 + 0.1 + 0.04), rel=1e-15)
+    intensities = curve.t_per_mwh(np.array([0.0, 100.0]))
+    assert np.isnan(intensities[0])
+    assert intensities[1] == pytest.approx(44 / 12 * (0.1 + 0.1 + 0.04), rel=1e-15)
 
 
 def test_curve_is_the_fuel_rate_over_the_power() -> None:
-    """Twice the carbon captured, half the carbon left; the fuel stays."""
+    """Capturing half of the CO2 halves the intensity and leaves fuel consumption unchanged."""
     plain = CoalCurve(a=0.002, b=0.2, c=3.0, zeta=1.1, eta=0.7, xi=0.9)
     captured = CoalCurve(a=0.002, b=0.2, c=3.0, zeta=1.1, eta=0.7, xi=0.9, mu=0.5)
     p = np.array([50.0])
@@ -51,11 +51,11 @@ def test_factors_are_published_ones() -> None:
 
 def test_factors_are_those_of_the_table() -> None:
     """Direct and life cycle, g/kWh. Source: [IPCC14], table A.III.2, medians; direct 0 is ours."""
-    found = {
+    g_per_kwh = {
         name: (round(1000 * factor.direct_t_per_mwh), round(1000 * factor.lifecycle_t_per_mwh))
         for name, factor in FACTORS.items()
     }
-    assert found == {
+    assert g_per_kwh == {
         "coal": (760, 820),
         "gas-combined-cycle": (370, 490),
         "hydro": (0, 24),

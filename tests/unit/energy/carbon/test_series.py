@@ -1,4 +1,4 @@
-"""Series in parts: the same as one batch, stores go on, and errors name the snapshot."""
+"""Batched series: results match one batch, storage carries over, and errors name the snapshot."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
 from tests.unit.energy.carbon.test_storage import BATTERY, schedule
 
 from gridpact.core.errors import InputError
@@ -40,48 +40,48 @@ def series(size: int, high: np.ndarray = INTENSITY, store: Store = BATTERY) -> l
 
 
 @pytest.mark.parametrize("size", [1, 2, 5])
-def test_stores_go_on_from_part_to_part(size: int) -> None:
+def test_storage_state_carries_over_between_batches(size: int) -> None:
     flow = schedule(*POWERS)
-    whole = trace_with_stores(Tracer(flow.network), flow, INTENSITY, [BATTERY], 1.0)
-    found = series(size)
-    assert [part.first for part in found] == list(range(0, 5, size))
-    bus = np.concatenate([part.low.bus_t_per_mwh for part in found])
-    np.testing.assert_array_equal(bus, whole.trace.bus_t_per_mwh)
-    states = [part.stores for part in found if part.stores is not None]
-    carbon = np.concatenate([each.low_carbon_t for each in states])
-    np.testing.assert_array_equal(carbon, whole.carbon_t)
-    energy = np.concatenate([each.energy_mwh for each in states])
-    rho = np.concatenate([each.low_t_per_mwh for each in states])
+    unbatched = trace_with_stores(Tracer(flow.network), flow, INTENSITY, [BATTERY], 1.0)
+    batches = series(size)
+    assert [part.first for part in batches] == list(range(0, 5, size))
+    bus = np.concatenate([part.low.bus_t_per_mwh for part in batches])
+    np.testing.assert_array_equal(bus, unbatched.trace.bus_t_per_mwh)
+    states = [part.stores for part in batches if part.stores is not None]
+    carbon = np.concatenate([state.low_carbon_t for state in states])
+    np.testing.assert_array_equal(carbon, unbatched.carbon_t)
+    energy = np.concatenate([state.energy_mwh for state in states])
+    rho = np.concatenate([state.low_t_per_mwh for state in states])
     assert rho == pytest.approx(carbon / (0.95 * energy), rel=1e-14)
-    assert all(part.low is part.high for part in found)
+    assert all(part.low is part.high for part in batches)
 
 
-def test_an_interval_is_two_stores() -> None:
-    """What was unknown while charging is unknown while discharging, part after part."""
+def test_storage_tracks_both_interval_bounds() -> None:
+    """Uncertainty in the charging intensity carries over to discharging in later batches."""
     high = INTENSITY.copy()
     high[0, 0] = 0.9
-    found = series(2, high)
+    batches = series(2, high)
     upper = trace_with_stores(
         Tracer(schedule(*POWERS).network), schedule(*POWERS), high, [BATTERY], 1.0
     )
-    bus = np.concatenate([part.high.bus_t_per_mwh for part in found])
+    bus = np.concatenate([part.high.bus_t_per_mwh for part in batches])
     np.testing.assert_array_equal(bus, upper.trace.bus_t_per_mwh)
-    low = np.concatenate([part.low.bus_t_per_mwh for part in found])
+    low = np.concatenate([part.low.bus_t_per_mwh for part in batches])
     assert (bus[2:, 1] > low[2:, 1]).all()
-    assert [part.low is part.high for part in found] == [False, False, False]
+    assert [part.low is part.high for part in batches] == [False, False, False]
 
 
 def test_an_empty_store_has_no_intensity() -> None:
     flow = schedule((1.0, 0.0), (0.0, 0.9025))
     store = Store("battery", 0.0, 0.0, 0.95, 0.95)
     e = np.array([[0.5, 0], [0.4, 0]])
-    (found,) = trace_series(flow.network, parts_of(flow, e, e, 2), [store], 1.0)
-    assert found.stores is not None
-    assert found.stores.low_t_per_mwh[0, 0] == pytest.approx(0.5 / 0.9025, rel=1e-12)
-    assert np.isnan(found.stores.low_t_per_mwh[1, 0])
+    (batch,) = trace_series(flow.network, parts_of(flow, e, e, 2), [store], 1.0)
+    assert batch.stores is not None
+    assert batch.stores.low_t_per_mwh[0, 0] == pytest.approx(0.5 / 0.9025, rel=1e-12)
+    assert np.isnan(batch.stores.low_t_per_mwh[1, 0])
 
 
-def test_a_store_that_is_full_takes_no_more() -> None:
+def test_charging_beyond_capacity_is_rejected() -> None:
     with pytest.raises(InputError) as caught:
         series(1, store=replace(BATTERY, capacity_mwh=3.0))
     assert str(caught.value).startswith(
@@ -105,18 +105,18 @@ def test_errors_name_the_snapshot_of_the_series() -> None:
         list(trace_series(flow.network, parts, [BATTERY], 1.0))
 
 
-def test_a_closed_ring_names_the_snapshot_too() -> None:
+def test_unfed_loop_error_names_the_snapshot() -> None:
     loop = [("a", "b", 1.0, -1.0), ("b", "c", 1.0, -1.0), ("c", "a", 1.0, -1.0)]
     still = [(a, b, 0.0, 0.0) for a, b, *_ in loop]
     far = [("g", "far", 1.0)], [("l", "far", 1.0)]
-    flow = stacked([solved(still, *far), solved(still, *far), solved(loop, *far)])
+    flow = stack_flows([make_flow(still, *far), make_flow(still, *far), make_flow(loop, *far)])
     e = np.full((3, 1), 0.5)
     parts = (replace(part, start_s=None) for part in parts_of(flow, e, e, 2))
     with pytest.raises(TracingError, match=r"^snapshot 2: power goes in a ring"):
         list(trace_series(flow.network, parts))
 
 
-def test_lower_above_upper() -> None:
+def test_inverted_interval_is_rejected() -> None:
     flow = schedule(*POWERS)
     with pytest.raises(InputError, match="above the upper bound"):
         list(trace_series(flow.network, parts_of(flow, INTENSITY, INTENSITY / 2, 2)))
@@ -126,9 +126,9 @@ def test_lower_above_upper() -> None:
     ("arrives", "gains"), [(10.5, True), (10.0 + 2e-5, True), (10.0 + 5e-6, False), (9.9, False)]
 )
 def test_branches_that_gain_power_are_flagged(arrives: float, gains: bool) -> None:
-    """Within the tolerance of a balance it is rounding. In either direction of the branch."""
-    forth = solved([("a", "b", 10.0, -arrives)], [("g", "a", 10.0)], [("l", "b", arrives)])
-    back = solved([("b", "a", -arrives, 10.0)], [("g", "a", 10.0)], [("l", "b", arrives)])
+    """In either branch direction, a gain within the mismatch tolerance counts as rounding."""
+    forth = make_flow([("a", "b", 10.0, -arrives)], [("g", "a", 10.0)], [("l", "b", arrives)])
+    back = make_flow([("b", "a", -arrives, 10.0)], [("g", "a", 10.0)], [("l", "b", arrives)])
     for flow in (forth, back):
         result = trace(flow, np.array([0.4]))
         assert gains_power(result).tolist() == [[gains]]

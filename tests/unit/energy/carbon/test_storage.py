@@ -1,4 +1,4 @@
-"""Stores keep the carbon of what they take, and give it back to the gram."""
+"""Storage absorbs carbon when charging and releases all of it when discharging."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
 
 from gridpact.core.errors import InputError
 from gridpact.core.model.carbon import LoadKind, SolvedFlow, SourceKind
@@ -16,9 +16,9 @@ BATTERY = Store("battery", 2.0, 0.0, 0.95, 0.95)
 
 
 def hour(charge_mw: float, discharge_mw: float) -> SolvedFlow:
-    """The grid gives 2 MW; the battery is at the customer's bus."""
+    """Build one hour with 2 MW of import; the battery is at the customer's bus."""
     taken = 2.0 + discharge_mw - charge_mw
-    return solved(
+    return make_flow(
         [("grid", "home", 2.0, -2.0)],
         [("import", "grid", 2.0), ("battery", "home", discharge_mw)],
         [("customer", "home", taken), ("battery", "home", charge_mw)],
@@ -27,7 +27,7 @@ def hour(charge_mw: float, discharge_mw: float) -> SolvedFlow:
 
 
 def schedule(*powers: tuple[float, float]) -> SolvedFlow:
-    flow = stacked([hour(*power) for power in powers])
+    flow = stack_flows([hour(*power) for power in powers])
     network = replace(
         flow.network,
         source_kind=np.array([SourceKind.IMPORT, SourceKind.STORE], dtype=np.int64),
@@ -36,9 +36,12 @@ def schedule(*powers: tuple[float, float]) -> SolvedFlow:
     return replace(flow, network=network)
 
 
-def test_example_of_charging_dear_and_cheap() -> None:
-    """1 MWh at 0.5 and at 0.1 t/MWh, then 1 and 0.5 MWh out. Source: eta 0.95 both ways, by hand:
-    C / (eta E) = 0.5 / (0.95 x 2.95), then 0.6 / (0.95 x 3.9), which discharging leaves alone."""
+def test_charging_at_high_and_low_intensity() -> None:
+    """Charge 1 MWh each at 0.5 and 0.1 t/MWh, then discharge 1 and 0.5 MWh.
+
+    Source: calculated with eta = 0.95 both ways. C / (eta E) is 0.5 / (0.95 x 2.95), then 0.6 /
+    (0.95 x 3.9), and discharging does not change it.
+    """
     flow = schedule((1.0, 0.0), (1.0, 0.0), (0.0, 1.0), (0.0, 0.5))
     e = np.array([[0.5, 0], [0.1, 0], [0.4, 0], [0.4, 0]])
     result = trace_with_stores(Tracer(flow.network), flow, e, [BATTERY], 1.0)
@@ -51,7 +54,7 @@ def test_example_of_charging_dear_and_cheap() -> None:
     assert result.energy_mwh[-1, 0] == pytest.approx(2 + 1.9 - 1.5 / 0.95, rel=1e-14)
 
 
-def test_all_carbon_that_goes_in_comes_out() -> None:
+def test_storage_conserves_carbon() -> None:
     flow = schedule(*[(1.0, 0.0)] * 3, *[(0.0, 0.5)] * 4, (0.3, 0.7))
     e = np.column_stack([np.linspace(0.2, 0.7, 8), np.zeros(8)])
     result = trace_with_stores(Tracer(flow.network), flow, e, [BATTERY], 0.5)
@@ -62,7 +65,7 @@ def test_all_carbon_that_goes_in_comes_out() -> None:
     assert np.abs(result.trace.residual_t_per_h).max() < 1e-14
 
 
-def test_emptied_to_the_last_there_is_no_carbon_left() -> None:
+def test_full_discharge_leaves_no_carbon() -> None:
     flow = schedule((1.0, 0.0), (0.0, 0.9025))
     store = Store("battery", 0.0, 0.0, 0.95, 0.95)
     e = np.array([[0.5, 0], [0.4, 0]])
@@ -72,7 +75,7 @@ def test_emptied_to_the_last_there_is_no_carbon_left() -> None:
     assert result.trace.source_t_per_h[1, 1] == pytest.approx(0.5, rel=1e-12)
 
 
-def test_a_stream_goes_on_where_it_was() -> None:
+def test_tracing_resumes_from_the_returned_states() -> None:
     flow = schedule((1.0, 0.0), (1.0, 0.0), (0.0, 1.0), (0.0, 0.5))
     e = np.array([[0.5, 0], [0.1, 0], [0.4, 0], [0.4, 0]])
     tracer = Tracer(flow.network)
@@ -90,7 +93,7 @@ def test_a_stream_goes_on_where_it_was() -> None:
     assert stores == whole.stores
 
 
-def test_what_is_not_there_cannot_be_given() -> None:
+def test_discharge_beyond_stored_energy_is_rejected() -> None:
     flow = schedule((0.0, 1.0), (0.0, 1.0))
     with pytest.raises(InputError, match=r"snapshot 1: store battery: gives 1 MW, .* 0\.9 MW"):
         trace_with_stores(Tracer(flow.network), flow, np.zeros(2), [BATTERY], 1.0)
@@ -100,7 +103,7 @@ def test_what_is_not_there_cannot_be_given() -> None:
     assert np.isnan(empty.t_per_mwh)
 
 
-def test_stores_that_cannot_be() -> None:
+def test_invalid_storage_parameters_are_rejected() -> None:
     flow = schedule((0.0, 0.0))
     tracer = Tracer(flow.network)
     for store, words in (

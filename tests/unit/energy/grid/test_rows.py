@@ -19,10 +19,10 @@ def row(**values: Any) -> tuple[Row, Source]:
 @pytest.mark.parametrize("missing", [None, float("nan"), "", "  "])
 def test_missing_values_use_the_default_or_are_reported(missing: object) -> None:
     element, source = row(a=missing)
-    assert not element.given("a")
+    assert not element.has_value("a")
     assert element.has("a")
     assert element.number("a", 2.5) == 2.5
-    assert element.whole("a", 7, low=0) == 7
+    assert element.integer("a", 7, low=0) == 7
     assert element.text("a", "x") == "x"
     assert element.flag("a", default=True)
     assert element.choice("a", ("x", "y"), "y") == "y"
@@ -31,7 +31,7 @@ def test_missing_values_use_the_default_or_are_reported(missing: object) -> None
     element.text("b")
     element.flag("a")
     with pytest.raises(InputError) as caught:
-        source.stop()
+        source.raise_if_invalid()
     assert [problem.message.split(";")[0] for problem in caught.value.problems] == [
         "a is missing",
         "b is missing",
@@ -68,7 +68,7 @@ def test_flags(given: object, value: bool) -> None:
 def test_invalid_numbers_are_reported(bad: object) -> None:
     element, source = row(a=bad)
     element.number("a")
-    element.whole("a", low=0)
+    element.integer("a", low=0)
     assert len(source.problems) == 2
 
 

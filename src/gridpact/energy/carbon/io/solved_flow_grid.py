@@ -12,6 +12,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
+from gridpact.core.units import W_PER_MW
 from gridpact.energy.carbon import MeterPolicy, metered
 
 if TYPE_CHECKING:
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
     BoolArray = NDArray[np.bool_]
 
-W_PER_MW = 1e6
 SHOWN_MAX = 20
 
 

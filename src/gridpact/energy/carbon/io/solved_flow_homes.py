@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
+from gridpact.core.units import W_PER_MW
 from gridpact.energy.carbon.io.solved_flow_grid import (
-    W_PER_MW,
     flow_to_trace,
     live_shunts,
     node_indices,
@@ -114,7 +114,7 @@ class HomeNetwork:
             "shunt": slice(2 * count + grids, None),
         }
 
-    def attached(self, flow: PowerFlow, power: HomePower) -> HomeFlow:
+    def attach(self, flow: PowerFlow, power: HomePower) -> HomeFlow:
         """Add the households to a solved snapshot whose bus loads equal their metered power."""
         external_mw = np.nan_to_num(flow.p_external_mw)
         import_mw, export_mw = np.maximum(external_mw, 0.0), np.maximum(-external_mw, 0.0)

@@ -15,6 +15,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowToTrace
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.solved_flow_elements import (
     POWER_MAX_MW,
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
 
 FORMAT = "gridpact-solved-flows-1"
 SUFFIX = ".jsonl"
-SLOT_S_MAX = 86_400
+SLOT_S_MAX = SECONDS_PER_DAY
 VALUES_AT_ONCE = 2**18
 """Number of power values per batch: 2 MB, regardless of the network's size."""
 PROBLEMS_MAX = 20

@@ -14,13 +14,14 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.core.model.grid import NominalLoad
+from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.flow_series import FlowSeries, Intensities, fill_intensities
 from gridpact.energy.carbon.io.injections import InjectedPart, Injections, read_injections
 from gridpact.energy.carbon.io.solved_flow import read_with_stores
 from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
-from gridpact.energy.carbon.io.solved_flow_grid import W_PER_MW, flow_to_trace, solve_nominal
+from gridpact.energy.carbon.io.solved_flow_grid import flow_to_trace, solve_nominal
 from gridpact.energy.carbon.io.solved_flow_lines import SUFFIX, open_solved_flow_lines
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
 
@@ -96,7 +97,7 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         lines = open_solved_flow_lines(path)
         elements = lines.elements
         parts = fill_intensities(lines.parts(), elements.stores, intensities)
-        hours = lines.slot_s / 3600
+        hours = lines.slot_s / SECONDS_PER_HOUR
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
     network = _network_reference(reference, path)
     if network is not None and options.injections is not None:
@@ -197,7 +198,7 @@ def _load_injection_series(
     injections = read_injections(path, [bus.bus_id for bus in network.buses])
     if injections.step_s is not None:
         _reject_snapshot_options(options, f"{path.name} has the starts of all snapshots")
-        hours = injections.step_s / 3600
+        hours = injections.step_s / SECONDS_PER_HOUR
     else:
         hours = 1.0 if options.hours is None else options.hours
     injected_loads = tuple(

@@ -6,12 +6,12 @@ from pathlib import Path
 
 from tests.unit.apps.cli.small_run import call
 from tests.unit.energy.carbon.io.flow_lines import lines, snapshot
-from tests.unit.energy.carbon.io.test_solved_flow import FLOW, changed, written
+from tests.unit.energy.carbon.io.test_solved_flow import FLOW, flow_with, write_flow
 
 
 def test_a_job_and_its_audit(tmp_path: Path) -> None:
     out = tmp_path / "traced"
-    done = call("outsource", written(tmp_path, FLOW), "--out", out)
+    done = call("outsource", write_flow(tmp_path, FLOW), "--out", out)
     assert done.code == 0, done.err
     assert "sum of all accounts 0 nano" in done.out
     assert "done    nothing" in done.out
@@ -25,14 +25,14 @@ def test_a_job_and_its_audit(tmp_path: Path) -> None:
     assert verified.json["value"]["payments"] == [
         {"payer": "grid", "payee": f"cloud-{i}", "amount_nano": 10**9} for i in (1, 2)
     ]
-    again = call("outsource", written(tmp_path, FLOW), "--out", out)
+    again = call("outsource", write_flow(tmp_path, FLOW), "--out", out)
     assert again.code == 2
     assert "is not empty" in again.err
 
 
 def test_json(tmp_path: Path) -> None:
     out = tmp_path / "traced"
-    flow = written(tmp_path, FLOW)
+    flow = write_flow(tmp_path, FLOW)
     options = ("--providers", "zeros,honest", "--mode", "residual", "--substations", "1")
     done = call("outsource", flow, *options, "--out", out, "--json")
     assert done.code == 0, done.err
@@ -44,7 +44,7 @@ def test_json(tmp_path: Path) -> None:
 
 
 def test_everything_that_is_wrong_is_said_at_once(tmp_path: Path) -> None:
-    flow = written(tmp_path, FLOW)
+    flow = write_flow(tmp_path, FLOW)
     options = ("--providers", "honest,lazy", "--mode", "triple", "--fee", "-1", "--timeout", "0")
     done = call("outsource", flow, *options)
     assert done.code == 2
@@ -55,14 +55,14 @@ def test_everything_that_is_wrong_is_said_at_once(tmp_path: Path) -> None:
 
 def test_more_substations_than_buses(tmp_path: Path) -> None:
     out = tmp_path / "traced"
-    done = call("outsource", written(tmp_path, FLOW), "--substations", "4", "--out", out)
+    done = call("outsource", write_flow(tmp_path, FLOW), "--substations", "4", "--out", out)
     assert (done.code, out.exists()) == (2, False)
     assert "allowed: 1 to 3" in done.err
 
 
 def test_an_interval_is_no_intensity(tmp_path: Path) -> None:
-    flow = changed("sources.0.t_per_mwh", [0.3, 0.5])
-    done = call("outsource", written(tmp_path, flow), "--out", tmp_path / "traced")
+    flow = flow_with("sources.0.t_per_mwh", [0.3, 0.5])
+    done = call("outsource", write_flow(tmp_path, flow), "--out", tmp_path / "traced")
     assert done.code == 2
     assert "source grid" in done.err
 

@@ -7,21 +7,21 @@ from pathlib import Path
 
 import pytest
 from tests.unit.apps.cli.small_run import call
-from tests.unit.energy.carbon.io.flow_lines import charged_and_given, lines, snapshot
+from tests.unit.energy.carbon.io.flow_lines import charge_cycle, lines, snapshot
 from tests.unit.energy.carbon.io.test_injections import TEXT
 from tests.unit.energy.carbon.io.test_solved_flow import (
     FLOW,
     IMPORTS,
-    changed,
+    flow_with,
     grid_folder,
-    written,
+    write_flow,
 )
 
 import gridpact
 
 
 def test_a_solved_flow(tmp_path: Path) -> None:
-    done = call("trace", written(tmp_path, FLOW), "--json", "--hours", "0.25")
+    done = call("trace", write_flow(tmp_path, FLOW), "--json", "--hours", "0.25")
     assert done.code == 0, done.err
     found = json.loads(done.out)
     rho = 0.4 * 2.0 / 2.52
@@ -30,19 +30,19 @@ def test_a_solved_flow(tmp_path: Path) -> None:
     assert found["branches"][0]["loss_t_per_h"] == pytest.approx(0.04, rel=1e-9)
     assert found["allocation"]["imported_ug"] == 210_000_000_000
     assert found["allocation"]["residual_ug"] == 0
-    words = call("trace", written(tmp_path, FLOW))
+    words = call("trace", write_flow(tmp_path, FLOW))
     assert words.code == 0
     assert f"{rho:.6f}" in words.out
     assert "residual_ug" in words.out
 
 
 def test_an_interval_gives_intervals(tmp_path: Path) -> None:
-    flow = changed("sources.0.t_per_mwh", [0.3, 0.5])
-    done = call("trace", written(tmp_path, flow), "--json")
+    flow = flow_with("sources.0.t_per_mwh", [0.3, 0.5])
+    done = call("trace", write_flow(tmp_path, flow), "--json")
     bus = json.loads(done.out)["buses"][0]
     assert (bus["t_per_mwh"], bus["t_per_mwh_max"]) == (0.3, 0.5)
     assert "allocation" not in json.loads(done.out)
-    assert "0.300000..0.500000" in call("trace", written(tmp_path, flow)).out
+    assert "0.300000..0.500000" in call("trace", write_flow(tmp_path, flow)).out
 
 
 def test_a_folder_with_imports_over_time_and_a_page(tmp_path: Path) -> None:
@@ -122,14 +122,14 @@ def test_refusals(tmp_path: Path, arguments: tuple[str, ...], words: str) -> Non
     imports = tmp_path / "imports.csv"
     imports.write_text(IMPORTS, encoding="utf-8")
     given = [str(imports) if each == "IMPORTS" else each for each in arguments]
-    done = call("trace", written(tmp_path, FLOW), *given)
+    done = call("trace", write_flow(tmp_path, FLOW), *given)
     assert done.code == 2
     assert words in done.err
     assert done.out == ""
 
 
 def test_a_bus_that_does_not_balance(tmp_path: Path) -> None:
-    done = call("trace", written(tmp_path, changed("buses.1.load_mw", 2.3)))
+    done = call("trace", write_flow(tmp_path, flow_with("buses.1.load_mw", 2.3)))
     assert done.code == 2
     assert "flow.json: bus b: inflow less outflow is -0.3 MW" in done.err
 
@@ -137,7 +137,7 @@ def test_a_bus_that_does_not_balance(tmp_path: Path) -> None:
 def test_a_series_with_a_store(tmp_path: Path) -> None:
     """1 MW for two half hours at 0.5 and at the mix with the sun, then half an hour of giving."""
     out = tmp_path / "out"
-    path = lines(tmp_path, charged_and_given())
+    path = lines(tmp_path, charge_cycle())
     done = call("trace", path, "--json", "--out", out, "--plot", tmp_path / "page")
     assert done.code == 0, done.err
     found = done.json
@@ -210,14 +210,14 @@ def test_a_network_over_time(tmp_path: Path) -> None:
 
 
 def test_branches_that_gain_power_are_named(tmp_path: Path) -> None:
-    flow = changed("branches.1.p_to_mw", 0.48)
+    flow = flow_with("branches.1.p_to_mw", 0.48)
     flow["buses"][1]["load_mw"] = 2.04
-    done = call("trace", written(tmp_path, flow), "--json")
+    done = call("trace", write_flow(tmp_path, flow), "--json")
     assert done.code == 0, done.err
     assert [each["gains_power"] for each in done.json["branches"]] == [False, True]
     (gaining,) = done.json["gaining_branches"]
     assert gaining == {"branch": "cb", "snapshots": 1, "most_mw": pytest.approx(0.02)}
-    words = call("trace", written(tmp_path, flow)).out
+    words = call("trace", write_flow(tmp_path, flow)).out
     assert "1 branch gains power, kept as a negative loss: cb (0.02 MW)" in words
 
 

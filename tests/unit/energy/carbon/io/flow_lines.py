@@ -1,4 +1,4 @@
-"""A small file of many solved flows: a feeder with sun and a battery."""
+"""A small time-series file of solved flows: a feeder with PV and a battery."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def header() -> dict[str, Any]:
 
 
 def snapshot(half_hour: int, pv: float, battery: float, **more: Any) -> dict[str, Any]:
-    """2 MW of load at b; the line loses 1 % of what arrives."""
+    """Build a snapshot with 2 MW of load at b; the line loses 1 % of the delivered power."""
     needed = 2.0 - pv - battery
     return {
         "start": f"2024-06-01T{12 + half_hour // 2:02d}:{30 * (half_hour % 2):02d}:00Z",
@@ -42,8 +42,8 @@ def snapshot(half_hour: int, pv: float, battery: float, **more: Any) -> dict[str
     }
 
 
-def charged_and_given() -> list[dict[str, Any]]:
-    """The battery takes 1 MW twice, then gives 1 MW; then rests while the sun is exported."""
+def charge_cycle() -> list[dict[str, Any]]:
+    """The battery charges at 1 MW twice, discharges 1 MW, then idles while PV is exported."""
     return [
         snapshot(0, 0.0, -1.0),
         snapshot(1, 1.0, -1.0),

@@ -1,4 +1,4 @@
-"""Loads of a network over time: parts of any size, and refusals by line."""
+"""Injection time series: batching, and errors reported by line."""
 
 from __future__ import annotations
 
@@ -33,22 +33,24 @@ def file(folder: Path, text: str = TEXT) -> Path:
 
 
 def test_a_file_as_documented(tmp_path: Path) -> None:
-    found = read_injections(file(tmp_path), BUSES)
-    assert (found.snapshots, found.step_s) == (3, 3600)
-    assert found.generates.tolist() == [False, False, True, False]
-    assert found.loaded.tolist() == [False, True, True, False]
-    (part,) = found.parts()
+    loaded = read_injections(file(tmp_path), BUSES)
+    assert (loaded.snapshots, loaded.step_s) == (3, 3600)
+    assert loaded.generates.tolist() == [False, False, True, False]
+    assert loaded.loaded.tolist() == [False, True, True, False]
+    (part,) = loaded.parts()
     assert np.diff(part.start_s).tolist() == [3600, 3600]
     assert part.load_mw.tolist() == [[0, 0.005, 0.003, 0], [0, 0.006, 0, 0], [0, 0, 0.001, 0]]
     assert part.generated_mw[:, 2].tolist() == [0.004, 0.0, 0.002]
     assert not part.load_mvar.any()
 
 
-def test_parts_of_any_size_are_one_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    found = read_injections(file(tmp_path), BUSES)
-    (whole,) = found.parts()
+def test_batch_size_does_not_change_the_data(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    loaded = read_injections(file(tmp_path), BUSES)
+    (whole,) = loaded.parts()
     monkeypatch.setattr(injections, "VALUES_AT_ONCE", 8)
-    several = list(found.parts())
+    several = list(loaded.parts())
     assert [len(part.start_s) for part in several] == [2, 1]
     np.testing.assert_array_equal(np.concatenate([p.load_mw for p in several]), whole.load_mw)
     np.testing.assert_array_equal(np.concatenate([p.start_s for p in several]), whole.start_s)
@@ -57,30 +59,29 @@ def test_parts_of_any_size_are_one_file(tmp_path: Path, monkeypatch: pytest.Monk
 def series(folder: Path, text: str = TEXT, policy: MeterPolicy = MeterPolicy.GROSS) -> FlowToTrace:
     grid = folder / "grid"
     grid.mkdir(exist_ok=True)
-    asked = ReadOptions(policy, injections=file(folder, text))
+    options = ReadOptions(policy, injections=file(folder, text))
     factors = Intensities({"import": (0.4, 0.4), "generation": (0.0, 0.0)})
-    found = load_flow_series(str(grid_folder(grid)), asked, factors)
-    assert found.many
-    assert found.hours == 1.0
-    (part,) = found.parts
+    flows = load_flow_series(str(grid_folder(grid)), options, factors)
+    assert flows.many
+    assert flows.hours == 1.0
+    (part,) = flows.parts
     return part
 
 
 def test_solved_snapshot_by_snapshot_with_the_same_sources(tmp_path: Path) -> None:
-    """A plant that rests in a part is a source of it all the same, so that parts have one
-    network."""
+    """A generator that is idle in a batch stays a source, so all batches share one network."""
     part = series(tmp_path)
     assert part.flow.network.source_ids == ("grid", "generation:b2")
     assert part.flow.p_source_mw[:, 1] == pytest.approx([0.004, 0.0, 0.002], rel=1e-12)
     from_grid = part.flow.p_source_mw[:, 0]
-    # Loads less plants, the shunt of 100 W, and some losses.
+    # Import is load minus generation, plus the 100 W shunt and line losses.
     assert from_grid[:2] == pytest.approx([0.0041, 0.0061], rel=0.02)
     assert part.flow.p_load_mw[2, part.flow.network.load_ids.index("export:grid")] > 0.0008
     net = series(tmp_path, policy=MeterPolicy.NET)
     assert net.flow.p_source_mw[0, 1] == pytest.approx(0.001, rel=1e-9)
 
 
-def test_reactive_load_moves_the_losses(tmp_path: Path) -> None:
+def test_reactive_load_increases_losses(tmp_path: Path) -> None:
     plain = "start,bus,load_mw,load_mvar\n2024-06-01T12:00:00Z,b,0.005,0\n"
     losses = [
         series(tmp_path, text).flow.p_from_mw[0, 0] + series(tmp_path, text).flow.p_to_mw[0, 0]
@@ -89,7 +90,7 @@ def test_reactive_load_moves_the_losses(tmp_path: Path) -> None:
     assert losses[1] == pytest.approx(2 * losses[0], rel=0.05)
 
 
-def test_a_snapshot_without_a_solution_has_its_start(tmp_path: Path) -> None:
+def test_unsolvable_snapshot_is_reported_with_its_start(tmp_path: Path) -> None:
     text = TEXT.replace("b,0.006", "b,60")
     with pytest.raises(
         InputError, match=r"loads\.csv: snapshot 2024-06-01T13:00:00Z: the power fl"
@@ -115,7 +116,7 @@ def test_a_snapshot_without_a_solution_has_its_start(tmp_path: Path) -> None:
         (TEXT[31:], "", r"loads\.csv: has no rows"),
     ],
 )
-def test_refused_by_line(tmp_path: Path, old: str, new: str, words: str) -> None:
+def test_errors_are_reported_by_line(tmp_path: Path, old: str, new: str, words: str) -> None:
     with pytest.raises(InputError, match=words):
         read_injections(file(tmp_path, TEXT.replace(old, new)), BUSES)
 

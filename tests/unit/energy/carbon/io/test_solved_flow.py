@@ -1,4 +1,4 @@
-"""Solved-flow files, power flows of the grid room, the intensity of imports."""
+"""Solved-flow files, conversion of power flows from `grid`, and import intensities."""
 
 from __future__ import annotations
 
@@ -42,29 +42,29 @@ FLOW: dict[str, Any] = {
 }
 
 
-def written(folder: Path, flow: object) -> Path:
+def write_flow(folder: Path, flow: object) -> Path:
     path = folder / "flow.json"
     path.write_text(flow if isinstance(flow, str) else json.dumps(flow), encoding="utf-8")
     return path
 
 
-def changed(path: str, value: object) -> dict[str, Any]:
-    """The flow with one value replaced; `sources.1.p_mw` is the second source's."""
+def flow_with(path: str, value: object) -> dict[str, Any]:
+    """Return the flow with one value replaced; `sources.1.p_mw` addresses the second source."""
     flow = copy.deepcopy(FLOW)
-    *way, last = path.split(".")
-    place: Any = flow
-    for step in way:
-        place = place[int(step) if step.isdigit() else step]
+    *parents, last = path.split(".")
+    container: Any = flow
+    for step in parents:
+        container = container[int(step) if step.isdigit() else step]
     if value is KeyError:
-        del place[last]
+        del container[last]
     else:
-        place[int(last) if last.isdigit() else last] = value
+        container[int(last) if last.isdigit() else last] = value
     return flow
 
 
 def test_a_file_as_documented(tmp_path: Path) -> None:
-    found = read_solved_flow(written(tmp_path, FLOW))
-    network = found.flow.network
+    traceable = read_solved_flow(write_flow(tmp_path, FLOW))
+    network = traceable.flow.network
     assert network.source_kind.tolist() == [
         SourceKind.IMPORT,
         SourceKind.GENERATION,
@@ -72,16 +72,16 @@ def test_a_file_as_documented(tmp_path: Path) -> None:
     ]
     assert network.load_ids == ("a", "b", "c", "grid", "battery")
     assert network.load_kind[3:].tolist() == [LoadKind.EXPORT, LoadKind.CHARGING]
-    result = trace(found.flow, found.low_t_per_mwh)
+    result = trace(traceable.flow, traceable.low_t_per_mwh)
     rho = 0.4 * 2.0 / 2.52
     assert result.bus_t_per_mwh[0] == pytest.approx([0.4, rho, rho], rel=1e-14)
 
 
 def test_net_of_what_is_behind_the_meter(tmp_path: Path) -> None:
-    found = read_solved_flow(written(tmp_path, {**FLOW, "meter_policy": "net"}))
-    assert found.flow.p_source_mw[0].tolist() == [2.1, 0.0, 0.0]
-    assert found.flow.p_load_mw[0, 1] == pytest.approx(1.48, rel=1e-14)
-    result = trace(found.flow, found.low_t_per_mwh)
+    traceable = read_solved_flow(write_flow(tmp_path, {**FLOW, "meter_policy": "net"}))
+    assert traceable.flow.p_source_mw[0].tolist() == [2.1, 0.0, 0.0]
+    assert traceable.flow.p_load_mw[0, 1] == pytest.approx(1.48, rel=1e-14)
+    result = trace(traceable.flow, traceable.low_t_per_mwh)
     assert result.bus_t_per_mwh[0] == pytest.approx([0.4] * 3, rel=1e-14)
 
 
@@ -96,10 +96,10 @@ def test_negative_import_is_an_export_and_negative_store_charges(tmp_path: Path)
         ],
         "branches": [],
     }
-    found = read_solved_flow(written(tmp_path, flow))
-    assert found.flow.p_load_mw[0].tolist() == [0.0, 1.0, 0.5]
-    assert found.flow.p_source_mw[0].tolist() == [0.0, 0.0, 1.5]
-    assert (found.low_t_per_mwh[0, 2], found.high_t_per_mwh[0, 2]) == (0.1, 0.2)
+    traceable = read_solved_flow(write_flow(tmp_path, flow))
+    assert traceable.flow.p_load_mw[0].tolist() == [0.0, 1.0, 0.5]
+    assert traceable.flow.p_source_mw[0].tolist() == [0.0, 0.0, 1.5]
+    assert (traceable.low_t_per_mwh[0, 2], traceable.high_t_per_mwh[0, 2]) == (0.1, 0.2)
 
 
 @pytest.mark.parametrize(
@@ -130,9 +130,9 @@ def test_negative_import_is_an_export_and_negative_store_charges(tmp_path: Path)
         ("meter_policy", "nett", "meter_policy: 'nett' is not allowed"),
     ],
 )
-def test_refused_with_the_place(tmp_path: Path, path: str, value: object, words: str) -> None:
+def test_errors_name_the_key(tmp_path: Path, path: str, value: object, words: str) -> None:
     with pytest.raises(InputError, match=words):
-        read_solved_flow(written(tmp_path, changed(path, value)))
+        read_solved_flow(write_flow(tmp_path, flow_with(path, value)))
 
 
 @pytest.mark.parametrize(
@@ -143,23 +143,23 @@ def test_refused_with_the_place(tmp_path: Path, path: str, value: object, words:
         ({"a": 0.001, "b": 0.1, "c": 4.0}, r"sources\[2\]\.curve: gives 28\.\d+ t/MWh"),
     ],
 )
-def test_curves_that_cannot_be(tmp_path: Path, curve: dict[str, float], words: str) -> None:
-    flow = changed("sources.1.technology", KeyError)
+def test_invalid_curves_are_rejected(tmp_path: Path, curve: dict[str, float], words: str) -> None:
+    flow = flow_with("sources.1.technology", KeyError)
     flow["sources"][1]["curve"] = curve
     with pytest.raises(InputError, match=words):
-        read_solved_flow(written(tmp_path, flow))
+        read_solved_flow(write_flow(tmp_path, flow))
 
 
 @pytest.mark.parametrize("text", ["{", "[1]", '{"buses": ' + "[" * 100_000])
 def test_no_json_object(tmp_path: Path, text: str) -> None:
     with pytest.raises(InputError, match=r"flow\.json: "):
-        read_solved_flow(written(tmp_path, text))
+        read_solved_flow(write_flow(tmp_path, text))
     with pytest.raises(InputError, match="cannot be read"):
         read_solved_flow(tmp_path / "nothing.json")
 
 
 def grid_folder(folder: Path) -> Path:
-    """Three buses of 400 V, two of them joined by a switch, one beyond an open one."""
+    """Write a 400 V network with two buses joined by a switch and one behind an open switch."""
     tables = {
         "buses": "bus,vn_kv\na,0.4\nb,0.4\nb2,0.4\nfar,0.4\n",
         "lines": "line,from_bus,to_bus,length_km,r_ohm_per_km,x_ohm_per_km\n"
@@ -176,22 +176,22 @@ def grid_folder(folder: Path) -> Path:
 
 
 def test_a_power_flow_becomes_a_flow_to_trace(tmp_path: Path) -> None:
-    """Buses that a closed switch joins are one place; shunts are losses; dead buses stay dead."""
+    """Switched buses merge, shunts count as losses, and de-energised buses have no intensity."""
     network = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     flow = power_flow(network, *nominal_load(network))
-    found = flow_to_trace(network, flow, nominal_generation(network, flow))
-    assert found.network.bus_ids == ("a", "b", "far")
+    traceable = flow_to_trace(network, flow, nominal_generation(network, flow))
+    assert traceable.network.bus_ids == ("a", "b", "far")
     assert node_indices(flow).tolist() == [0, 1, 1, 2]
-    assert found.network.source_ids == ("grid", "generation:b2")
-    assert found.network.load_ids == ("a", "b", "b2", "far", "export:grid", "shunt:iron")
-    result = trace(found, np.array([0.4, 0.0]))
-    grid_mw = found.p_source_mw[0, 0]
-    arrives = -found.p_to_mw[0, 0]
+    assert traceable.network.source_ids == ("grid", "generation:b2")
+    assert traceable.network.load_ids == ("a", "b", "b2", "far", "export:grid", "shunt:iron")
+    result = trace(traceable, np.array([0.4, 0.0]))
+    grid_mw = traceable.p_source_mw[0, 0]
+    arrives = -traceable.p_to_mw[0, 0]
     rho = 0.4 * arrives / (arrives + 0.004)
     assert result.bus_t_per_mwh[0, 1] == pytest.approx(rho, rel=1e-9)
     assert np.isnan(result.bus_t_per_mwh[0, 2])
     assert result.load_t_per_h[0, 1:3] == pytest.approx([0.005 * rho, 0.003 * rho], rel=1e-9)
-    assert 0.00009 < found.p_load_mw[0, -1] < 0.00011
+    assert 0.00009 < traceable.p_load_mw[0, -1] < 0.00011
     assert result.residual_t_per_h[0] == pytest.approx(0.0, abs=1e-9 * grid_mw)
 
 
@@ -205,43 +205,43 @@ def test_net_power_flow_serves_its_own_load_first(tmp_path: Path) -> None:
     assert alone.p_source_mw[0].tolist() == pytest.approx(net.p_source_mw[0].tolist(), rel=1e-12)
 
 
-def test_a_plant_that_follows_the_voltage_generates_what_it_does_there(tmp_path: Path) -> None:
+def test_voltage_dependent_generator_uses_the_solved_voltage(tmp_path: Path) -> None:
     network = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     resistive = VoltageShares(impedance=1.0)
     loads = tuple(replace(load, p_shares=resistive) for load in network.loads)
     network = replace(network, loads=loads)
     flow = power_flow(network, *nominal_load(network))
-    found = flow_to_trace(network, flow, nominal_generation(network, flow))
+    traceable = flow_to_trace(network, flow, nominal_generation(network, flow))
     square = flow.vm_pu[0, 2] ** 2
     assert square < 0.9999
-    assert found.p_source_mw[0, 1] == pytest.approx(0.004 * square, rel=1e-12)
-    assert found.p_load_mw[0, 1:3] == pytest.approx([0.005 * square, 0.003 * square], rel=1e-9)
+    assert traceable.p_source_mw[0, 1] == pytest.approx(0.004 * square, rel=1e-12)
+    assert traceable.p_load_mw[0, 1:3] == pytest.approx([0.005 * square, 0.003 * square], rel=1e-9)
 
 
 def test_export_is_a_load(tmp_path: Path) -> None:
     network = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     p_w = np.array([[0.0, 1000.0, -9000.0, 0.0]])
-    found = flow_to_trace(network, power_flow(network, p_w))
-    assert found.p_source_mw[0, 0] == 0.0
-    export = found.network.load_ids.index("export:grid")
-    assert 0.0075 < found.p_load_mw[0, export] < 0.008
-    result = trace(found, np.array([0.9, 0.03]))
+    traceable = flow_to_trace(network, power_flow(network, p_w))
+    assert traceable.p_source_mw[0, 0] == 0.0
+    export = traceable.network.load_ids.index("export:grid")
+    assert 0.0075 < traceable.p_load_mw[0, export] < 0.008
+    result = trace(traceable, np.array([0.9, 0.03]))
     assert result.bus_t_per_mwh[0, :2] == pytest.approx([0.03, 0.03], rel=1e-12)
 
 
 @pytest.mark.parametrize("short_circuit_mva", [10_000.0, 1.0])
-def test_carbon_is_kept_whatever_impedance_the_grid_beyond_has(
+def test_carbon_is_conserved_for_any_source_impedance(
     tmp_path: Path, short_circuit_mva: float
 ) -> None:
-    """power-grid-model gives a source an impedance of its own, 10,000 MVA unless told otherwise.
+    """In power-grid-model a source has an impedance, by default that of 10,000 MVA.
 
-    It lowers the voltage and so raises the losses of the network. What it loses itself is beyond
-    the bus: the import is what arrives there, so nothing is missing, with it or without.
+    It lowers the voltage and so raises the network's losses. Its own loss is upstream of the bus,
+    where the import is measured, so carbon is conserved with or without it.
     """
     ideal = load_network(f"csv:{grid_folder(tmp_path)}", Path())
     (grid,) = ideal.external_grids
     own = replace(grid, short_circuit_mva=short_circuit_mva)
-    found = {}
+    results = {}
     for name, network in (("ideal", ideal), ("own", replace(ideal, external_grids=(own,)))):
         flow = power_flow(network, *nominal_load(network))
         solved = flow_to_trace(network, flow, nominal_generation(network, flow))
@@ -250,13 +250,13 @@ def test_carbon_is_kept_whatever_impedance_the_grid_beyond_has(
         assert arrives == pytest.approx(traced.flow.p_load_mw.sum() + loss.sum(), rel=1e-12)
         assert abs(traced.residual_t_per_h[0]) < 1e-12 * traced.source_t_per_h.sum()
         assert traced.bus_t_per_mwh[0, 0] == pytest.approx(0.4, rel=1e-14)
-        found[name] = flow.vm_pu[0, 0], loss.sum()
-    # R of rx_ratio 0.1 and P of 4 kW: what the voltage falls by.
+        results[name] = flow.vm_pu[0, 0], loss.sum()
+    # The voltage drop is R P, with an R/X ratio of 0.1 and P = 4 kW.
     r_pu = 0.1 / np.hypot(0.1, 1.0) / short_circuit_mva
-    fall = found["ideal"][0] - found["own"][0]
-    assert fall == pytest.approx(r_pu * 0.004, rel=0.1)
+    voltage_drop = results["ideal"][0] - results["own"][0]
+    assert voltage_drop == pytest.approx(r_pu * 0.004, rel=0.1)
     if short_circuit_mva == 1.0:
-        assert found["own"][1] > found["ideal"][1] * (1 + fall)
+        assert results["own"][1] > results["ideal"][1] * (1 + voltage_drop)
 
 
 def test_power_flows_that_cannot_be_traced(tmp_path: Path) -> None:
@@ -276,24 +276,24 @@ def test_power_flows_that_cannot_be_traced(tmp_path: Path) -> None:
 def load_flow_to_trace(
     reference: str, factors: dict[str, tuple[float, float]], policy: MeterPolicy
 ) -> FlowToTrace:
-    """The one snapshot that a reference leads to."""
-    (found,) = load_flow_series(reference, ReadOptions(policy), Intensities(factors)).parts
-    return found
+    """Load the single snapshot that a reference names."""
+    (traceable,) = load_flow_series(reference, ReadOptions(policy), Intensities(factors)).parts
+    return traceable
 
 
 def test_factors_by_source_and_by_kind(tmp_path: Path) -> None:
     folder = str(grid_folder(tmp_path))
     low, high = (0.3, 0.3), (0.02, 0.05)
-    found = load_flow_to_trace(
+    traceable = load_flow_to_trace(
         folder, {"import": low, "generation": (1.0, 1.0), "generation:b2": high}, MeterPolicy.GROSS
     )
-    assert found.low_t_per_mwh.tolist() == [[0.3, 0.02]]
-    assert found.high_t_per_mwh.tolist() == [[0.3, 0.05]]
+    assert traceable.low_t_per_mwh.tolist() == [[0.3, 0.02]]
+    assert traceable.high_t_per_mwh.tolist() == [[0.3, 0.05]]
     with pytest.raises(InputError, match=r"source generation:b2: has no intensity; give it"):
         load_flow_to_trace(folder, {"import": low}, MeterPolicy.GROSS)
     with pytest.raises(InputError, match=r"--factor gird: names no source here; did you mean"):
         load_flow_to_trace(folder, {"gird": low, "import": low}, MeterPolicy.GROSS)
-    file = str(written(tmp_path, FLOW))
+    file = str(write_flow(tmp_path, FLOW))
     assert load_flow_to_trace(file, {"pv": low}, MeterPolicy.GROSS).low_t_per_mwh[0, 1] == 0.3
     with pytest.raises(InputError, match="nowhere: cannot be read"):
         load_flow_to_trace(str(tmp_path / "nowhere"), {}, MeterPolicy.GROSS)
@@ -302,7 +302,7 @@ def test_factors_by_source_and_by_kind(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "text", ["import", "=0.4", "a=b=sun", "a=-1", "a=4", "a=0.5..0.4", "a=nan", "a=0..1..2"]
 )
-def test_factors_that_are_none(text: str) -> None:
+def test_invalid_factors_are_rejected(text: str) -> None:
     with pytest.raises(InputError, match=r"--factor "):
         parse_factor(text)
 
@@ -316,17 +316,17 @@ IMPORTS = "start,mg_per_kwh\n2024-03-31T00:00:00+01:00,400000\n2024-03-31T01:00:
 
 
 def test_imports_by_time(tmp_path: Path) -> None:
-    """The third hour is written in summer time; the slots are still an hour apart."""
+    """The third hour is written in summer time, but the slots are still one hour apart."""
     path = tmp_path / "imports.csv"
     path.write_text(IMPORTS + "2024-03-31T03:00:00+02:00,300000\n", encoding="utf-8")
-    found = read_import_intensity(path)
-    assert found.step_s == 3600
-    first = int(found.start_s[0])
+    series = read_import_intensity(path)
+    assert series.step_s == 3600
+    first = int(series.start_s[0])
     times = [first, first + 3599, first + 3600, first + 3 * 3600 - 1]
-    assert found.t_per_mwh(times).tolist() == [0.4, 0.4, 0.35, 0.3]
+    assert series.t_per_mwh(times).tolist() == [0.4, 0.4, 0.35, 0.3]
     for outside in (first - 1, first + 3 * 3600):
         with pytest.raises(InputError, match=r"imports\.csv: has no value at 2024-03-3"):
-            found.t_per_mwh([outside])
+            series.t_per_mwh([outside])
 
 
 @pytest.mark.parametrize(
@@ -346,7 +346,7 @@ def test_imports_by_time(tmp_path: Path) -> None:
         (IMPORTS[: IMPORTS.rindex("2024")], "fewer than two rows"),
     ],
 )
-def test_imports_that_are_wrong(tmp_path: Path, text: str, words: str) -> None:
+def test_invalid_import_files_are_rejected(tmp_path: Path, text: str, words: str) -> None:
     path = tmp_path / "imports.csv"
     path.write_text(text, encoding="utf-8")
     with pytest.raises(InputError, match=words):

@@ -1,4 +1,4 @@
-"""Files of many solved flows: what they come to, in parts of any size, and what they refuse."""
+"""Time-series files of solved flows: contents, batching and rejected input."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.io.flow_lines import charged_and_given, header, lines, snapshot
+from tests.unit.energy.carbon.io.flow_lines import charge_cycle, header, lines, snapshot
 
 from gridpact.core.errors import InputError
 from gridpact.core.model.carbon import FlowToTrace, LoadKind
@@ -20,23 +20,25 @@ def parts(path: Path) -> list[FlowToTrace]:
 
 
 def test_a_file_as_documented(tmp_path: Path) -> None:
-    opened = open_solved_flow_lines(lines(tmp_path, charged_and_given()))
-    (found,) = opened.parts()
+    opened = open_solved_flow_lines(lines(tmp_path, charge_cycle()))
+    (batch,) = opened.parts()
     assert opened.slot_s == 1800
     (store,) = opened.elements.stores
     assert (store.store_id, store.energy_mwh, store.capacity_mwh) == ("battery", 1.0, 4.0)
-    assert found.start_s is not None
-    assert np.diff(found.start_s).tolist() == [1800] * 3
-    assert found.flow.p_source_mw[:, 1:].tolist() == [[0, 0], [1, 0], [0, 1], [3, 0]]
-    network = found.flow.network
+    assert batch.start_s is not None
+    assert np.diff(batch.start_s).tolist() == [1800] * 3
+    assert batch.flow.p_source_mw[:, 1:].tolist() == [[0, 0], [1, 0], [0, 1], [3, 0]]
+    network = batch.flow.network
     assert network.load_ids == ("a", "b", "grid", "battery")
     assert network.load_kind[2:].tolist() == [LoadKind.EXPORT, LoadKind.CHARGING]
-    assert found.flow.p_load_mw[:, 3].tolist() == [1.0, 1.0, 0.0, 0.0]
-    assert found.flow.p_load_mw[:, 2] == pytest.approx([0, 0, 0, 0.99], rel=1e-14)
-    assert np.isnan(found.low_t_per_mwh[:, 2]).all()
+    assert batch.flow.p_load_mw[:, 3].tolist() == [1.0, 1.0, 0.0, 0.0]
+    assert batch.flow.p_load_mw[:, 2] == pytest.approx([0, 0, 0, 0.99], rel=1e-14)
+    assert np.isnan(batch.low_t_per_mwh[:, 2]).all()
 
 
-def test_parts_of_any_size_are_one_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_batch_size_does_not_change_the_data(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     path = lines(tmp_path, [snapshot(i, 0.1 * i, 0.0) for i in range(7)])
     (whole,) = parts(path)
     monkeypatch.setattr(solved_flow_lines, "VALUES_AT_ONCE", 24)
@@ -47,12 +49,12 @@ def test_parts_of_any_size_are_one_file(tmp_path: Path, monkeypatch: pytest.Monk
         np.testing.assert_array_equal(joined, getattr(whole.flow, name))
 
 
-def test_intensities_of_a_line_go_before_those_of_the_first(tmp_path: Path) -> None:
+def test_snapshot_intensities_override_the_header(tmp_path: Path) -> None:
     rows = [snapshot(0, 0.5, 0.0), snapshot(1, 0.5, 0.0, t_per_mwh=[0.7, None, None])]
-    (found,) = parts(lines(tmp_path, rows))
-    assert found.low_t_per_mwh[:, 0].tolist() == [0.5, 0.7]
-    assert found.high_t_per_mwh[:, 0].tolist() == [0.5, 0.7]
-    assert found.low_t_per_mwh[:, 1].tolist() == [0.0, 0.0]
+    (batch,) = parts(lines(tmp_path, rows))
+    assert batch.low_t_per_mwh[:, 0].tolist() == [0.5, 0.7]
+    assert batch.high_t_per_mwh[:, 0].tolist() == [0.5, 0.7]
+    assert batch.low_t_per_mwh[:, 1].tolist() == [0.0, 0.0]
 
 
 def test_curves_follow_the_power_and_meters_the_policy(tmp_path: Path) -> None:
@@ -61,11 +63,11 @@ def test_curves_follow_the_power_and_meters_the_policy(tmp_path: Path) -> None:
     first["sources"][1] |= {"curve": {"a": 0.0, "b": 0.1, "c": 0.02}, "behind_meter": True}
     first["meter_policy"] = "net"
     rows = [snapshot(0, 0.5, 0.0), snapshot(1, 2.0, 0.0), snapshot(2, 0.0, 0.0)]
-    (found,) = parts(lines(tmp_path, rows, first))
+    (batch,) = parts(lines(tmp_path, rows, first))
     expected = [44 / 12 * (0.1 + 0.04), 44 / 12 * (0.1 + 0.01), np.nan]
-    assert found.low_t_per_mwh[:, 1] == pytest.approx(expected, rel=1e-14, nan_ok=True)
-    assert found.flow.p_load_mw[:, 1].tolist() == [1.5, 0.0, 2.0]
-    assert found.flow.p_source_mw[:, 1].tolist() == [0.0, 0.0, 0.0]
+    assert batch.low_t_per_mwh[:, 1] == pytest.approx(expected, rel=1e-14, nan_ok=True)
+    assert batch.flow.p_load_mw[:, 1].tolist() == [1.5, 0.0, 2.0]
+    assert batch.flow.p_source_mw[:, 1].tolist() == [0.0, 0.0, 0.0]
 
 
 @pytest.mark.parametrize(
@@ -95,7 +97,9 @@ def test_curves_follow_the_power_and_meters_the_policy(tmp_path: Path) -> None:
         ({"t_per_mwh": [None, None, 0.1]}, r"t_per_mwh\[3\] of battery: has no meaning"),
     ],
 )
-def test_lines_that_are_no_snapshot(tmp_path: Path, change: dict[str, Any], words: str) -> None:
+def test_invalid_snapshot_lines_are_rejected(
+    tmp_path: Path, change: dict[str, Any], words: str
+) -> None:
     rows = [snapshot(0, 0.5, 0.0), snapshot(1, 0.5, 0.0) | change]
     with pytest.raises(InputError, match=words):
         parts(lines(tmp_path, rows))
@@ -111,7 +115,7 @@ def test_lines_that_are_no_snapshot(tmp_path: Path, change: dict[str, Any], word
         ({"loads": []}, ":1: loads: is not a known key"),
     ],
 )
-def test_first_lines_that_are_none(tmp_path: Path, change: dict[str, Any], words: str) -> None:
+def test_invalid_headers_are_rejected(tmp_path: Path, change: dict[str, Any], words: str) -> None:
     with pytest.raises(InputError, match=words):
         parts(lines(tmp_path, [snapshot(0, 0.5, 0.0)], header() | change))
 
@@ -126,7 +130,9 @@ def test_first_lines_that_are_none(tmp_path: Path, change: dict[str, Any], words
         ({"size": 1}, r"store\.size: is not a known key"),
     ],
 )
-def test_stores_that_cannot_be(tmp_path: Path, change: dict[str, Any], words: str) -> None:
+def test_invalid_storage_parameters_are_rejected(
+    tmp_path: Path, change: dict[str, Any], words: str
+) -> None:
     first = header()
     first["sources"][2]["store"] |= change
     with pytest.raises(InputError, match=words):

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.unit.energy.carbon.flows import dense, random_flow, solved
+from tests.unit.energy.carbon.flows import make_flow, random_flow, solve_dense
 
 from gridpact.core.errors import InputError
 from gridpact.energy.carbon import CoalCurve, TracingError, trace
@@ -41,24 +41,24 @@ def bits(seed: int = 1) -> Callable[[int], bytes]:
 
 
 @given(st.integers(0, 10**6), st.integers(2, 25), st.sampled_from(FAMILIES), st.booleans())
-def test_taking_the_cover_off_gives_the_clear_solution(
+def test_unmasking_recovers_the_solution(
     seed: int, buses: int, family: Callable[..., Mask], rings: bool
 ) -> None:
-    """Random flows, also in rings and with dead branches: as a dense solve of the equations."""
+    """For random flows with loops and idle branches, the result equals the dense solution."""
     flow = random_flow(seed, buses, buses, acyclic=not rings)
     try:
         problem = problem_of(flow)
     except TracingError:
         return
-    through, x = dense(flow)
+    through, x = solve_dense(flow)
     np.testing.assert_allclose(problem.through_mw, through, rtol=1e-12, atol=1e-12)
     if np.linalg.cond(problem.matrix.toarray()) > 1e4:
-        return  # a ring that hardly anything feeds
+        return  # A loop with almost no inflow is ill-conditioned.
     mask = family(problem, bits(seed))
-    found = unmask_solution(solve_masked(mask_problem(problem, mask)), mask)
-    assert difference(found, x) < 1e-9
-    assert is_right(problem, found, secrets.token_bytes)
-    assert is_conserved(problem, found)
+    solution = unmask_solution(solve_masked(mask_problem(problem, mask)), mask)
+    assert difference(solution, x) < 1e-9
+    assert is_right(problem, solution, secrets.token_bytes)
+    assert is_conserved(problem, solution)
 
 
 def test_rates_are_those_of_tracing() -> None:
@@ -90,14 +90,14 @@ def test_a_mask_without_offset_is_refused() -> None:
 
 @pytest.mark.parametrize("family", FAMILIES)
 def test_secrets_are_fresh(family: Callable[..., Mask]) -> None:
-    """Two draws share nothing, and what a provider sees shares no number with the plain."""
+    """Two masks share no value, and the masked problem shares none with the original."""
     problem = small()
-    one, other = (family(problem, secrets.token_bytes) for _ in range(2))
-    for first, second in ((one.scale, other.scale), (one.offset, other.offset)):
+    mask, other_mask = (family(problem, secrets.token_bytes) for _ in range(2))
+    for first, second in ((mask.scale, other_mask.scale), (mask.offset, other_mask.offset)):
         assert not np.intersect1d(first, second).size
-    seen = mask_problem(problem, one)
-    assert not np.intersect1d(seen.right, problem.right).size
-    assert not np.intersect1d(np.abs(seen.matrix.data), np.abs(problem.matrix.data)).size
+    masked = mask_problem(problem, mask)
+    assert not np.intersect1d(masked.right, problem.right).size
+    assert not np.intersect1d(np.abs(masked.matrix.data), np.abs(problem.matrix.data)).size
 
 
 def test_entries_of_each_family() -> None:
@@ -111,7 +111,7 @@ def test_entries_of_each_family() -> None:
 
 @pytest.mark.parametrize("seed", range(20))
 def test_mixing_is_unimodular_and_well_conditioned(seed: int) -> None:
-    """L is a mixing with scales of 1/4 to 4 around it: its determinant is theirs."""
+    """L is a unimodular matrix with scales from 1/4 to 4, so its determinant is their product."""
     problem = small()
     left = sparse_mask(problem, bits(seed)).left.toarray()
     assert np.linalg.cond(left) < 1e3
@@ -123,16 +123,16 @@ def test_mixing_is_unimodular_and_well_conditioned(seed: int) -> None:
 
 
 @pytest.mark.parametrize("family", FAMILIES)
-def test_an_answer_that_fits_no_mask(family: Callable[..., Mask]) -> None:
+def test_malformed_result_is_rejected(family: Callable[..., Mask]) -> None:
     problem = small()
     mask = family(problem, bits())
-    found = solve_masked(mask_problem(problem, mask))
+    solution = solve_masked(mask_problem(problem, mask))
     with pytest.raises(MaskError, match="shape"):
-        unmask_solution(found[:-1], mask)
+        unmask_solution(solution[:-1], mask)
     for bad in (np.nan, np.inf):
-        found[2, 2] = bad
+        solution[2, 2] = bad
         with pytest.raises(MaskError, match="NaN or infinity"):
-            unmask_solution(found, mask)
+            unmask_solution(solution, mask)
 
 
 def test_a_singular_task_is_refused() -> None:
@@ -141,15 +141,15 @@ def test_a_singular_task_is_refused() -> None:
         solve_masked(MaskedProblem(0.0 * task.matrix, task.right))
 
 
-def test_power_from_nowhere() -> None:
-    """A ring that no source feeds, balanced at every bus."""
+def test_unfed_loop_is_rejected() -> None:
+    """The loop balances at every bus, but no source feeds it."""
     ring = [("a", "b", 1.0, -1.0), ("b", "c", 1.0, -1.0), ("c", "a", 1.0, -1.0)]
-    flow = solved([*ring, ("d", "e", 1.0, -1.0)], [("g", "d", 1.0)], [("k", "e", 1.0)])
+    flow = make_flow([*ring, ("d", "e", 1.0, -1.0)], [("g", "d", 1.0)], [("k", "e", 1.0)])
     with pytest.raises(TracingError, match="through a "):
         problem_of(flow)
 
 
-def test_checks_refuse_what_is_no_answer() -> None:
+def test_checks_reject_malformed_results() -> None:
     problem = small()
     x = np.linalg.solve(problem.matrix.toarray(), problem.right)
     assert residual(problem, x, bits()) < 1e-13
@@ -162,7 +162,7 @@ def test_checks_refuse_what_is_no_answer() -> None:
 
 
 def test_directions_are_drawn_after_the_answer() -> None:
-    """Who knew one direction could hide from it; each of the draws is another one."""
+    """A provider that knew one direction could hide an error from it, so each draw must differ."""
     problem = small()
     x = np.linalg.solve(problem.matrix.toarray(), problem.right)
     known = 2.0 * uniform(x.shape[1], bits(9)) - 1.0
@@ -203,7 +203,7 @@ def test_units_that_are_off_have_no_curve(bad: float) -> None:
         mask_curves(CURVES, np.array([1.0]), bits())
 
 
-def test_curves_that_fit_no_mask() -> None:
+def test_malformed_curve_results_are_rejected() -> None:
     masked, mask = mask_curves(CURVES, np.array([1.0, 2.0, 3.0, 4.0]), bits())
     coal, carbon = price_masked(masked)
     for wrong in ((coal[:-1], carbon), (coal, carbon[:-1]), (coal * np.nan, carbon)):
@@ -213,11 +213,10 @@ def test_curves_that_fit_no_mask() -> None:
     assert [len(part) for part in unmask_curves(*price_masked(nothing), bare)] == [0, 0]
 
 
-def test_each_half_of_conservation() -> None:
-    """A node's power moved to another source keeps rows only; power at a node without demand,
-    columns only."""
+def test_conservation_checks_both_nodes_and_sources() -> None:
+    """One error breaks only the sums per source, and the other only the sums per node."""
     chain = [("a", "b", 5.0, -5.0), ("b", "c", 5.0, -5.0)]
-    problem = problem_of(solved(chain, [("g", "a", 3.0), ("h", "a", 2.0)], [("k", "c", 5.0)]))
+    problem = problem_of(make_flow(chain, [("g", "a", 3.0), ("h", "a", 2.0)], [("k", "c", 5.0)]))
     x = solve_clear(problem)
     assert is_conserved(problem, x)
     rows, columns = x.copy(), x.copy()

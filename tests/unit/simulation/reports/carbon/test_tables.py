@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import polars as pl
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
 from tests.unit.energy.carbon.test_series import INTENSITY, parts_of, series
 
 from gridpact.core.errors import StoreError
@@ -91,9 +91,9 @@ def test_a_summary_is_the_same_in_parts_of_any_size() -> None:
 
 @pytest.mark.parametrize("size", [1, 3])
 def test_gaining_branches_are_counted_over_all_parts(size: int) -> None:
-    flow = stacked(
+    flow = stack_flows(
         [
-            solved([("a", "b", 10.0, -to)], [("g", "a", 10.0)], [("l", "b", to)])
+            make_flow([("a", "b", 10.0, -to)], [("g", "a", 10.0)], [("l", "b", to)])
             for to in (10.5, 9.9, 10.2)
         ]
     )

@@ -8,7 +8,7 @@ import json
 
 import numpy as np
 import pytest
-from tests.unit.energy.carbon.flows import solved, stacked
+from tests.unit.energy.carbon.flows import make_flow, stack_flows
 from tests.unit.energy.carbon.test_series import parts_of
 from tests.unit.energy.carbon.test_storage import BATTERY, schedule
 
@@ -138,8 +138,8 @@ def test_the_snapshot_that_is_drawn_differs_most() -> None:
 
 @pytest.mark.parametrize("size", [1, 4])
 def test_of_snapshots_that_differ_alike_the_first_is_drawn(size: int) -> None:
-    hour = solved([("a", "b", 2.0, -2.0)], [("g", "a", 2.0), ("h", "b", 1.0)], [("l", "b", 3.0)])
-    flow = stacked([hour] * 4)
+    hour = make_flow([("a", "b", 2.0, -2.0)], [("g", "a", 2.0), ("h", "b", 1.0)], [("l", "b", 3.0)])
+    flow = stack_flows([hour] * 4)
     e = np.tile([0.5, 0.1], (4, 1))
     record = CarbonRecord(flow.network, 1.0)
     for part in trace_series(flow.network, parts_of(flow, e, e, size)):
