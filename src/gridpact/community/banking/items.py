@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import date
+from typing import Literal
 
 from gridpact.community.invoicing.types import Document, Mandate, Party
 from gridpact.core.errors import InputError, Problem
@@ -29,6 +30,44 @@ class BankRow:
     """Code of ISO 20022 why money came back, such as AM04; empty where the file names none."""
     place: str = field(default="", compare=False)
     """File and line."""
+    # The following fields are empty where the file does not give them for certain.
+    iban: str = field(default="", compare=False)
+    """IBAN of the counterparty, in capitals and without spaces."""
+    name: str = field(default="", compare=False)
+    """Name of the counterparty."""
+    remittance: str = field(default="", compare=False)
+    """The payer's own remittance text and structured reference, without any other field."""
+    end_to_end_id: str = field(default="", compare=False)
+    """End-to-end identification of the SEPA transaction."""
+    mandate_id: str = field(default="", compare=False)
+    """Mandate reference of a direct debit."""
+    batch_id: str = field(default="", compare=False)
+    """PmtInfId, or else MsgId, of the SEPA file that ordered the transaction."""
+    charge_cents: int = field(default=0, compare=False)
+    """The part of `cents` that is the bank's charge; never positive."""
+
+
+@dataclass(frozen=True, slots=True)
+class SkippedRow:
+    """A row of a statement that moves no money."""
+
+    place: str
+    """File and line."""
+    kind: Literal["not_executed", "no_transaction"]
+    """Pending, rejected or reverted; or a balance, a footer or an amount of zero."""
+    text: str
+    """The reason and the row's content."""
+
+
+@dataclass(frozen=True, slots=True)
+class Statement:
+    """One statement file. Each of its rows is either in `rows` or in `skipped`."""
+
+    name: str
+    rows: tuple[BankRow, ...]
+    skipped: tuple[SkippedRow, ...] = ()
+    balance_checked: bool = False
+    """Whether the file has balances, which the rows were verified against."""
 
 
 @dataclass(frozen=True, slots=True)

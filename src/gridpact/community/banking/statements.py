@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.camt import read_camt
-from gridpact.community.banking.items import BankRow
+from gridpact.community.banking.items import BankRow, Statement
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
 from gridpact.energy.tables.problems import Complaints
@@ -43,6 +43,14 @@ _MONEY = re.compile(
     re.ASCII,
 )
 """Three digits after a point or comma are thousands: cents have at most two."""
+
+
+def read_statements(
+    path: Path, *, currency: str = "EUR", own_iban: str = "", direction: str | None = None
+) -> list[Statement]:
+    """Read a file from the bank; a ZIP file can hold several statements."""
+    del currency, own_iban, direction
+    return [Statement(path.name, tuple(read_bank_file(path)))]
 
 
 def read_bank_file(path: Path) -> list[BankRow]:
