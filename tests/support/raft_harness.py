@@ -1,8 +1,8 @@
-"""Raft replicas on a bench: every message, timer and disk in the hands of the test.
+"""A Raft test harness in which the test controls every message, timer and disk write.
 
-A `Group` does effects in list order, one host after another, as the real host must: what stands
-after a `Persist` waits until its records are on that host's disk, while later events are stepped
-already. Signatures are keyed hashes. `run` adds delays and lets time pass.
+Like a real host, a `Group` executes each replica's effects in order: effects after a `Persist` wait
+until its records are on disk, while later events are still processed. Signatures are keyed hashes.
+`run` adds message delays and advances time.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _read_message = msgspec.msgpack.Decoder(RaftMessage).decode
 
 
 class KeyedHash:
-    """Signer of one name and verifier of all: unforgeable as long as nobody asks for a key."""
+    """Signs for one name and verifies for all, using the name as the hash key."""
 
     def __init__(self, name: str = "") -> None:
         self.name = name
@@ -59,13 +59,13 @@ def framing(name: str, chain: bytes = CHAIN) -> Framing[RaftMessage]:
 
 
 def message_in(data: bytes) -> RaftMessage:
-    """What a frame says, whoever signed it."""
+    """Decode the message in a frame without verifying its signature."""
     return _read_message(_read_frame(data).body)
 
 
 @dataclass(frozen=True, slots=True)
 class Wire:
-    """A message on its way."""
+    """A message in flight."""
 
     due_ms: int
     sender: str
@@ -79,13 +79,13 @@ class Wire:
 
 @dataclass(slots=True)
 class Host:
-    """One replica with its disk, its timers and what it was told."""
+    """A replica with its disk, timers and output effects."""
 
     name: str
     replica: RaftReplica
     disk: list[bytes] = field(default_factory=list)
     held: bool = False
-    """Whether the disk is slow: records wait until they are saved by hand."""
+    """Whether the disk is stalled, so that writes wait for `Group.save`."""
     up: bool = True
     queue: deque[Effect] = field(default_factory=deque)
     timers: dict[str, int] = field(default_factory=dict)
@@ -94,11 +94,13 @@ class Host:
 
     @property
     def decided(self) -> list[tuple[int, bytes]]:
-        return [(one.height, one.payload) for one in self.told if isinstance(one, Decide)]
+        return [
+            (effect.height, effect.payload) for effect in self.told if isinstance(effect, Decide)
+        ]
 
     @property
     def suspects(self) -> list[Suspect]:
-        return [one for one in self.told if isinstance(one, Suspect)]
+        return [effect for effect in self.told if isinstance(effect, Suspect)]
 
 
 class Group:
@@ -145,7 +147,7 @@ class Group:
     # Events
 
     def step(self, name: str, event: Event) -> None:
-        """One event for one replica, and whatever effects may be done now."""
+        """Process one event on a replica, and execute the effects that are not blocked."""
         host = self.hosts[name]
         if host.up:
             host.queue.extend(host.replica.step(event, self.now_ms))
@@ -153,7 +155,7 @@ class Group:
             self._drain(name)
 
     def after_step(self, name: str) -> None:
-        """For those that look at a replica before its effects are done."""
+        """Hook for subclasses to inspect a replica before its effects are executed."""
 
     def _drain(self, name: str) -> None:
         host = self.hosts[name]
@@ -179,7 +181,7 @@ class Group:
                 host.told.append(effect)
 
     def save(self, name: str, count: int = 1) -> None:
-        """Let a slow disk finish so many `Persist`s."""
+        """Complete this many `Persist` effects on a stalled disk."""
         host = self.hosts[name]
         for _ in range(count):
             if host.queue:
@@ -187,10 +189,13 @@ class Group:
                 self._drain(name)
 
     def crash(self, name: str, torn: int = 0) -> None:
-        """Lose everything but the disk, and so many of its first waiting records are on it too."""
+        """Crash a host, keeping its disk and the first `torn` records that were being written."""
         host = self.hosts[name]
         waiting = [
-            record for one in host.queue if isinstance(one, Persist) for record in one.records
+            record
+            for effect in host.queue
+            if isinstance(effect, Persist)
+            for record in effect.records
         ]
         host.disk.extend(waiting[:torn])
         host.up = host.held = False
@@ -210,30 +215,30 @@ class Group:
             self.step(wire.receiver, Received(wire.sender, wire.data))
 
     def deliver_all(self, keep: Callable[[Wire], bool] = lambda _wire: True) -> None:
-        """Deliver in order until nothing is on its way, what is sent meanwhile too."""
+        """Deliver matching messages in order, including newly sent ones, until none remain."""
         for _ in range(10_000):
-            found = next((wire for wire in self.wires if keep(wire)), None)
-            if found is None:
+            next_wire = next((wire for wire in self.wires if keep(wire)), None)
+            if next_wire is None:
                 return
-            self.deliver(found)
+            self.deliver(next_wire)
         raise AssertionError("messages without end")
 
     def part(self, *sides: str) -> None:
-        """Cut all links between sides, each a string of names."""
+        """Partition the network. Each side is a string of space-separated names."""
         groups = [side.split() for side in sides]
         self.cut = {
-            (one, other)
+            (sender, receiver)
             for side in groups
-            for one in side
+            for sender in side
             for far in groups
             if far is not side
-            for other in far
+            for receiver in far
         }
 
     # Time
 
     def fire(self, name: str, timer: str = "election") -> None:
-        """Let time pass until a timer of one replica has really run out."""
+        """Advance time until a replica's timer expires, following any extended deadline."""
         host = self.hosts[name]
         for _ in range(3):
             self.now_ms = max(self.now_ms, host.timers[timer])
@@ -244,15 +249,15 @@ class Group:
         raise AssertionError("a timer that never runs out")
 
     def elect(self, name: str) -> None:
-        """Make one replica the leader of all that it can reach."""
+        """Elect a replica as leader of all replicas that it can reach."""
         self.fire(name)
         self.deliver_all()
         assert self[name].role is Role.LEADER
 
     def run(self, until_ms: int, stop: Callable[[], bool] = lambda: False) -> None:
-        """Let messages arrive and timers run out in order of time."""
+        """Deliver messages and fire timers in chronological order."""
         while not stop():
-            wire = min(self.wires, key=lambda one: one.due_ms, default=None)
+            wire = min(self.wires, key=lambda pending: pending.due_ms, default=None)
             timer_ms, name, timer = min(
                 (
                     (due_ms, name, timer)

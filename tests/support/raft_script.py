@@ -1,26 +1,27 @@
-"""Reads and runs the scripts of `tests/golden/consensus`: commands, each with what follows from it.
+"""Interpreter for the Raft scripts in `tests/golden/consensus`.
 
-A script is text. Lines that begin with `> ` are commands, those with `#` explain, empty ones part;
-all others are what happened, and are written by the run. One line per effect, in order:
+Lines that start with `> ` are commands, and those with `#` are comments. The run writes all other
+non-empty lines, one per effect and in order:
 
-    a  candidate, term 1           role, or term, or leader changed
-    a  saves vote t1 a; 1/t1 ""    records, durable from here on
+    a  candidate, term 1           the role, term or leader changed
+    a  saves vote t1 a; 1/t1 ""    these records are now durable
     a->b  append t1 after 0/t0: 1/t1 "", commit 0
     a  decides 2 "x"
 
-Entries are `index/term`. Commands:
+Entries are written as `index/term`. Commands:
 
     group KIND PROFILE a=2 b=1     replicas; KIND is raft, weighted-raft or flexible-raft=2
-    spare d a=2 b=1 d=1            a replica that is no member, and what it takes the members to be
-    fire a [heartbeat]             time passes until this timer runs out
-    wait 100                       time passes, messages stay on their way, timers run out
-    deliver [a->b | to a | from a] in order, until nothing (of that kind) is on its way
-    round                          deliver what is on its way now, not what is sent meanwhile
-    drop [a->b | to a | from a]    lose what is on its way
-    part a b | c d e, heal         cut the links between two sides; mend them
+    spare d a=2 b=1 d=1            a non-member and its initial configuration
+    fire a [heartbeat]             advance time until this timer expires
+    wait 100                       advance time and fire timers, but deliver no messages
+    deliver [a->b | to a | from a] deliver matching messages in order until none remain
+    round                          deliver only the messages that are in flight now
+    drop [a->b | to a | from a]    discard matching messages in flight
+    part a b | c d e, heal         partition the network; heal it
     propose a x, read a, transfer a b, weights a b=3 c=1, compact a
-    crash a, restart a, hold a, save a [2], let a     a slow disk keeps its records back until saved
-    show                           role, term, decided, snapshot and log of everybody
+    crash a, restart a
+    hold a, save a [2], let a      stall a disk; complete some writes; release it
+    show                           print each role, term, commit index, snapshot and log
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ _record = msgspec.msgpack.Decoder(RaftRecord).decode
 
 
 def run_script(text: str) -> str:
-    """The script with what happens after each command."""
+    """Return the script with each command's output inserted after it."""
     runner = Script()
     lines: list[str] = []
     for line in text.splitlines():
@@ -134,7 +135,7 @@ def message_text(data: bytes) -> str:
 
 
 class Script:
-    """One group and what it does."""
+    """Runs commands on one group and records its effects."""
 
     def __init__(self) -> None:
         self.out: list[str] = []
@@ -151,7 +152,7 @@ class Script:
         return self.out
 
     def _note_roles(self, first: str = "") -> None:
-        """Who has changed, the acting replica before the effects of its step."""
+        """Record role changes; only those of replica `first`, if it is given."""
         if self.group is None:
             return
         for name, host in self.group.hosts.items():
@@ -201,14 +202,14 @@ class Script:
         )
 
     def do_spare(self, words: list[str]) -> None:
-        """Before `group`."""
+        """Declare a non-member. This must precede `group`."""
         self.spares[words[0]] = configuration_of(0, weights_in(words[1:]))
 
     def do_fire(self, words: list[str]) -> None:
         self._on.fire(words[0], words[1] if len(words) > 1 else "election")
 
     def do_wait(self, words: list[str]) -> None:
-        """Timers in order; messages stay on their way."""
+        """Fire timers in order without delivering messages."""
         group, kept = self._on, list(self._on.wires)
         end_ms = group.now_ms + int(words[0])
         while True:
@@ -228,14 +229,14 @@ class Script:
         assert group.wires[: len(kept)] == kept
 
     def do_deliver(self, words: list[str]) -> None:
-        self._on.deliver_all(wanted(words))
+        self._on.deliver_all(wire_filter(words))
 
     def do_round(self, words: list[str]) -> None:
         for wire in list(self._on.wires):
             self._on.deliver(wire)
 
     def do_drop(self, words: list[str]) -> None:
-        lost = wanted(words)
+        lost = wire_filter(words)
         self._on.wires = [wire for wire in self._on.wires if not lost(wire)]
 
     def do_part(self, words: list[str]) -> None:
@@ -290,8 +291,8 @@ class Script:
             self.out.append(f"{name}  {state}, decided {replica.commit}, {snapshot}{entries}")
 
 
-def wanted(words: list[str]) -> Callable[[Wire], bool]:
-    """Which messages a command means."""
+def wire_filter(words: list[str]) -> Callable[[Wire], bool]:
+    """Return a predicate for the messages that a command's arguments select."""
     if not words:
         return lambda _wire: True
     if words[0] in ("to", "from"):

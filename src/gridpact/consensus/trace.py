@@ -124,8 +124,8 @@ def read_trace(data: bytes | memoryview, where: str) -> tuple[Origin, Iterator[S
     view = memoryview(data)
     if view[: len(_MAGIC)] != _MAGIC:
         text = (
-            "is no trace that this release reads; name a file `trace` of a validator, and "
-            "remove it when it is empty"
+            "is not a trace that this release can read; pass a validator's `trace` file, "
+            "or delete the file if it is empty"
         )
         raise InputError([Problem(where, text)])
     bodies = _split_frames(view, where)

@@ -1,6 +1,7 @@
-"""PBFT and its relatives told message by message: what is said, written and decided, in order.
+"""Golden transcripts of the messages, WAL records and commits of PBFT and derived protocols.
 
-`--update-golden` writes the files anew; read the difference before it is committed.
+`--update-golden` rewrites the files; review the diff before committing it. The docstring of each
+scenario is the title of its golden file.
 """
 
 from __future__ import annotations
@@ -30,54 +31,54 @@ from gridpact.lab.simulator.world import World
 HIDDEN = frozenset(
     ("data", "digest", "subject", "signature", "signatures", "holder", "receiver", "seed")
 )
-"""Fields that say nothing to a reader."""
+"""Fields that are omitted from transcripts because they are unreadable."""
 
 
-class Said(NamedTuple):
+class TranscriptLine(NamedTuple):
     at_us: int
     who: str
     to: str
     what: str
 
 
-class Teller:
-    """Looks on like a watch and notes everything in words."""
+class Transcript:
+    """Wraps the invariant checker and records every message, write and commit as text."""
 
     def __init__(self, world: World, protocol: PbftProtocol) -> None:
-        self.said: list[Said] = []
+        self.said: list[TranscriptLine] = []
         self._world = world
         self._read = msgspec.msgpack.Decoder(protocol.promises.grammar).decode
-        world.sent = self._sent
+        world.sent = self._record_send
         world.clients = None
         self._watch, world.watch = world.watch, self
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._watch, name)
 
-    def _sent(self, at_us: int, sender: str, peer: str, data: bytes) -> None:
+    def _record_send(self, at_us: int, sender: str, peer: str, data: bytes) -> None:
         message = self._read(msgspec.msgpack.decode(data, type=Frame).body)
-        self.said.append(Said(at_us, sender, peer, told(message)))
+        self.said.append(TranscriptLine(at_us, sender, peer, describe(message)))
 
     def on_write(self, host: Host, persist: Persist) -> None:
         for data in persist.records:
-            self._note(host, f"writes {told(open_record(data))}")
+            self._note(host, f"writes {describe(open_record(data))}")
 
     def on_decide(self, host: Host, effect: Decide) -> None:
         self._note(host, f"decides {effect.payload.decode()}")
         self._watch.on_decide(host, effect)
 
     def _note(self, host: Host, what: str) -> None:
-        self.said.append(Said(self._world.now_us, host.name, "", what))
+        self.said.append(TranscriptLine(self._world.now_us, host.name, "", what))
 
     def lines(self) -> Iterator[str]:
-        """One line for what one host says to several."""
+        """Yield the transcript, merging a broadcast into one line."""
         for (at_us, who, what), group in groupby(self.said, lambda s: (s.at_us, s.who, s.what)):
             peers = "".join(said.to for said in group)
             yield f"{at_us / 1000:9.1f} ms  {who}{'>' if peers else ''}{peers:5} {what}"
 
 
-def told(message: Any) -> str:
-    """A message or record in a few words."""
+def describe(message: Any) -> str:
+    """Describe a message or record in one line."""
     words = [type(message).__name__]
     for field in message.__struct_fields__:
         value = getattr(message, field)
@@ -93,7 +94,7 @@ def told(message: Any) -> str:
         elif hasattr(value, "height"):
             value = f"h{value.height}"
         elif field in ("changes", "presents", "found", "named", "absent"):
-            value = "".join(each[0] if isinstance(each, tuple | str) else "." for each in value)
+            value = "".join(item[0] if isinstance(item, tuple | str) else "." for item in value)
         words.append(f"{field}={value}")
     return " ".join(words)
 
@@ -150,7 +151,7 @@ def a_lost_turn(world: World) -> None:
 
 def an_election(world: World) -> None:
     """Four have had their turn, one was away; agents elect the fifth validator in its place."""
-    assert isinstance(world.watch, Teller)
+    assert isinstance(world.watch, Transcript)
     world.crash(world.hosts[3])
     while world.hosts[0].replica.state.members.names == tuple("abcd"):
         leader = world.leader()
@@ -176,7 +177,7 @@ def an_election(world: World) -> None:
     ],
     ids=lambda value: getattr(value, "name", getattr(value, "__name__", None)),
 )
-def test_everything_that_is_said(
+def test_transcript_matches_the_golden_file(
     protocol: PbftProtocol,
     names: str,
     play: Callable[[World], None],
@@ -184,7 +185,7 @@ def test_everything_that_is_said(
 ) -> None:
     first = "abcd" if play is other_members else names
     world, _ = world_of(names, weights=dict.fromkeys(first, 1), protocol=protocol)
-    teller = Teller(world, protocol)
+    teller = Transcript(world, protocol)
     play(world)
     title = f"{protocol.name}: {play.__doc__}"
     golden(f"{protocol.name}-{play.__name__}.txt", "\n".join([title, *teller.lines(), ""]))

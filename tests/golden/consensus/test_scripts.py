@@ -1,7 +1,7 @@
-"""Raft told as scripts: commands, and what follows from each to the byte.
+"""Golden scripts of Raft: commands, each followed by its exact effects.
 
-How to read and write them: `tests/support/raft_script.py`. `--update-golden` writes what happens
-under the commands of each file; read the difference before it is committed.
+`tests/support/raft_script.py` documents the format. `--update-golden` rewrites the effects in each
+file; review the diff before committing it.
 """
 
 from __future__ import annotations
@@ -16,5 +16,5 @@ SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))
 
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=[path.stem for path in SCRIPTS])
-def test_what_follows_from_each_command(script: Path, golden: Callable[[str, str], None]) -> None:
+def test_script_matches_the_golden_file(script: Path, golden: Callable[[str, str], None]) -> None:
     golden(script.name, run_script(script.read_text(encoding="utf-8")))

@@ -1,15 +1,15 @@
-"""Protocols with delegates, told as scripts: commands, and all messages that follow from each.
+"""Golden scripts of delegate protocols: commands, each followed by the messages it causes.
 
-Lines that begin with `> ` are commands, those with `#` explain. All others are written by the run,
-with the milliseconds since its beginning; a message takes one. `--update-golden` writes what
-happens: read the difference. Commands:
+Lines that start with `> ` are commands, and those with `#` are comments. The run writes all other
+lines, with the milliseconds since its start; a message takes one. `--update-golden` rewrites them;
+review the diff. Commands:
 
-    group dpos abcd       a replica for each letter; one that comes twice has two faces
-    propose a x           a client of a wants x decided
-    blocks a 6            so many more are decided, of which nothing is told
-    overdue               all say that transactions wait
-    wait 50               milliseconds pass
-    part ab 500           for so long these and the others do not hear each other
+    group dpos abcd       one replica per letter; a repeated letter equivocates
+    propose a x           a client submits x to a
+    blocks a 6            commit this many blocks without recording them
+    overdue               all replicas report overdue transactions
+    wait 50               run for this many milliseconds
+    part ab 500           partition these replicas from the others for this long
     crash a, start a
 """
 
@@ -22,7 +22,7 @@ from typing import Any
 import msgspec
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
-from tests.unit.consensus.pbft_world import Answers, connected, world_of
+from tests.unit.consensus.pbft_world import Answers, connect_hosts, world_of
 
 from gridpact.consensus.dpos.agents.protocol import AGENTS
 from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
@@ -35,7 +35,7 @@ from gridpact.lab.simulator.world import World
 
 SCRIPTS = sorted(Path(__file__).parent.glob("*.txt"))
 PATIENCE_MS = 40
-"""Of plain DPoS."""
+"""Slot timeout of classic DPoS."""
 LIKE_PBFT: dict[str, Any] = {"score-dpos-paper": PAPERS["score-dpos"], "ea-dpos": AGENTS}
 
 
@@ -45,23 +45,23 @@ def plain_replica(host: Host, names: str) -> PlainReplica:
 
 
 def words(value: object) -> str:
-    """What a message says, without hashes and signatures."""
+    """Describe a message, omitting hashes and signatures."""
     if isinstance(value, msgspec.Struct):
-        said = [(name, words(getattr(value, name))) for name in value.__struct_fields__]
-        parts = ", ".join(f"{name} {text}" for name, text in said if text)
+        texts = [(name, words(getattr(value, name))) for name in value.__struct_fields__]
+        parts = ", ".join(f"{name} {text}" for name, text in texts if text)
         return f"{type(value).__name__} {parts}".rstrip()
     if isinstance(value, bytes):
         return f'"{value.decode()}"' if value.isascii() and any(value) else ""
     if isinstance(value, list | tuple):
-        said = list(filter(None, map(words, value)))
-        if len(said) > 3 and isinstance(value[0], tuple | list):
-            said = [said[0], f"{len(said) - 2} more", said[-1]]
-        return "; ".join(said)
+        texts = list(filter(None, map(words, value)))
+        if len(texts) > 3 and isinstance(value[0], tuple | list):
+            texts = [texts[0], f"{len(texts) - 2} more", texts[-1]]
+        return "; ".join(texts)
     return str(value)
 
 
 class Script(Answers):
-    """One group; notes what its replicas say and decide."""
+    """Runs commands on one group and records its messages and commits."""
 
     world: World
     grammar: object
@@ -69,10 +69,10 @@ class Script(Answers):
     def __init__(self) -> None:
         super().__init__()
         self.said: dict[tuple[int, str, str], str] = {}
-        """Receivers, by time, sender and words."""
+        """Receivers, keyed by time, sender and message text."""
 
     def run(self, text: str) -> str:
-        """The script with what happens after each command."""
+        """Return the script with each command's output inserted after it."""
         lines: list[str] = []
         for line in text.splitlines():
             if line.startswith("> "):
@@ -95,10 +95,10 @@ class Script(Answers):
             self.world, _ = world_of(names, protocol=protocol)
         else:
             self.grammar = PlainMessage
-            self.world = connected(names, lambda host, _: plain_replica(host, names), 1)
+            self.world = connect_hosts(names, lambda host, _: plain_replica(host, names), 1)
             for host in self.world.hosts:
                 self.world.start(host)
-        self.world.clients, self.world.sent, self.world.watch = self, self.sent, None
+        self.world.clients, self.world.sent, self.world.watch = self, self.record_send, None
 
     def propose(self, name: str, payload: str) -> None:
         self.world.step(self.host(name), Propose(1, payload.encode()))
@@ -131,7 +131,7 @@ class Script(Answers):
     def host(self, name: str) -> Host:
         return self.world.by_name[name][0]
 
-    def sent(self, at_us: int, sender: str, receiver: str, data: bytes) -> None:
+    def record_send(self, at_us: int, sender: str, receiver: str, data: bytes) -> None:
         body = msgspec.msgpack.decode(data, type=Frame).body
         said = words(msgspec.msgpack.decode(body, type=self.grammar))
         key = (at_us // 1000, sender, said)
@@ -143,5 +143,5 @@ class Script(Answers):
 
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=[path.stem for path in SCRIPTS])
-def test_what_follows_from_each_command(script: Path, golden: Callable[[str, str], None]) -> None:
+def test_script_matches_the_golden_file(script: Path, golden: Callable[[str, str], None]) -> None:
     golden(script.name, Script().run(script.read_text(encoding="utf-8")))

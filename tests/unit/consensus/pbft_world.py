@@ -1,4 +1,4 @@
-"""Replicas of PBFT, or of a protocol with its steps, in the simulator; some may lie."""
+"""Simulated networks of PBFT or a derived protocol, optionally with Byzantine replicas."""
 
 from __future__ import annotations
 
@@ -35,15 +35,15 @@ def world_of(
     delay_us: int = 1_000,
     protocol: PbftProtocol = PBFT,
 ) -> tuple[World, DecisionWatch]:
-    """Replicas that have started and have nothing to say.
+    """Return a network of started, idle replicas and its invariant checker.
 
     Args:
-        names: of the hosts; a name that comes twice is one replica with a twin.
-        seed: of all chance.
-        weights: by name; equal when None.
-        liars: what becomes of the honest replica with a name.
-        delay_us: of a message.
-        protocol: one with the steps of PBFT.
+        names: Host names. A repeated name runs two instances with one key, which equivocate.
+        seed: Seed of all randomness.
+        weights: Voting weights by name; equal if None.
+        liars: Wrappers that turn the named correct replicas into Byzantine ones.
+        delay_us: Message delay.
+        protocol: PBFT or a derived protocol.
     """
     members = configuration_of(0, weights or dict.fromkeys(names, 1))
 
@@ -53,33 +53,33 @@ def world_of(
         honest = protocol.replica(origin, KeyedHash(host.name), KeyedHash())
         return (liars or {}).get(host.name, lambda same: same)(honest)
 
-    world = connected(names, make, seed, delay_us)
+    world = connect_hosts(names, make, seed, delay_us)
     world.watch = watch = DecisionWatch()
     begin(world)
     return world, watch
 
 
-def connected(
+def connect_hosts(
     names: Sequence[str],
     make: Callable[[Host, Random], Replica],
     seed: int,
     delay_us: int = 1_000,
 ) -> World:
-    """Hosts that have not started, whose messages take one time and are never lost."""
+    """Return unstarted hosts on a lossless network with constant delay."""
     tables = [[[delay_us]] * len(names)] * len(names)
     network = NetworkPlan("constant", tables, ordered=True, lost=0.0, duplicated=0.0)
     return World(names, make, network, Random(seed))
 
 
 def begin(world: World) -> None:
-    """All start, and a second passes."""
+    """Start all hosts and run for one second."""
     for host in world.hosts:
         world.start(host)
     world.run(SECOND_US)
 
 
 class Answers:
-    """Who has served a read, and who has sent it on."""
+    """Records the hosts that served or rejected a read."""
 
     def __init__(self) -> None:
         self.ready_at: list[str] = []
@@ -95,7 +95,7 @@ class Answers:
 
 
 def propose(world: World, payload: bytes) -> None:
-    """The leader gets a block, and a second passes."""
+    """Submit a block to the leader and run for one second."""
     leader = world.leader()
     assert leader is not None
     world.step(leader, Propose(1, payload))

@@ -1,4 +1,4 @@
-"""Frames: each reason to refuse one, and that a signature is for one sender, receiver and chain."""
+"""Frame rejection, and the binding of a signature to its sender, receiver and chain."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ _encode = msgspec.msgpack.encode
 
 
 def frame_with(**changes: object) -> bytes:
-    """The good frame with other fields, signed as what it says where nothing else is asked for."""
+    """Return the valid frame with some fields replaced, without signing it again."""
     frame = msgspec.structs.replace(msgspec.msgpack.decode(GOOD, type=Frame), **changes)
     return _encode(frame)
 
 
-def signed(body: bytes) -> bytes:
+def sign_body(body: bytes) -> bytes:
     opened = framing("b")
     return frame_with(
         body=body, signature=KeyedHash("b").sign(opened._bytes_to_sign("b", "a", body))
     )
 
 
-def test_a_good_frame_opens() -> None:
+def test_a_valid_frame_is_accepted() -> None:
     assert framing("a").open("b", GOOD, {"a", "b"}) == VOTE
 
 
@@ -43,6 +43,7 @@ def test_a_good_frame_opens() -> None:
         (GOOD[:-1], Reason.MALFORMED),
         (GOOD + b"\x00", Reason.MALFORMED),
         (b"\x91" * 5_000, Reason.MALFORMED),
+        # the version in a non-canonical encoding
         (b"\x95\x01\xc4\x00\xa1\xff\xc4\x00\xc4\x00", Reason.MALFORMED),
         (frame_with(version=2), Reason.MALFORMED),
         (b"\x95\xcc" + GOOD[1:], Reason.MALFORMED),  # the same, its version in a longer form
@@ -55,30 +56,30 @@ def test_a_good_frame_opens() -> None:
         (frame_with(body=b"\x95"), Reason.FORGED),
         (frame_with(signature=b""), Reason.FORGED),
         (framing("b").seal(VOTE, "c"), Reason.FORGED),
-        (signed(b"\x95"), Reason.MALFORMED),
-        (signed(_encode([99, 1])), Reason.MALFORMED),
-        (signed(_encode([4, -1, True, False])), Reason.MALFORMED),
-        (signed(_encode([4, 2**63, True, False])), Reason.MALFORMED),
-        (signed(_encode([4, 1, 1, False])), Reason.MALFORMED),
-        (signed(_encode([4, 1, True, False, 0])), Reason.MALFORMED),
-        (signed(_encode([1, 1, 0, 0, [[1, False, b""]] * 65, 0, 0])), Reason.MALFORMED),
-        (signed(_encode([1, 1, 0, 0, [[1, False, bytes(2**18 + 1)]], 0, 0])), Reason.MALFORMED),
-        (signed(_encode([5, 1, 1, 1, [0, [["a", 0]], []], b"", 0])), Reason.MALFORMED),
+        (sign_body(b"\x95"), Reason.MALFORMED),
+        (sign_body(_encode([99, 1])), Reason.MALFORMED),
+        (sign_body(_encode([4, -1, True, False])), Reason.MALFORMED),
+        (sign_body(_encode([4, 2**63, True, False])), Reason.MALFORMED),
+        (sign_body(_encode([4, 1, 1, False])), Reason.MALFORMED),
+        (sign_body(_encode([4, 1, True, False, 0])), Reason.MALFORMED),
+        (sign_body(_encode([1, 1, 0, 0, [[1, False, b""]] * 65, 0, 0])), Reason.MALFORMED),
+        (sign_body(_encode([1, 1, 0, 0, [[1, False, bytes(2**18 + 1)]], 0, 0])), Reason.MALFORMED),
+        (sign_body(_encode([5, 1, 1, 1, [0, [["a", 0]], []], b"", 0])), Reason.MALFORMED),
     ],
 )
-def test_each_reason_to_refuse(data: bytes, reason: Reason) -> None:
-    found = framing("a").open("b", data, {"a", "b", "c"})
-    assert found == Suspect("b", reason, data[:EVIDENCE_MAX])
+def test_an_invalid_frame_is_rejected_with_its_reason(data: bytes, reason: Reason) -> None:
+    result = framing("a").open("b", data, {"a", "b", "c"})
+    assert result == Suspect("b", reason, data[:EVIDENCE_MAX])
 
 
-def test_a_vote_for_one_is_none_for_another() -> None:
-    found = framing("c").open("b", GOOD, {"a", "b", "c"})
-    assert isinstance(found, Suspect)
-    assert found.reason is Reason.FORGED
+def test_a_vote_cannot_be_replayed_to_another_receiver() -> None:
+    result = framing("c").open("b", GOOD, {"a", "b", "c"})
+    assert isinstance(result, Suspect)
+    assert result.reason is Reason.FORGED
 
 
-def test_real_signatures_do_the_same() -> None:
-    """The one test of this protocol with Ed25519."""
+def test_frames_work_with_ed25519_signatures() -> None:
+    """All other tests of the protocol use keyed hashes."""
     key = SigningKey(bytes(range(32)))
 
     class Signer:

@@ -1,4 +1,4 @@
-"""The improved PBFT: who is there decides, who is not gives way, and nobody forges a point."""
+"""Improved PBFT: committee rotation by points, and rejection of forged points."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from gridpact.consensus.state_machine import Overdue, Reason, Received, Suspect
 from gridpact.lab.simulator.world import World
 
 CHECKPOINT = 3
-"""Decisions between two."""
+"""Number of commits between checkpoints."""
 
 
 def framing(name: str) -> Framing[ImprovedMessage]:
@@ -34,7 +34,7 @@ def points_of(world: World) -> dict[str, int]:
 
 
 def decide(world: World, count: int, first: int = 0) -> None:
-    """Let blocks be decided; a leader that is away is missed."""
+    """Commit blocks, replacing any crashed leader."""
     for number in range(first, first + count):
         if world.leader() is None:
             world.step(next(world.up()), Overdue())
@@ -48,8 +48,8 @@ def with_checkpoints(names: str) -> World:
     return world
 
 
-def test_a_block_costs_less_where_some_are_in_reserve() -> None:
-    """Source: [SUN23], 3.2, on what many nodes cost PBFT."""
+def test_a_reserve_reduces_the_messages_per_block() -> None:
+    """Source: [SUN23], 3.2, on the cost of PBFT with many nodes."""
     world, watch = world_of("abcdef", protocol=IMPROVED)
     before = world.messages
     propose(world, b"block")
@@ -58,7 +58,7 @@ def test_a_block_costs_less_where_some_are_in_reserve() -> None:
     assert watch.payloads == [b"block"]
 
 
-def test_who_is_away_gives_way_to_who_is_in_reserve() -> None:
+def test_an_absent_member_is_replaced_from_the_reserve() -> None:
     world = with_checkpoints("abcde")
     assert world.hosts[0].replica.state.members.names == tuple("abcd")
     decide(world, 1)
@@ -71,13 +71,13 @@ def test_who_is_away_gives_way_to_who_is_in_reserve() -> None:
     decide(world, 3 * CHECKPOINT, first=30)
     assert points_of(world)["d"] >= 1
     assert world.hosts[3].replica.state.members.names == tuple("abce")
-    world.crash(world.hosts[0])  # the new group bears a crash, which d's absence did not allow
+    world.crash(world.hosts[0])  # with d replaced, the committee tolerates a crash again
     world.step(world.hosts[1], Overdue())
     decide(world, 1, first=50)
     assert {host.count for host in world.up()} == {1 + 9 * CHECKPOINT + 1}
 
 
-def test_each_turn_has_its_leader() -> None:
+def test_the_leader_rotates_with_each_turn() -> None:
     world = with_checkpoints("abcd")
     leaders = []
     for number in range(6 * CHECKPOINT):
@@ -123,19 +123,19 @@ def test_a_leader_that_forges_points_is_replaced(monkeypatch: pytest.MonkeyPatch
 @pytest.mark.parametrize("kind", [Prepare, Commit])
 def test_votes_of_the_reserve_do_not_count(kind: type[Prepare | Commit]) -> None:
     world, _ = world_of("abcde", protocol=IMPROVED)
-    one = world.hosts[1].replica
-    before = IMPROVED.state_hash(one)
+    replica = world.hosts[1].replica
+    before = IMPROVED.state_hash(replica)
     vote = kind(0, 1, b"d" * 32, b"subject")
-    effects = one.step(Received("e", framing("e").seal(vote, "b")), 0)
+    effects = replica.step(Received("e", framing("e").seal(vote, "b")), 0)
     assert [effect.reason for effect in effects if isinstance(effect, Suspect)] == [
         Reason.CONTRADICTION
     ]
-    assert IMPROVED.state_hash(one) == before
-    assert not one.state.slots
+    assert IMPROVED.state_hash(replica) == before
+    assert not replica.state.slots
 
 
 def test_a_newcomer_joins_the_reserve_without_a_restart() -> None:
-    """A quorum knows it, each by its own operator's word; the next checkpoint lists it."""
+    """Once a quorum has been configured with the newcomer, the next rotation lists it."""
     world, _ = world_of("abcde", weights=dict.fromkeys("abcd", 1), protocol=IMPROVED)
     world.compact_every = CHECKPOINT
     assert "e" not in points_of(world)
@@ -152,8 +152,8 @@ def test_a_newcomer_joins_the_reserve_without_a_restart() -> None:
     count=st.integers(4, 12),
     data=st.data(),
 )
-def test_liars_cannot_push_out_who_is_there(count: int, data: st.DataObject) -> None:
-    """Less than a third of the leaders leave the same one out at each turn that they lead."""
+def test_byzantine_leaders_cannot_expel_a_live_member(count: int, data: st.DataObject) -> None:
+    """Fewer than a third of the leaders omit the same victim's attestation in every turn."""
     names = [f"n{place:02}" for place in range(count)]
     size = group_size(count)
     faulty = (size - 1) // 3
@@ -171,8 +171,8 @@ def test_liars_cannot_push_out_who_is_there(count: int, data: st.DataObject) -> 
     assert len(group) == size
 
 
-def test_a_summary_says_who_decides() -> None:
-    """Who was away for long learns of other members with the checkpoint, from their proofs."""
+def test_state_transfer_includes_the_committee() -> None:
+    """A replica that was down for long learns of committee changes from their certificates."""
     world = with_checkpoints("abcde")
     decide(world, 1)
     world.crash(world.hosts[3])

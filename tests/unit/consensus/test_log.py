@@ -1,4 +1,4 @@
-"""The log: a snapshot and what follows it, with the configurations that are in it."""
+"""The Raft log: snapshot, entries and configuration tracking."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ def log_of(*terms: int) -> Log:
     return log
 
 
-def test_an_empty_log_ends_before_its_first_entry() -> None:
+def test_an_empty_log_has_index_and_term_zero() -> None:
     log = Log(first_start(FIRST))
     assert (log.last_index, log.last_term, log.term_at(0), log.term_at(1)) == (0, 0, 0, -1)
     assert log.configuration_at(0) is FIRST
 
 
-def test_terms_by_index_and_none_outside() -> None:
+def test_term_at_returns_minus_one_outside_the_log() -> None:
     log = log_of(1, 1, 2)
     assert [log.term_at(index) for index in range(-1, 5)] == [-1, 0, 1, 1, 2, -1]
     assert log.entry(3).term == 2
 
 
-def test_replacing_removes_what_follows_and_leaves_no_gap() -> None:
+def test_replacing_truncates_the_suffix_and_rejects_gaps() -> None:
     log = log_of(1, 1, 1, 1)
     log.replace_from(3, plain(2))
     assert [entry.term for entry in log.entries] == [1, 1, 2]
@@ -49,7 +49,7 @@ def test_replacing_removes_what_follows_and_leaves_no_gap() -> None:
     assert log.last_index == 3
 
 
-def test_a_configuration_goes_with_its_entry() -> None:
+def test_a_configuration_is_truncated_with_its_entry() -> None:
     log = log_of(1)
     log.replace_from(2, [change(1, SECOND), *plain(1), change(1, THIRD)])
     assert [place for place, _ in log.configurations] == [0, 2, 4]
@@ -73,14 +73,14 @@ def test_a_batch_is_bounded_by_number_and_bytes() -> None:
     assert len(log.batch(2)) == 1
 
 
-def test_the_run_of_a_term_begins_behind_the_snapshot_at_the_earliest() -> None:
+def test_first_of_term_stops_at_the_snapshot() -> None:
     log = log_of(1, 2, 2, 2, 3)
     assert [log.first_of_term(index) for index in range(1, 6)] == [1, 2, 2, 2, 5]
     log.compact(Snapshot(2, 2, FIRST, b"", keeps_rest=True))
     assert log.first_of_term(4) == 3
 
 
-def test_a_snapshot_keeps_or_drops_the_rest() -> None:
+def test_a_snapshot_keeps_or_drops_the_suffix() -> None:
     log = log_of(1)
     log.replace_from(2, [change(1, SECOND), *plain(1), change(1, THIRD), *plain(2)])
     log.compact(Snapshot(2, 1, SECOND, b"", keeps_rest=True))

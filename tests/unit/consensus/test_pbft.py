@@ -1,4 +1,4 @@
-"""PBFT in the simulator: messages counted exactly, leaders that fail or lie, and crashes."""
+"""PBFT in the simulator: exact message counts, crashes and Byzantine leaders."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ from gridpact.lab.simulator.host import Violation
 
 
 @pytest.mark.parametrize("count", [1, 2, 4, 7])
-def test_a_block_takes_as_many_messages_as_the_paper_says(count: int) -> None:
+def test_the_message_count_per_block_matches_the_paper(count: int) -> None:
     """Source: [CASTRO99], figure 1: pre-prepare, prepare, commit, without request and reply."""
     world, watch = world_of([chr(ord("a") + number) for number in range(count)])
     for number in range(3):
@@ -55,7 +55,7 @@ def test_a_block_takes_as_many_messages_as_the_paper_says(count: int) -> None:
     assert {host.count for host in world.hosts} == {3}
 
 
-def test_a_dead_leader_is_replaced_where_transactions_wait() -> None:
+def test_a_crashed_leader_is_replaced_once_transactions_are_overdue() -> None:
     world, watch = world_of("abcd")
     world.crash(world.hosts[0])
     world.run(world.now_us + 60 * SECOND_US)
@@ -70,8 +70,8 @@ def test_a_dead_leader_is_replaced_where_transactions_wait() -> None:
     assert (world.hosts[0].count, world.hosts[0].replica.leader) == (1, "b")
 
 
-def test_a_leader_with_nothing_to_propose_shows_itself() -> None:
-    """Who misses a decision does not know whether the leader has anything to decide."""
+def test_an_idle_leader_keeps_its_view_with_an_empty_block() -> None:
+    """A replica with overdue transactions cannot tell an idle leader from a crashed one."""
     world, watch = world_of("abcd")
     world.step(world.hosts[2], Overdue())
     world.run(world.now_us + 60 * SECOND_US)
@@ -80,7 +80,7 @@ def test_a_leader_with_nothing_to_propose_shows_itself() -> None:
     assert watch.payloads == [b"block"]
 
 
-def test_a_leader_that_was_replaced_unseen_serves_no_read() -> None:
+def test_a_deposed_leader_serves_no_stale_read() -> None:
     world, watch = world_of("abcd")
     world.clients = answers = Answers()
     first, second = world.hosts[:2]
@@ -100,8 +100,8 @@ def test_a_leader_that_was_replaced_unseen_serves_no_read() -> None:
     assert answers.ready_at == ["a"]
 
 
-def test_who_missed_the_last_block_asks_for_it() -> None:
-    """Nobody has anything more to say."""
+def test_a_replica_that_missed_the_last_block_polls_for_it() -> None:
+    """The network is idle, so no later message reveals the gap."""
     world, _ = world_of("abcd")
     propose(world, b"first")
     arrange(world, [Action(world.now_us, world.now_us + SECOND_US, "partition", (8,))])
@@ -112,7 +112,7 @@ def test_who_missed_the_last_block_asks_for_it() -> None:
     assert [host.count for host in world.hosts] == [2, 2, 2, 2]
 
 
-def test_a_bad_block_changes_the_leader() -> None:
+def test_an_invalid_block_causes_a_view_change() -> None:
     world, watch = world_of("abcd")
     honest = world.judge
     world.judge = lambda host, data: (
@@ -126,23 +126,25 @@ def test_a_bad_block_changes_the_leader() -> None:
     assert watch.payloads == [b"good"]
 
 
-def under_faults(
+def run_under_faults(
     seed: int,
     kinds: tuple[str, ...],
     names: str = "abcd",
     liars: Mapping[str, Make] | None = None,
 ) -> int:
-    """Clients work while hosts crash and links fail; then everything is healed.
+    """Run clients under crashes and network faults, then heal and check progress.
 
     Args:
-        seed: of all chance.
-        kinds: of faults.
-        names: of the hosts; one that comes twice has a twin.
-        liars: see `world_of`.
+        seed: Seed of all randomness.
+        kinds: The kinds of fault to inject.
+        names: Host names. A repeated name runs two instances with one key.
+        liars: See `world_of`.
+
     Returns:
-        how many requests were acknowledged.
+        The number of acknowledged requests.
+
     Raises:
-        Violation: hosts or clients have seen different orders.
+        Violation: Hosts or clients observed different orders.
     """
     world, watch = world_of(names, seed, liars=liars)
     world.compact_every = 7
@@ -152,27 +154,27 @@ def under_faults(
         count=4,
         think_us=200_000,
         patience_us=10 * SECOND_US,
-        reads=0.0 if len(names) > 4 else 0.3,  # who asks a liar may hear anything
+        reads=0.0 if len(names) > 4 else 0.3,  # a Byzantine replica can fake any read
         payload_bytes=16,
     )
     world.clients = clients
     begun_us, lasts_us = world.now_us, 4 * SECOND_US
-    chance = world.random
+    rng = world.random
 
     def fault(at_us: int) -> Action:
-        kind = chance.choice(kinds)
-        place, other = chance.sample(range(len(names)), 2)
+        kind = rng.choice(kinds)
+        index, other = rng.sample(range(len(names)), 2)
         arguments = {
-            "crash": (place, chance.choice((0, 500, 1000))),
-            "reboot": (chance.choice((0, 1000)),),
-            "leader": (chance.choice(TRAPS[:-1]),),
-            "partition": (chance.randrange(1, 2 ** len(names) - 1),),
-            "one-way": (place, other),
+            "crash": (index, rng.choice((0, 500, 1000))),
+            "reboot": (rng.choice((0, 1000)),),
+            "leader": (rng.choice(TRAPS[:-1]),),
+            "partition": (rng.randrange(1, 2 ** len(names) - 1),),
+            "one-way": (index, other),
             "loss": (300,),
             "duplicates": (500,),
-            "slow-disk": (place, 20),
+            "slow-disk": (index, 20),
         }[kind]
-        return Action(at_us, at_us + chance.randrange(lasts_us), kind, arguments)
+        return Action(at_us, at_us + rng.randrange(lasts_us), kind, arguments)
 
     arrange(world, map(fault, range(begun_us + lasts_us, begun_us + 20 * lasts_us, lasts_us)))
 
@@ -209,44 +211,44 @@ ALL = ("crash", "reboot", "leader", "partition", "one-way", "loss", "duplicates"
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_clients_see_one_order_whatever_fails(seed: int) -> None:
-    assert under_faults(seed, ALL) > 20
+def test_clients_see_one_order_under_all_faults(seed: int) -> None:
+    assert run_under_faults(seed, ALL) > 20
 
 
 @pytest.mark.parametrize("names", ["abcda", "abcdefgab"], ids=["one of four", "two of seven"])
 @pytest.mark.parametrize("seed", range(6))
-def test_they_do_so_too_while_some_run_twice_with_one_key(seed: int, names: str) -> None:
-    """A replica and its twin contradict each other: each follows the protocol by itself."""
-    assert under_faults(seed, ALL, names) > 20
+def test_equivocation_below_the_threshold_causes_no_fork(seed: int, names: str) -> None:
+    """Two instances with one key each follow the protocol, and so contradict each other."""
+    assert run_under_faults(seed, ALL, names) > 20
 
 
-def until_one_fails(seeds: int, names: str) -> None:
+def run_seeds(seeds: int, names: str) -> None:
     for seed in range(seeds):
-        under_faults(seed, ALL, names)
+        run_under_faults(seed, ALL, names)
 
 
-def test_two_liars_of_four_fork_the_chain() -> None:
-    """One more than the bound: the checks are able to find something."""
+def test_two_byzantine_replicas_of_four_fork_the_chain() -> None:
+    """One fault beyond the threshold shows that the checks can fail."""
     with pytest.raises(Violation, match="state machine agreement"):
-        until_one_fails(20, "abcdab")
+        run_seeds(20, "abcdab")
 
 
-def test_broken_twin_decides_with_more_than_half(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_with_majority_quorums_forks(monkeypatch: pytest.MonkeyPatch) -> None:
     def is_quorum(self: Members, names: Iterable[str]) -> bool:
         return majority(self.weight(names), self.total)
 
     monkeypatch.setattr(Members, "is_quorum", is_quorum)
     with pytest.raises(Violation, match="state machine agreement"):
-        until_one_fails(40, "abcdea")
+        run_seeds(40, "abcdea")
 
 
 def lying(name: str, peers: str, change: Callable[[PbftMessage], PbftMessage | None]) -> Make:
-    """The replica with this name tells some peers something else."""
+    """Return a wrapper that makes a replica alter its messages to some peers."""
     return lambda honest: Liar(honest, equivocate(framing(name), PbftMessage, peers, change))
 
 
-def lonely_decision() -> list[bytes]:
-    """Everybody commits a block and only its leader hears of it; then the others go on alone."""
+def commit_on_leader_only() -> list[bytes]:
+    """Let only the leader receive the `Commit` votes, crash it, and return the final chain."""
     lost = [True]
 
     def withhold(message: PbftMessage) -> PbftMessage | None:
@@ -269,19 +271,19 @@ def lonely_decision() -> list[bytes]:
     return watch.payloads
 
 
-def test_what_one_replica_alone_has_decided_stays_decided() -> None:
-    assert lonely_decision() == [b"decided", b"next"]
+def test_a_block_committed_by_one_replica_survives_a_view_change() -> None:
+    assert commit_on_leader_only() == [b"decided", b"next"]
 
 
-def test_broken_twin_begins_views_without_what_was_prepared(
+def test_mutant_that_ignores_prepared_certificates_forks(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(view_change, "start_of", lambda changes: (start_of(changes)[0], None))
     with pytest.raises(Violation, match="state machine agreement"):
-        lonely_decision()
+        commit_on_leader_only()
 
 
-def test_of_two_blocks_of_a_lying_leader_one_is_decided_at_most() -> None:
+def test_at_most_one_block_of_an_equivocating_leader_commits() -> None:
     def other(message: PbftMessage) -> PbftMessage:
         if isinstance(message, PrePrepare):
             return PrePrepare(message.view, message.height, b"other")
@@ -296,8 +298,8 @@ def test_of_two_blocks_of_a_lying_leader_one_is_decided_at_most() -> None:
     assert watch.payloads == [b"other", b"honest"], "two had prepared the other one"
 
 
-def test_weights_decide_and_not_numbers() -> None:
-    """Three of five, with more than two thirds of the weight."""
+def test_quorums_count_weight_rather_than_replicas() -> None:
+    """Three of five replicas hold more than two thirds of the weight."""
     weights = {"a": 2, "b": 2, "c": 2, "d": 1, "e": 1}
     world, watch = world_of("abcde", weights=weights)
     for host in world.hosts[3:]:
@@ -309,7 +311,7 @@ def test_weights_decide_and_not_numbers() -> None:
     assert watch.payloads == [b"heavy"]
 
 
-def test_who_lacks_more_than_is_kept_believes_a_quorum_and_nobody_else() -> None:
+def test_state_transfer_requires_a_stable_checkpoint() -> None:
     world, watch = world_of("abcd")
     world.crash(world.hosts[3])
     for number in range(4):
@@ -331,19 +333,19 @@ def test_who_lacks_more_than_is_kept_believes_a_quorum_and_nobody_else() -> None
     assert (late.count, state.height) == (4, 4)
 
 
-def test_who_leaves_a_view_has_to_prove_where_it_stands() -> None:
-    """Else a liar could let the next view begin above a height that nobody has decided."""
+def test_a_view_change_must_prove_its_height_and_lock() -> None:
+    """Otherwise a Byzantine replica could start the next view above an uncommitted height."""
     world, _ = world_of("abcd")
     propose(world, b"block")
-    one = world.hosts[0].replica
-    tip = one.state.tip
+    replica = world.hosts[0].replica
+    tip = replica.state.tip
     few = msgspec.structs.replace(tip, signatures=tip.signatures[:2])
     ahead = msgspec.structs.replace(tip, height=9)
     lock = msgspec.structs.replace(tip, height=2, signatures=[])
-    left = ViewChange(1, 1, tip, None)
+    change = ViewChange(1, 1, tip, None)
 
     def answer(peer: str, message: PbftMessage) -> set[type]:
-        effects = one.step(Received(peer, framing(peer).seal(message, "a")), 1)
+        effects = replica.step(Received(peer, framing(peer).seal(message, "a")), 1)
         return {type(effect) for effect in effects}
 
     for forged in (
@@ -354,53 +356,55 @@ def test_who_leaves_a_view_has_to_prove_where_it_stands() -> None:
         ViewChange(1, 1, tip, lock),
     ):
         assert answer("c", forged) >= {Suspect}, forged
-    assert Suspect not in answer("c", left)
-    alone = [(name, left, framing(name).signature(left, "b")) for name in "cd"]
+    assert Suspect not in answer("c", change)
+    alone = [(name, change, framing(name).signature(change, "b")) for name in "cd"]
     assert answer("b", NewView(1, 1, alone)) == {Suspect}, "two of four are no quorum"
-    assert one.term == 0
-    together = [(name, left, framing(name).signature(left, "b")) for name in "bcd"]
+    assert replica.term == 0
+    together = [(name, change, framing(name).signature(change, "b")) for name in "bcd"]
     assert answer("c", NewView(1, 1, together)) == {Suspect}, "another one begins this view"
     assert Suspect not in answer("b", NewView(1, 1, together))
-    assert (one.term, one.leader) == (1, "b")
+    assert (replica.term, replica.leader) == (1, "b")
 
 
-def test_a_decision_is_proved_to_whoever_knows_the_members() -> None:
+def test_a_commit_proof_is_verifiable_from_the_membership() -> None:
     world, _ = world_of("abcd")
     propose(world, b"block")
     members = configuration_of(0, dict.fromkeys("abcd", 1))
-    held = world.hosts[1].replica.state.decided[0].certificate
+    genuine = world.hosts[1].replica.state.decided[0].certificate
     subject = sha256(b"block").digest()
 
-    def proves(shown: Certificate, subject: bytes = subject, chain: bytes = CHAIN) -> bool:
-        return PBFT.proves(proof_bytes(Proof(shown, [])), subject, chain, members, KeyedHash())
+    def proves(certificate: Certificate, subject: bytes = subject, chain: bytes = CHAIN) -> bool:
+        return PBFT.proves(
+            proof_bytes(Proof(certificate, [])), subject, chain, members, KeyedHash()
+        )
 
-    assert proves(held)
-    assert not proves(held, subject=bytes(32))
-    assert not proves(held, chain=bytes(32))
-    fewer = msgspec.structs.replace(held, signatures=held.signatures[:2])
-    twice = msgspec.structs.replace(held, signatures=held.signatures[:2] * 2)
-    other = msgspec.structs.replace(held, subject=bytes(32))
+    assert proves(genuine)
+    assert not proves(genuine, subject=bytes(32))
+    assert not proves(genuine, chain=bytes(32))
+    fewer = msgspec.structs.replace(genuine, signatures=genuine.signatures[:2])
+    twice = msgspec.structs.replace(genuine, signatures=genuine.signatures[:2] * 2)
+    other = msgspec.structs.replace(genuine, subject=bytes(32))
     for forged in (fewer, twice, other):
         assert not proves(forged, subject=forged.subject)
     assert not PBFT.proves(b"nonsense", subject, CHAIN, members, KeyedHash())
 
 
-def test_a_prepared_block_outlasts_a_vote_for_another() -> None:
-    """The next leader has to propose it again, and may hear of it from this replica alone."""
+def test_a_prepared_block_is_retained_after_a_vote_for_another() -> None:
+    """The next leader must re-propose it, and may be able to get it only from this replica."""
     first, later = (
         Accepted(view, 1, sha256(block).digest(), block, block)
         for view, block in ((0, b"prepared"), (1, b"another"))
     )
-    shown = Certificate(0, 1, first.digest, first.subject, "a", [])
-    records = [first, Locked(0, 1, shown), Left(1, 0), Entered(1, 0, b"", b""), later]
+    certificate = Certificate(0, 1, first.digest, first.subject, "a", [])
+    records = [first, Locked(0, 1, certificate), Left(1, 0), Entered(1, 0, b"", b""), later]
     members = configuration_of(0, dict.fromkeys("abcd", 1))
     log = [record_bytes(record) for record in records]
-    for kept in (log, PBFT.shortened(members, log)):
-        stored = recover(members, kept)
+    for wal in (log, PBFT.shortened(members, log)):
+        stored = recover(members, wal)
         assert (stored.prepared, stored.accepted, stored.view) == (first, later, 1)
 
 
-def test_a_leader_gets_the_prepared_block_from_whoever_has_it() -> None:
-    """In this run a replica had voted for another one since, and views passed for half a minute."""
+def test_a_new_leader_obtains_the_prepared_block_from_any_holder() -> None:
+    """Regression seed: the holder had since voted for another block, which stalled views."""
     outcome = Request("ea-dpos", Profile.HARDENED).run(1542)
     assert (outcome.rule, outcome.healed_units < 10) == ("", True)

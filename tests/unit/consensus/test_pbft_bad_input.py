@@ -1,8 +1,8 @@
-"""Bad input to replicas of PBFT and of the hardened SDBFT.
+"""Invalid input to replicas of PBFT and of hardened SDBFT.
 
-Whatever a peer sends is refused with a `Suspect` or ignored; it never raises, and changes nothing
-of what a replica has voted, prepared and decided. The replica under test is `c` of the members `a`
-to `d`. It has decided one block and voted for the next one; `e` follows and has no vote.
+An invalid message is reported with a `Suspect` or ignored. It never raises, and never changes a
+replica's votes, lock or commits. The replica under test is `c` of the members `a` to `d`. It has
+committed one block and voted for the next. `e` is a learner.
 """
 
 from __future__ import annotations
@@ -51,20 +51,20 @@ from gridpact.lab.simulator.world import World
 
 BOTH = pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=["pbft", "sdbft"])
 FIRST, SECOND = b"first", b"second"
-"""Payloads of the decided block, and of the one that `c` has voted for."""
+"""Payloads of the committed block and of the block that `c` has voted for."""
 
 
 def framing(name: str, chain: bytes = CHAIN) -> Framing[Any]:
     return Framing(chain, name, HARDENED.promises.grammar, KeyedHash(name), KeyedHash())
 
 
-def tell(world: World, host: Host, sender: str, message: object) -> None:
-    """A host hears a signed message."""
+def deliver(world: World, host: Host, sender: str, message: object) -> None:
+    """Deliver a signed message to a host."""
     world.step(host, Received(sender, framing(sender).seal(message, host.name)))
 
 
 class Listener:
-    """The replica `c`, and what it makes of frames."""
+    """The replica `c`, with assertions on how it handles frames."""
 
     def __init__(self, protocol: PbftProtocol) -> None:
         self.protocol = protocol
@@ -78,24 +78,26 @@ class Listener:
         while self.replica.state.accepted is None:
             self.world.run(self.world.now_us + 100)
 
-    def hears(self, sender: str, data: bytes) -> list[Effect]:
-        """What it does about a frame that must change nothing."""
+    def receive(self, sender: str, data: bytes) -> list[Effect]:
+        """Deliver a frame, assert that the state is unchanged, and return the effects."""
         before = self.protocol.state_hash(self.replica)
         effects = self.replica.step(Received(sender, data), 1)
         assert self.protocol.state_hash(self.replica) == before
-        assert not [each for each in effects if isinstance(each, Persist | Decide | Restore)]
+        assert not [effect for effect in effects if isinstance(effect, Persist | Decide | Restore)]
         return effects
 
-    def refuses(self, sender: str, message: object) -> None:
-        """It suspects the sender of a signed message."""
-        effects = self.hears(sender, framing(sender).seal(message, "c"))
-        found = [(each.peer, each.reason) for each in effects if isinstance(each, Suspect)]
-        assert found == [(sender, Reason.CONTRADICTION)], message
+    def assert_rejects(self, sender: str, message: object) -> None:
+        """Assert that a signed message is reported as a contradiction."""
+        effects = self.receive(sender, framing(sender).seal(message, "c"))
+        suspects = [
+            (effect.peer, effect.reason) for effect in effects if isinstance(effect, Suspect)
+        ]
+        assert suspects == [(sender, Reason.CONTRADICTION)], message
 
-    def ignores(self, sender: str, message: object) -> None:
-        """It neither believes a signed message nor suspects its sender."""
-        effects = self.hears(sender, framing(sender).seal(message, "c"))
-        assert not [each for each in effects if isinstance(each, Suspect)], message
+    def assert_ignores(self, sender: str, message: object) -> None:
+        """Assert that a signed message has no effect on the state and is not reported."""
+        effects = self.receive(sender, framing(sender).seal(message, "c"))
+        assert not [effect for effect in effects if isinstance(effect, Suspect)], message
 
 
 def certificate(
@@ -108,18 +110,20 @@ def certificate(
     view: int = 0,
     chain: bytes = CHAIN,
 ) -> Certificate:
-    """Votes for a block, made out to one replica."""
+    """Return a certificate of votes for a block, signed for one receiver."""
     digest = sha256(payload).digest()
     vote = kind(view, height, digest, digest)
     signatures = [(name, framing(name, chain).signature(vote, to)) for name in by]
     return Certificate(view, height, digest, digest, to, signatures)
 
 
-def forged(kind: type[Prepare | Commit], height: int, payload: bytes) -> Iterator[Certificate]:
-    """Certificates that say a quorum has voted for a block, and do not show it."""
+def forge_certificates(
+    kind: type[Prepare | Commit], height: int, payload: bytes
+) -> Iterator[Certificate]:
+    """Yield certificates that claim a quorum for a block without proving it."""
     changed = msgspec.structs.replace
     genuine = certificate(kind, height, payload)
-    one = genuine.signatures[1:2]
+    single = genuine.signatures[1:2]
     other = certificate(kind, height, b"other")
     yield certificate(kind, height, payload, chain=bytes(32))
     yield certificate(kind, height, payload, by="xyz")
@@ -128,8 +132,8 @@ def forged(kind: type[Prepare | Commit], height: int, payload: bytes) -> Iterato
     yield changed(certificate(kind, height, payload, view=1), view=0)
     yield changed(genuine, signatures=other.signatures)
     yield changed(genuine, holder="b")
-    yield changed(genuine, signatures=one * 3)
-    yield changed(genuine, signatures=[(name, one[0][1]) for name in "abd"])
+    yield changed(genuine, signatures=single * 3)
+    yield changed(genuine, signatures=[(name, single[0][1]) for name in "abd"])
     yield changed(genuine, signatures=[])
 
 
@@ -137,21 +141,21 @@ def forged(kind: type[Prepare | Commit], height: int, payload: bytes) -> Iterato
 
 
 @BOTH
-def test_who_contradicts_itself_is_suspected(protocol: PbftProtocol) -> None:
-    """Of two blocks or votes of one replica in one view the first counts."""
+def test_equivocation_is_reported(protocol: PbftProtocol) -> None:
+    """Of a replica's two blocks or votes in one view, only the first counts."""
     listener = Listener(protocol)
-    listener.refuses(listener.leader, PrePrepare(0, 2, b"other"))
+    listener.assert_rejects(listener.leader, PrePrepare(0, 2, b"other"))
     for kind in (Prepare, Commit):
-        listener.ignores("d", kind(0, 3, bytes(32), b"one"))
-        listener.refuses("d", kind(0, 3, bytes(32), b"other"))
-        listener.refuses("d", kind(0, 3, b"1" * 32, b"one"))
+        listener.assert_ignores("d", kind(0, 3, bytes(32), b"one"))
+        listener.assert_rejects("d", kind(0, 3, bytes(32), b"other"))
+        listener.assert_rejects("d", kind(0, 3, b"1" * 32, b"one"))
 
 
 @BOTH
-def test_who_has_no_say_is_suspected(protocol: PbftProtocol) -> None:
+def test_messages_from_the_wrong_role_are_reported(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     digest = sha256(SECOND).digest()
-    listener.refuses("d", PrePrepare(0, 2, SECOND))
+    listener.assert_rejects("d", PrePrepare(0, 2, SECOND))
     for message in (
         PrePrepare(0, 2, SECOND),
         Prepare(0, 2, digest, digest),
@@ -159,13 +163,13 @@ def test_who_has_no_say_is_suspected(protocol: PbftProtocol) -> None:
         ViewChange(1, 0, None, None),
         NewView(1, 0, []),
     ):
-        listener.refuses("e", message)
+        listener.assert_rejects("e", message)
     if protocol is PBFT:
-        listener.refuses("a", Prepare(0, 2, digest, digest))
+        listener.assert_rejects("a", Prepare(0, 2, digest, digest))
 
 
 @BOTH
-def test_what_is_too_late_or_too_early_is_ignored(protocol: PbftProtocol) -> None:
+def test_messages_outside_the_window_are_ignored(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     shown = certificate(Commit, 1, FIRST)
     for message in (
@@ -181,93 +185,101 @@ def test_what_is_too_late_or_too_early_is_ignored(protocol: PbftProtocol) -> Non
         Checkpoint(0, 99, bytes(32)),
         Summary(0, 1, b"old", shown, "a", [], []),
     ):
-        listener.ignores("d", message)
+        listener.assert_ignores("d", message)
 
 
 # Certificates
 
 
 @BOTH
-def test_votes_of_a_quorum_are_believed(protocol: PbftProtocol) -> None:
-    """Else the tests below would prove nothing."""
+def test_a_valid_commit_certificate_is_accepted(protocol: PbftProtocol) -> None:
+    """Control case for the rejection tests below."""
     replica = Listener(protocol).replica
     shown = Answer(0, 2, SECOND, certificate(Commit, 2, SECOND))
     effects = replica.step(Received("d", framing("d").seal(shown, "c")), 1)
-    assert [each.payload for each in effects if isinstance(each, Decide)] == [SECOND]
+    assert [effect.payload for effect in effects if isinstance(effect, Decide)] == [SECOND]
 
 
 @BOTH
-def test_decisions_without_votes_of_a_quorum_are_refused(protocol: PbftProtocol) -> None:
+def test_a_block_without_a_valid_certificate_is_rejected(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
-    for shown in forged(Commit, 2, SECOND):
-        listener.refuses("d", Answer(0, 2, SECOND, shown))
-    listener.refuses("d", Answer(0, 2, b"other", certificate(Commit, 2, SECOND)))
-    listener.ignores("d", Answer(0, 2, SECOND, certificate(Commit, 1, SECOND)))
+    for shown in forge_certificates(Commit, 2, SECOND):
+        listener.assert_rejects("d", Answer(0, 2, SECOND, shown))
+    listener.assert_rejects("d", Answer(0, 2, b"other", certificate(Commit, 2, SECOND)))
+    listener.assert_ignores("d", Answer(0, 2, SECOND, certificate(Commit, 1, SECOND)))
 
 
 @BOTH
-def test_who_leaves_a_view_with_a_forged_proof_is_refused(protocol: PbftProtocol) -> None:
+def test_a_view_change_with_a_forged_certificate_is_rejected(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     tip = certificate(Commit, 1, FIRST)
-    for shown in forged(Commit, 1, FIRST):
-        listener.refuses("d", ViewChange(1, 1, shown, None))
-    for shown in forged(Prepare, 2, SECOND):
-        listener.refuses("d", ViewChange(1, 1, tip, shown))
-    listener.refuses("d", ViewChange(1, 1, tip, certificate(Prepare, 3, SECOND)))
-    listener.refuses("d", ViewChange(1, 2, tip, None))
+    for shown in forge_certificates(Commit, 1, FIRST):
+        listener.assert_rejects("d", ViewChange(1, 1, shown, None))
+    for shown in forge_certificates(Prepare, 2, SECOND):
+        listener.assert_rejects("d", ViewChange(1, 1, tip, shown))
+    listener.assert_rejects("d", ViewChange(1, 1, tip, certificate(Prepare, 3, SECOND)))
+    listener.assert_rejects("d", ViewChange(1, 2, tip, None))
 
 
 @BOTH
-def test_a_view_that_no_quorum_wants_does_not_begin(protocol: PbftProtocol) -> None:
+def test_a_new_view_without_a_quorum_is_rejected(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     left = ViewChange(1, 1, certificate(Commit, 1, FIRST), None)
     later = ViewChange(2, 1, left.tip, None)
 
-    def signed(
+    def sign_change(
         name: str, change: ViewChange = left, to: str = "b"
     ) -> tuple[str, ViewChange, bytes]:
         return name, change, framing(name).signature(change, to)
 
     for changes in (
         [],
-        [signed("b"), signed("d")],
-        [signed("b")] * 3,
-        [signed(name) for name in "bde"],
-        [signed(name, to="c") for name in "abd"],
-        [signed("a"), signed("b"), signed("d", later)],
-        [signed("a"), signed("b"), ("d", *signed("a")[1:])],
+        [sign_change("b"), sign_change("d")],
+        [sign_change("b")] * 3,
+        [sign_change(name) for name in "bde"],
+        [sign_change(name, to="c") for name in "abd"],
+        [sign_change("a"), sign_change("b"), sign_change("d", later)],
+        [sign_change("a"), sign_change("b"), ("d", *sign_change("a")[1:])],
     ):
-        listener.refuses("b", NewView(1, 1, changes))
-    listener.refuses("d", NewView(1, 1, [signed(name) for name in "abd"]))
+        listener.assert_rejects("b", NewView(1, 1, changes))
+    listener.assert_rejects("d", NewView(1, 1, [sign_change(name) for name in "abd"]))
 
 
 @BOTH
-def test_a_state_that_no_quorum_stands_by_is_refused(protocol: PbftProtocol) -> None:
+def test_an_unstable_checkpoint_is_rejected(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     data, shown = b"everything", certificate(Commit, 2, SECOND)
-    own = Checkpoint(0, 2, sha256(data).digest())
-    signatures = [(name, framing(name).signature(own, "a")) for name in "abd"]
+    checkpoint = Checkpoint(0, 2, sha256(data).digest())
+    signatures = [(name, framing(name).signature(checkpoint, "a")) for name in "abd"]
     for summary in (
         Summary(0, 2, data, shown, "a", signatures[:2], []),
         Summary(0, 2, data, shown, "a", signatures[:1] * 3, []),
         Summary(0, 2, data, shown, "b", signatures, []),
         Summary(0, 2, b"other", shown, "a", signatures, []),
         Summary(0, 3, data, shown, "a", signatures, []),
-        *(Summary(0, 2, data, one, "a", signatures, []) for one in forged(Commit, 2, SECOND)),
+        *(
+            Summary(0, 2, data, forgery, "a", signatures, [])
+            for forgery in forge_certificates(Commit, 2, SECOND)
+        ),
     ):
-        listener.refuses("d", summary)
+        listener.assert_rejects("d", summary)
 
 
-def test_what_delegates_show_of_others_has_to_be_signed_by_them() -> None:
+def test_relayed_votes_and_blames_need_their_authors_signatures() -> None:
     listener = Listener(HARDENED)
     digest = sha256(SECOND).digest()
-    own = framing("d").signature(Prepare(0, 2, digest, digest), "d")
-    listener.refuses("d", Claim(0, 2, digest, digest, "d", own))
-    for shown in forged(Prepare, 2, b"unseen"):
-        listener.refuses("d", Shown(0, 2, shown))
+    signature = framing("d").signature(Prepare(0, 2, digest, digest), "d")
+    listener.assert_rejects("d", Claim(0, 2, digest, digest, "d", signature))
+    for shown in forge_certificates(Prepare, 2, b"unseen"):
+        listener.assert_rejects("d", Shown(0, 2, shown))
     blame = framing("d").signature(Blame(0, 0), "d")
-    for found in ([], [("d", 0, blame)], [("d", 0, blame)] * 2, [("a", 0, blame), ("d", 0, blame)]):
-        listener.refuses("d", Blames(0, 0, "d", found))
+    for blames in (
+        [],
+        [("d", 0, blame)],
+        [("d", 0, blame)] * 2,
+        [("a", 0, blame), ("d", 0, blame)],
+    ):
+        listener.assert_rejects("d", Blames(0, 0, "d", blames))
 
 
 # Numbers and frames
@@ -278,7 +290,7 @@ HEIGHTS = (0, 1, 2, 3, 2**62 - 1, 2**62, 2**62 + 1, 2**64 - 1)
 
 
 def samples() -> list[Any]:
-    """A message of each kind, with a place for view and height."""
+    """Return one message of each type, in which tests vary the view and height."""
     shown = certificate(Commit, 2, SECOND)
     digest = bytes(32)
     return [
@@ -301,18 +313,18 @@ def samples() -> list[Any]:
 
 @BOTH
 @pytest.mark.parametrize("sender", "abde")
-def test_no_number_is_too_large(protocol: PbftProtocol, sender: str) -> None:
-    """The largest that messages may hold, and those beyond up to the largest that fit a frame."""
+def test_extreme_views_and_heights_are_handled(protocol: PbftProtocol, sender: str) -> None:
+    """Covers the largest valid numbers and larger ones up to the 64-bit limit."""
     listener = Listener(protocol)
     for message, view, height in product(samples(), VIEWS, HEIGHTS):
         changed = msgspec.structs.replace(message, view=view, height=height)
-        effects = listener.hears(sender, framing(sender).seal(changed, "c"))
+        effects = listener.receive(sender, framing(sender).seal(changed, "c"))
         if max(view, height) > 2**62:
-            assert [each.reason for each in effects] == [Reason.MALFORMED]
+            assert [effect.reason for effect in effects] == [Reason.MALFORMED]
 
 
 @BOTH
-def test_a_frame_counts_whole_or_not_at_all(protocol: PbftProtocol) -> None:
+def test_truncated_or_altered_frames_are_rejected(protocol: PbftProtocol) -> None:
     listener = Listener(protocol)
     digest = sha256(SECOND).digest()
     vote = Commit(0, 2, digest, digest)
@@ -320,7 +332,7 @@ def test_a_frame_counts_whole_or_not_at_all(protocol: PbftProtocol) -> None:
     data = framing("d").seal(vote, "c")
 
     def reason(data: bytes, peer: str = "d") -> Reason:
-        (suspect,) = listener.hears(peer, data)
+        (suspect,) = listener.receive(peer, data)
         assert isinstance(suspect, Suspect)
         assert suspect.peer == peer
         return suspect.reason
@@ -339,53 +351,53 @@ def test_a_frame_counts_whole_or_not_at_all(protocol: PbftProtocol) -> None:
     assert reason(framing("x").seal(vote, "c"), "x") is Reason.UNKNOWN_SENDER
 
 
-# What one liar could stop
+# Liveness with one Byzantine replica
 
 
 @BOTH
-def test_one_replica_that_says_everything_stops_nothing(protocol: PbftProtocol) -> None:
+def test_a_flood_from_one_replica_does_not_stop_progress(protocol: PbftProtocol) -> None:
     world, watch = world_of("abcd", protocol=protocol)
     for message, view, height in product(samples(), VIEWS, HEIGHTS):
         changed = msgspec.structs.replace(message, view=view, height=height)
         for host in world.hosts[:3]:
-            tell(world, host, "d", changed)
-    world.run(world.now_us + SECOND_US)  # leaders show themselves to who says that it waits
+            deliver(world, host, "d", changed)
+    world.run(world.now_us + SECOND_US)  # lets the leader answer the overdue reports
     for number in range(3):
         propose(world, b"block %d" % number)
     assert watch.payloads == [b"block 0", b"block 1", b"block 2"]
     assert {host.replica.state.view for host in world.hosts[:3]} == {0}
 
 
-def test_what_leaders_sign_far_ahead_is_not_kept() -> None:
-    """Others show it to all, so it would fill the memory of everybody."""
+def test_echoes_beyond_the_window_are_not_stored() -> None:
+    """Echoes are broadcast, so storing them would exhaust every replica's memory."""
     listener = Listener(HARDENED)
     digest = bytes(32)
     memories = set()
     for height in range(100, 110):
         leader = listener.replica.state.members.leader(0, height)
         own = framing(leader).signature(Prepare(0, height, digest, digest), "d")
-        listener.ignores("d", Claim(0, height, digest, digest, "d", own))
+        listener.assert_ignores("d", Claim(0, height, digest, digest, "d", own))
         memories.add(memory_hash(listener.replica))
     assert len(memories) == 1
 
 
 @BOTH
-def test_a_block_for_a_far_view_displaces_no_other(protocol: PbftProtocol) -> None:
-    """Each replica leads some view to come, and may offer a block for it at once."""
+def test_a_proposal_for_a_future_view_displaces_no_other(protocol: PbftProtocol) -> None:
+    """Every replica leads some future view and can propose for it at any time."""
     world, watch = world_of("abcd", protocol=protocol)
     leader = world.hosts[0].replica.state.members.leader
     far = next(view for view in range(1_000, 0, -1) if leader(view, 1) == "b")
     for host in world.hosts:
         if host.name != "b":
-            tell(world, host, "b", PrePrepare(far, 1, b"far"))
+            deliver(world, host, "b", PrePrepare(far, 1, b"far"))
     propose(world, b"block")
     assert watch.payloads == [b"block"]
     world.run(world.now_us + 60 * SECOND_US)
     assert {host.replica.state.view for host in world.hosts} == {0}, "nobody misses anything"
 
 
-def test_a_delegate_that_signs_two_blocks_stops_nothing_before_its_turn() -> None:
-    """Delegates take turns within a view, and `b` contradicts itself about its turn in each."""
+def test_equivocation_does_not_block_earlier_heights() -> None:
+    """Leaders rotate within a view, and `b` equivocates about its next height in each view."""
     world, watch = world_of("abcd", protocol=HARDENED)
 
     def lie(_: object) -> None:
@@ -395,7 +407,7 @@ def test_a_delegate_that_signs_two_blocks_stops_nothing_before_its_turn() -> Non
             turn = next(at for at in coming if state.members.leader(state.view, at) == "b")
             if host.name != "b" and state.entered:
                 for block in (b"1", b"2"):
-                    tell(world, host, "b", Prepare(state.view, turn, block * 32, block))
+                    deliver(world, host, "b", Prepare(state.view, turn, block * 32, block))
         world.at(world.now_us + SECOND_US // 100, lie)
 
     lie(None)

@@ -1,4 +1,4 @@
-"""Members and weights of PBFT that change while it runs, and proofs that others can follow."""
+"""PBFT membership and weight changes, and commit proofs across them."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ FIRST = dict.fromkeys("abcd", 1)
 
 
 def change(world: World, **weights: int) -> None:
-    """The application wants others to decide; the leader lets it be decided."""
+    """Request new weights from the leader and run for one second."""
     leader = world.leader()
     assert leader is not None
     world.step(leader, Reconfigure(1, tuple(sorted(weights.items()))))
@@ -28,15 +28,15 @@ def change(world: World, **weights: int) -> None:
 
 
 class Proofs:
-    """What the ledgers of all hosts keep: the proof of each block, by its height there."""
+    """Collects each host's commit proofs by ledger height, as its ledger would."""
 
     def __init__(self) -> None:
         self.kept: dict[str, dict[int, bytes]] = {}
         self.subjects: dict[int, bytes] = {}
 
     def on_decide(self, host: Host, effect: Decide) -> None:
-        held = self.kept.setdefault(host.name, {})
-        held.setdefault(host.count, effect.proof)
+        by_height = self.kept.setdefault(host.name, {})
+        by_height.setdefault(host.count, effect.proof)
         self.subjects[host.count] = read_proof(effect.proof).certificate.subject
 
     def on_read_ready(self, host: Host, effect: object) -> None: ...
@@ -44,8 +44,8 @@ class Proofs:
     def on_refuse(self, host: Host, effect: Refused) -> None: ...
 
 
-@pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=lambda one: one.name)
-def test_a_reader_follows_the_members_from_the_first_on(protocol: PbftProtocol) -> None:
+@pytest.mark.parametrize("protocol", [PBFT, HARDENED], ids=lambda variant: variant.name)
+def test_proofs_verify_from_the_genesis_membership(protocol: PbftProtocol) -> None:
     world, watch = world_of("abcdef", weights=FIRST, protocol=protocol)
     world.clients = proofs = Proofs()
     blocks = 0
@@ -71,19 +71,19 @@ def test_a_reader_follows_the_members_from_the_first_on(protocol: PbftProtocol) 
             return kept[min(place for place in kept if place >= height)]
 
         for height in kept:
-            whole, subject = protocol.completed(height, at), proofs.subjects[height]
-            assert protocol.proves(whole, subject, CHAIN, members, KeyedHash())
-            assert not protocol.proves(whole, b"another", CHAIN, members, KeyedHash())
+            complete, subject = protocol.completed(height, at), proofs.subjects[height]
+            assert protocol.proves(complete, subject, CHAIN, members, KeyedHash())
+            assert not protocol.proves(complete, b"another", CHAIN, members, KeyedHash())
             if height > 3:
-                alone = proof_bytes(Proof(read_proof(whole).certificate, []))
+                alone = proof_bytes(Proof(read_proof(complete).certificate, []))
                 assert not protocol.proves(alone, subject, CHAIN, members, KeyedHash())
-                skipped = Proof(read_proof(whole).certificate, read_proof(whole).changes[1:])
+                skipped = Proof(read_proof(complete).certificate, read_proof(complete).changes[1:])
                 assert not protocol.proves(
                     proof_bytes(skipped), subject, CHAIN, members, KeyedHash()
                 )
 
 
-def test_who_was_away_learns_of_other_members() -> None:
+def test_a_restarted_replica_learns_the_new_membership() -> None:
     world, _ = world_of("abcde", weights=FIRST)
     world.compact_every = 2
     world.crash(world.hosts[3])
@@ -96,7 +96,7 @@ def test_who_was_away_learns_of_other_members() -> None:
     late = world.hosts[3]
     assert late.count == 8
     assert late.replica.state.members.names == ("a", "b", "c", "e")
-    world.step(late, Overdue())  # who does not vote says what waits with it all the same
+    world.step(late, Overdue())  # a learner also reports overdue transactions
     world.run(world.now_us + 20 * SECOND_US)
     propose(world, b"last")
     assert {host.count for host in world.up()} == {9}
@@ -105,7 +105,7 @@ def test_who_was_away_learns_of_other_members() -> None:
     assert late.replica.state.members.names == ("a", "b", "c", "e")
 
 
-def test_members_that_no_application_wants_are_refused() -> None:
+def test_a_change_that_the_application_rejects_is_not_committed() -> None:
     world, watch = world_of("abcde", weights=FIRST)
     world.judge = lambda host, _: b"yes" if host.name == "a" else b""
     change(world, a=1)
@@ -131,5 +131,5 @@ def test_members_that_no_application_wants_are_refused() -> None:
         change_bytes(Change([("a", 1)])) + b"\x00",
     ],
 )
-def test_what_changes_no_members(payload: bytes) -> None:
+def test_invalid_change_blocks_are_not_decoded(payload: bytes) -> None:
     assert read_change(payload) is None

@@ -1,4 +1,4 @@
-"""Plain DPoS: the longest chain counts, and only what lies deep in it is decided."""
+"""Classic DPoS: the longest chain wins, and blocks commit at the confirmation depth."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
-from tests.unit.consensus.pbft_world import SECOND_US, begin, connected
+from tests.unit.consensus.pbft_world import SECOND_US, begin, connect_hosts
 
 from gridpact.consensus.dpos.plain import PlainMessage, PlainReplica
 from gridpact.consensus.dpos.plain.messages import Block, Chain, Offer, digest_of
@@ -31,19 +31,19 @@ def framing(name: str) -> Framing[Any]:
 
 
 def world_of(names: str) -> tuple[World, DecisionWatch]:
-    """Delegates that have started and have nothing to say."""
+    """Return a network of started, idle delegates and its invariant checker."""
 
     def make(host: Host, _random: Random) -> PlainReplica:
         return PlainReplica(host.name, names, host.disk.records, PATIENCE_MS, framing(host.name))
 
-    world = connected(names, make, 1)
+    world = connect_hosts(names, make, 1)
     world.watch = watch = DecisionWatch()
     begin(world)
     return world, watch
 
 
 def offer(world: World, count: int, first: int = 0) -> None:
-    """Each host in turn wants something decided."""
+    """Submit payloads to the hosts in round-robin order."""
     for number in range(first, first + count):
         host = world.hosts[number % len(world.hosts)]
         if host.alive:
@@ -51,12 +51,12 @@ def offer(world: World, count: int, first: int = 0) -> None:
     world.run(world.now_us + 5 * SECOND_US)
 
 
-def apart(world: World, seconds: int, side: int) -> None:
+def partition(world: World, seconds: int, side: int) -> None:
     until_us = world.now_us + seconds * SECOND_US
     arrange(world, [Action(world.now_us, until_us, "partition", (side,))])
 
 
-def test_a_block_is_decided_once_all_have_confirmed_it_twice() -> None:
+def test_a_block_commits_after_two_rounds_of_confirmations() -> None:
     world, watch = world_of("abcd")
     offer(world, 1)
     replica = world.hosts[0].replica
@@ -67,7 +67,7 @@ def test_a_block_is_decided_once_all_have_confirmed_it_twice() -> None:
     assert {host.count for host in world.hosts} == {21}
 
 
-def test_who_is_away_costs_its_slots_and_catches_up() -> None:
+def test_a_crashed_delegate_misses_its_slots_and_catches_up() -> None:
     world, watch = world_of("abcd")
     world.crash(world.hosts[1])
     offer(world, 8)
@@ -77,24 +77,24 @@ def test_who_is_away_costs_its_slots_and_catches_up() -> None:
     assert {host.count for host in world.hosts} == {6}
 
 
-def test_chains_that_were_apart_for_short_are_one_again() -> None:
+def test_a_short_partition_heals() -> None:
     world, watch = world_of("abcd")
-    apart(world, 1, 0b0011)
+    partition(world, 1, 0b0011)
     offer(world, 8)
     assert {host.count for host in world.hosts} == {8}
     assert len(watch.payloads) == 8
 
 
-def test_chains_that_are_apart_for_long_fork() -> None:
-    """What DPoS leaves open: each side counts its own blocks as confirmations."""
+def test_a_long_partition_forks_the_chain() -> None:
+    """A known gap of DPoS: each side counts its own blocks as confirmations."""
     world, _ = world_of("abcd")
-    apart(world, 20, 0b0011)
+    partition(world, 20, 0b0011)
     with pytest.raises(Violation, match="others"):
         offer(world, 8)
 
 
-def test_broken_twin_decides_without_confirmations(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A partition that does the sound one no harm forks it."""
+def test_mutant_without_confirmations_forks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant forks under a short partition that the real replica survives."""
     honest = PlainReplica.__init__
 
     def hasty(self: PlainReplica, *arguments: Any) -> None:
@@ -103,12 +103,12 @@ def test_broken_twin_decides_without_confirmations(monkeypatch: pytest.MonkeyPat
 
     monkeypatch.setattr(PlainReplica, "__init__", hasty)
     world, _ = world_of("abcd")
-    apart(world, 1, 0b0011)
+    partition(world, 1, 0b0011)
     with pytest.raises(Violation, match="others"):
         offer(world, 8)
 
 
-def signed(block: Block, name: str) -> tuple[Block, bytes]:
+def sign_block(block: Block, name: str) -> tuple[Block, bytes]:
     return block, framing(name).signature(block, name)
 
 
@@ -118,40 +118,42 @@ FIRST = Block(0, 1, NOTHING, b"one")
 @pytest.mark.parametrize(
     ("blocks", "reason"),
     [
-        ([signed(FIRST, "b")], Reason.FORGED),
-        ([signed(msgspec.structs.replace(FIRST, height=2), "a")], Reason.CONTRADICTION),
+        ([sign_block(FIRST, "b")], Reason.FORGED),
+        ([sign_block(msgspec.structs.replace(FIRST, height=2), "a")], Reason.CONTRADICTION),
         (
-            [signed(FIRST, "a"), signed(Block(0, 2, digest_of(FIRST), b"two"), "a")],
+            [sign_block(FIRST, "a"), sign_block(Block(0, 2, digest_of(FIRST), b"two"), "a")],
             Reason.CONTRADICTION,
         ),
         (
-            [signed(FIRST, "a"), signed(Block(1, 2, digest_of(FIRST), b"one"), "b")],
+            [sign_block(FIRST, "a"), sign_block(Block(1, 2, digest_of(FIRST), b"one"), "b")],
             Reason.CONTRADICTION,
         ),
     ],
     ids=["another's turn", "no block before it", "the same slot", "a payload twice"],
 )
-def test_bad_blocks_are_suspected_and_left_out(
+def test_invalid_blocks_are_reported_and_dropped(
     blocks: list[tuple[Block, bytes]], reason: Reason
 ) -> None:
-    one = PlainReplica("c", "abcd", [], PATIENCE_MS, framing("c"))
-    effects = one.step(Received("a", framing("a").seal(Chain(blocks), "c")), 0)
+    replica = PlainReplica("c", "abcd", [], PATIENCE_MS, framing("c"))
+    effects = replica.step(Received("a", framing("a").seal(Chain(blocks), "c")), 0)
     assert [effect.reason for effect in effects if isinstance(effect, Suspect)] == [reason]
-    assert one.height == len(blocks) - 1
+    assert replica.height == len(blocks) - 1
 
 
-def test_what_is_decided_is_not_decided_again() -> None:
+def test_a_committed_payload_is_not_committed_again() -> None:
     world, watch = world_of("abcd")
     offer(world, 1)
-    one = world.hosts[2].replica
+    replica = world.hosts[2].replica
     data = framing("a").seal(Offer(b"block 0"), "c")
-    assert not [each for each in one.step(Received("a", data), 0) if isinstance(each, Decide)]
+    assert not [
+        effect for effect in replica.step(Received("a", data), 0) if isinstance(effect, Decide)
+    ]
     world.run(world.now_us + 5 * SECOND_US)
     assert watch.payloads == [b"block 0"]
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_crashes_alone_fork_nothing(seed: int) -> None:
+def test_crashes_alone_cause_no_fork(seed: int) -> None:
     kinds = ("crash", "reboot", "leader", "duplicates")
     outcome = run_plan(plan_of(DPOS_NAME, Profile.HARDENED, seed, kinds))
     assert outcome.rule == "", outcome.words

@@ -1,9 +1,9 @@
-"""Random schedules with slow disks: what Raft promises holds after every single effect.
+"""Raft's safety properties under random schedules with slow disks, checked at every effect.
 
-A seed chooses messages to deliver, double or lose, timers, crashes with torn disks, partitions,
-snapshots, changes of weights and members, and leadership to hand over. Observed throughout: one
-leader a term; nothing decided before its quorum has it on disk; nothing decided twice; no message
-that honest replicas suspect each other for. Then everything heals and must go on.
+A seed chooses message deliveries, duplicates and losses, timers, crashes with torn writes,
+partitions, snapshots, membership changes and leadership transfers. Throughout, there is at most one
+leader per term, nothing commits before it is durable on a quorum, no index commits two entries, and
+no correct replica is suspected. Afterwards all faults heal and the group must make progress.
 """
 
 from __future__ import annotations
@@ -70,13 +70,16 @@ ACTIONS = {
 }
 SEEDS = 25
 STEPS = 1_500
-KEPT = {"flexible": [1601]}
-"""Seeds that failed once. 1601: a replica elected itself before its vote was durable, crashed, and
-the term had another leader."""
+REGRESSION_SEEDS = {"flexible": [1601]}
+"""Regression seeds.
+
+1601: a replica elected itself before its vote was durable and crashed, and the term got a second
+leader.
+"""
 
 
-class Watched(Group):
-    """A group whose promises are checked at every effect that leaves a replica."""
+class CheckedGroup(Group):
+    """A group whose invariants are checked at every effect."""
 
     def __init__(self, rules: Rules, members: str, seed: int) -> None:
         self.decided: dict[int, Entry] = {}
@@ -89,7 +92,7 @@ class Watched(Group):
         spares = {name: start for name in NAMES if name not in members}
         super().__init__(rules, start, seed=seed, spares=spares, watch=self.check)
 
-    def stored(self, name: str) -> Log:
+    def durable_log(self, name: str) -> Log:
         return Log(recover(self.starts[name], self.hosts[name].disk))
 
     def check(self, name: str, effect: Effect) -> None:
@@ -106,7 +109,7 @@ class Watched(Group):
                 assert height >= self.reads[token]
 
     def check_answer(self, name: str, peer: str, data: bytes) -> None:
-        """What an answer says is on the disk already."""
+        """Assert that a reply's vote or entries are already durable."""
         message = message_in(data)
         if isinstance(message, VoteReply) and message.granted and not message.trial:
             stored = recover(self.starts[name], self.hosts[name].disk)
@@ -119,44 +122,44 @@ class Watched(Group):
             assert log.last_index >= message.index or stored.term > message.term
 
     def after_step(self, name: str) -> None:
-        """Before any effect of the step is done: what it believes must be true already."""
+        """Check the replica's state before any effect of the step is executed."""
         replica = self.hosts[name].replica
         if replica.role is Role.LEADER:
             assert self.leads.setdefault(replica.term, name) == name
         self.check_decided(name, replica)
-        for height in [each for each in self.told if each in self.decided]:
+        for height in [index for index in self.told if index in self.decided]:
             assert self.decided[height].payload == self.told.pop(height)
 
     def check_decided(self, name: str, replica: RaftReplica) -> None:
-        """Whatever one calls decided agrees, and is durable on a quorum when it is new.
+        """Assert that committed entries agree, and that a new commit is durable on a quorum.
 
-        A leader counts with the last configuration in its log, and may have added one since.
+        A leader uses the last configuration in its log, and may have appended another since.
         """
         for index in range(replica.log.snapshot.index + 1, replica.commit + 1):
             entry = replica.log.entry(index)
             assert self.decided.setdefault(index, entry) == entry, f"{name}, height {index}"
         if replica.commit <= self.highest:
             return
-        logs = {each: self.stored(each) for each in self.hosts}
+        logs = {item: self.durable_log(item) for item in self.hosts}
         index, term = replica.commit, replica.log.term_at(replica.commit)
         has = {
-            each: int(log.snapshot.index > index or log.term_at(index) == term)
-            for each, log in logs.items()
+            item: int(log.snapshot.index > index or log.term_at(index) == term)
+            for item, log in logs.items()
         }
-        held = [c for place, c in replica.log.configurations if place > index]
-        held.insert(0, replica.log.configuration_at(index))
-        counts = [Membership(each, self.rules.quorum).reached(has) for each in held]
-        assert 1 in counts, f"{name} decided {index} too early: {has}, {held}"
+        configurations = [c for logged_at, c in replica.log.configurations if logged_at > index]
+        configurations.insert(0, replica.log.configuration_at(index))
+        counts = [Membership(item, self.rules.quorum).reached(has) for item in configurations]
+        assert 1 in counts, f"{name} decided {index} too early: {has}, {configurations}"
         self.highest = index
 
 
 class Run:
-    """Actions by chance."""
+    """Applies randomly chosen actions to a group."""
 
     def __init__(self, kind: str, seed: int) -> None:
         self.random = Random(f"{kind}/{seed}")
         members = NAMES[: self.random.choice((1, 2, 3, 3, 4, 5))]
-        self.group = Watched(KINDS[kind], members, seed)
+        self.group = CheckedGroup(KINDS[kind], members, seed)
         self.token = 0
         for host in self.group.hosts.values():
             host.held = True
@@ -190,7 +193,7 @@ class Run:
     def timer(self, name: str) -> None:
         host = self.group.hosts[name]
         if host.up and host.timers:
-            timer = min(host.timers, key=lambda each: host.timers[each])
+            timer = min(host.timers, key=lambda timer_name: host.timers[timer_name])
             self.group.now_ms = max(self.group.now_ms, host.timers.pop(timer))
             self.group.step(name, TimerFired(timer))
 
@@ -211,10 +214,10 @@ class Run:
             self.group.hosts[name].held = True
 
     def part(self, name: str) -> None:
-        for one in self.group.hosts:
-            for other in self.group.hosts:
+        for sender in self.group.hosts:
+            for receiver in self.group.hosts:
                 if self.random.random() < 0.3:
-                    self.group.cut.add((one, other))
+                    self.group.cut.add((sender, receiver))
 
     def heal(self, name: str) -> None:
         self.group.cut.clear()
@@ -225,9 +228,9 @@ class Run:
 
     def change(self, name: str) -> None:
         members = self.random.sample(list(NAMES), self.random.randint(1, 5))
-        held = self.group[self.leader()].membership.configuration.voters
+        voters = self.group[self.leader()].membership.configuration.voters
         if self.random.random() < 0.5:
-            members = [voter.name for voter in held]
+            members = [voter.name for voter in voters]
         weights = {member: self.random.randint(1, 4) for member in sorted(members)}
         self.group.step(self.leader(), Reconfigure(self.next_token(), tuple(weights.items())))
 
@@ -243,7 +246,7 @@ class Run:
         self.group.now_ms = max(0, self.group.now_ms + self.random.randint(-500, 500))
 
     def settle(self) -> None:
-        """Everything heals: soon a proposal is decided by all members."""
+        """Heal all faults, and assert that every member soon commits a new entry."""
         group = self.group
         group.cut.clear()
         for name, host in group.hosts.items():
@@ -270,8 +273,8 @@ class Run:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_promises_hold_under_random_schedules(kind: str) -> None:
-    for seed in [*range(SEEDS), *KEPT.get(kind, [])]:
+def test_invariants_hold_under_random_schedules(kind: str) -> None:
+    for seed in [*range(SEEDS), *REGRESSION_SEEDS.get(kind, [])]:
         try:
             Run(kind, seed).go(STEPS)
         except Exception as error:

@@ -1,4 +1,4 @@
-"""Records: whatever a crash leaves of them is a state that the replica was in."""
+"""Recovery from Raft's WAL: every prefix yields a state that the replica was once in."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def terms_after(*records: Vote | Entries | Snapshot) -> tuple[int, list[int]]:
     return stored.snapshot.index, [entry.term for entry in stored.entries]
 
 
-def test_nothing_on_the_disk_is_a_first_start() -> None:
+def test_an_empty_wal_recovers_the_initial_state() -> None:
     stored = recover(START, [])
     assert (stored.term, stored.voted_for, stored.entries) == (0, "", [])
     assert stored.snapshot == Snapshot(0, 0, START, b"", keeps_rest=False)
@@ -38,14 +38,14 @@ def test_later_records_win() -> None:
     assert (stored.term, stored.voted_for) == (3, "")
 
 
-def test_entries_replace_whatever_follows() -> None:
+def test_entries_replace_the_suffix() -> None:
     assert terms_after(entries(1, 1, 1, 1), entries(2, 2)) == (0, [1, 2])
     assert terms_after(entries(1, 1), entries(2, 1, 2)) == (0, [1, 1, 2])
     with pytest.raises(InvariantError):
         terms_after(entries(1, 1), entries(3, 1))
 
 
-def test_snapshots_keep_or_drop_the_rest() -> None:
+def test_snapshots_keep_or_drop_the_suffix() -> None:
     keeps = Snapshot(2, 1, START, b"s", keeps_rest=True)
     assert terms_after(entries(1, 1, 1, 3), keeps) == (2, [3])
     assert terms_after(entries(1, 1, 1, 3), keeps, entries(4, 4)) == (2, [3, 4])
@@ -55,9 +55,11 @@ def test_snapshots_keep_or_drop_the_rest() -> None:
     assert terms_after(entries(1, 1, 1, 3), drops, entries(10, 5)) == (9, [5])
 
 
-def test_every_prefix_of_what_was_written_is_a_state_that_was() -> None:
-    """Each record is cut off in turn, within a `Persist` too: term and vote never go back, what is
-    decided by then stays, and a replica begins from it."""
+def test_every_wal_prefix_recovers_a_valid_state() -> None:
+    """Cut the WAL at each record, even within a `Persist`.
+
+    Term, vote and snapshot never regress, and a replica can start from the result.
+    """
     group = Group(raft(Profile.HARDENED, Timing(1)), START)
     group.elect("a")
     for number in range(4):

@@ -1,4 +1,4 @@
-"""Who may vote, stand, lead and step down; what is durable before it is said."""
+"""Raft elections: voting, candidacy, stepping down, and persistence before replies."""
 
 from __future__ import annotations
 
@@ -54,29 +54,31 @@ PLAIN = raft(Profile.PAPER, Timing(1))
 def replica(
     rules: Rules = HARD, *, term: int = 0, voted_for: str = "", terms: tuple[int, ...] = ()
 ) -> RaftReplica:
-    """`a` of three, with a log of entries of these terms."""
-    entries = [Entry(each, configuration=False, payload=b"x") for each in terms]
+    """Return replica `a` of three, with log entries of these terms."""
+    entries = [Entry(entry_term, configuration=False, payload=b"x") for entry_term in terms]
     records = [record_bytes(Entries(1, entries)), record_bytes(Vote(term, voted_for))]
     stored = recover(configuration_of(0, THREE), records[0 if entries else 1 :])
-    made = RaftReplica("a", stored, rules, Random(0), framing("a"))
-    made.start(0)
-    return made
+    node = RaftReplica("a", stored, rules, Random(0), framing("a"))
+    node.start(0)
+    return node
 
 
-def told(one: RaftReplica, peer: str, message: RaftMessage, now_ms: int = 0) -> list[Effect]:
-    return one.step(Received(peer, framing(peer).seal(message, "a")), now_ms)
+def deliver(node: RaftReplica, peer: str, message: RaftMessage, now_ms: int = 0) -> list[Effect]:
+    return node.step(Received(peer, framing(peer).seal(message, "a")), now_ms)
 
 
-def said(effects: list[Effect]) -> list[tuple[str, RaftMessage]]:
-    return [(each.peer, message_in(each.data)) for each in effects if isinstance(each, Send)]
+def sent_messages(effects: list[Effect]) -> list[tuple[str, RaftMessage]]:
+    return [
+        (effect.peer, message_in(effect.data)) for effect in effects if isinstance(effect, Send)
+    ]
 
 
 def only(effects: list[Effect]) -> RaftMessage:
-    ((_, message),) = said(effects)
+    ((_, message),) = sent_messages(effects)
     return message
 
 
-def ask(term: int, index: int = 0, index_term: int = 0, **sort: bool) -> VoteRequest:
+def vote_request(term: int, index: int = 0, index_term: int = 0, **sort: bool) -> VoteRequest:
     asked = {"trial": False, "asked_to": False} | sort
     return VoteRequest(term, index, index_term, **asked)
 
@@ -84,26 +86,26 @@ def ask(term: int, index: int = 0, index_term: int = 0, **sort: bool) -> VoteReq
 # Votes
 
 
-def test_a_vote_is_on_the_disk_before_it_is_given() -> None:
-    effects = told(replica(), "b", ask(1))
-    kinds = [type(each) for each in effects]
+def test_a_vote_is_persisted_before_it_is_sent() -> None:
+    effects = deliver(replica(), "b", vote_request(1))
+    kinds = [type(effect) for effect in effects]
     assert kinds.index(Persist) < kinds.index(Send)
-    ((records),) = [each.records for each in effects if isinstance(each, Persist)]
+    ((records),) = [effect.records for effect in effects if isinstance(effect, Persist)]
     assert recover(configuration_of(0, THREE), records).voted_for == "b"
     assert only(effects) == VoteReply(1, granted=True, trial=False)
 
 
-def test_one_vote_a_term_and_the_same_again() -> None:
-    one = replica()
-    told(one, "b", ask(1))
-    assert only(told(one, "c", ask(1))) == VoteReply(1, granted=False, trial=False)
-    assert only(told(one, "b", ask(1))) == VoteReply(1, granted=True, trial=False)
-    assert only(told(one, "c", ask(2))) == VoteReply(2, granted=True, trial=False)
+def test_one_vote_per_term_which_may_be_repeated() -> None:
+    node = replica()
+    deliver(node, "b", vote_request(1))
+    assert only(deliver(node, "c", vote_request(1))) == VoteReply(1, granted=False, trial=False)
+    assert only(deliver(node, "b", vote_request(1))) == VoteReply(1, granted=True, trial=False)
+    assert only(deliver(node, "c", vote_request(2))) == VoteReply(2, granted=True, trial=False)
 
 
 def test_the_vote_survives_a_restart() -> None:
-    one = replica(term=1, voted_for="b")
-    assert only(told(one, "c", ask(1))) == VoteReply(1, granted=False, trial=False)
+    node = replica(term=1, voted_for="b")
+    assert only(deliver(node, "c", vote_request(1))) == VoteReply(1, granted=False, trial=False)
 
 
 @pytest.mark.parametrize(
@@ -114,118 +116,122 @@ def test_the_vote_survives_a_restart() -> None:
 def test_votes_go_only_to_logs_that_are_up_to_date(
     index: int, index_term: int, granted: bool, trial: bool
 ) -> None:
-    one = replica(term=3, terms=(1, 2))
-    reply = only(told(one, "b", ask(4, index, index_term, trial=trial)))
+    node = replica(term=3, terms=(1, 2))
+    reply = only(deliver(node, "b", vote_request(4, index, index_term, trial=trial)))
     assert isinstance(reply, VoteReply)
     assert reply.granted is granted
-    assert one.term == (3 if trial else 4)
+    assert node.term == (3 if trial else 4)
 
 
-def test_an_earlier_term_is_refused_with_the_later_one() -> None:
-    one = replica(term=5)
-    assert only(told(one, "b", ask(4))) == VoteReply(5, granted=False, trial=False)
-    assert only(told(one, "b", ask(4, trial=True))) == VoteReply(5, granted=False, trial=True)
-    assert only(told(one, "b", Append(4, 0, 0, [], 0, 7))) == AppendReply(5, False, 0, 7)
-    assert one.leader == ""
+def test_a_stale_term_is_rejected_with_the_current_one() -> None:
+    node = replica(term=5)
+    assert only(deliver(node, "b", vote_request(4))) == VoteReply(5, granted=False, trial=False)
+    assert only(deliver(node, "b", vote_request(4, trial=True))) == VoteReply(
+        5, granted=False, trial=True
+    )
+    assert only(deliver(node, "b", Append(4, 0, 0, [], 0, 7))) == AppendReply(5, False, 0, 7)
+    assert node.leader == ""
 
 
-def test_a_trial_changes_nothing() -> None:
-    one = replica()
-    effects = told(one, "b", ask(1, trial=True))
-    assert [type(each) for each in effects] == [Send]
-    assert (one.term, one.voted_for) == (0, "")
-    assert only(told(one, "b", ask(1))) == VoteReply(1, granted=True, trial=False)
+def test_a_pre_vote_changes_no_state() -> None:
+    node = replica()
+    effects = deliver(node, "b", vote_request(1, trial=True))
+    assert [type(effect) for effect in effects] == [Send]
+    assert (node.term, node.voted_for) == (0, "")
+    assert only(deliver(node, "b", vote_request(1))) == VoteReply(1, granted=True, trial=False)
 
 
-def test_a_trial_in_a_term_that_is_over_tells_which_is_now() -> None:
-    one = replica(term=5)
-    assert only(told(one, "b", ask(5, trial=True))) == VoteReply(5, granted=False, trial=True)
+def test_a_stale_pre_vote_learns_the_current_term() -> None:
+    node = replica(term=5)
+    assert only(deliver(node, "b", vote_request(5, trial=True))) == VoteReply(
+        5, granted=False, trial=True
+    )
     asking = replica(term=4)
     fire(asking)
-    told(asking, "b", VoteReply(5, granted=False, trial=True))
+    deliver(asking, "b", VoteReply(5, granted=False, trial=True))
     assert (asking.role, asking.term) == (Role.FOLLOWER, 5)
 
 
-def fire(one: RaftReplica, now_ms: int = 100_000) -> list[Effect]:
-    """The effects; a disk that is never slow."""
-    effects = one.step(TimerFired("election"), now_ms)
-    return effects + saved(one, effects, now_ms)
+def fire(node: RaftReplica, now_ms: int = 100_000) -> list[Effect]:
+    """Fire the election timer, complete all writes, and return the effects."""
+    effects = node.step(TimerFired("election"), now_ms)
+    return effects + complete_writes(node, effects, now_ms)
 
 
-def saved(one: RaftReplica, effects: list[Effect], now_ms: int) -> list[Effect]:
-    more = [one.step(Persisted(e.token), now_ms) for e in effects if isinstance(e, Persist)]
-    return [each for effects in more for each in effects]
+def complete_writes(node: RaftReplica, effects: list[Effect], now_ms: int) -> list[Effect]:
+    more = [node.step(Persisted(e.token), now_ms) for e in effects if isinstance(e, Persist)]
+    return [effect for effects in more for effect in effects]
 
 
-# SellerChoice
+# Candidacy
 
 
-def test_standing_for_election_saves_the_vote_before_asking() -> None:
-    one = replica(PLAIN, term=3, terms=(1, 2))
-    effects = fire(one)
-    kinds = [type(each) for each in effects]
+def test_a_candidate_persists_its_vote_before_requesting_votes() -> None:
+    node = replica(PLAIN, term=3, terms=(1, 2))
+    effects = fire(node)
+    kinds = [type(effect) for effect in effects]
     assert kinds == [SetTimer, Persist, Send, Send]
-    assert said(effects) == [("b", ask(4, 2, 2)), ("c", ask(4, 2, 2))]
-    assert (one.role, one.term, one.voted_for) == (Role.CANDIDATE, 4, "a")
+    assert sent_messages(effects) == [("b", vote_request(4, 2, 2)), ("c", vote_request(4, 2, 2))]
+    assert (node.role, node.term, node.voted_for) == (Role.CANDIDATE, 4, "a")
 
 
-def test_a_majority_of_trial_votes_comes_before_a_term() -> None:
-    one = replica()
-    effects = fire(one)
-    assert said(effects) == [(peer, ask(1, trial=True)) for peer in "bc"]
-    assert not [each for each in effects if isinstance(each, Persist)]
-    told(one, "b", VoteReply(0, granted=False, trial=True))
-    assert one.role is Role.TRIAL
-    saved(one, told(one, "c", VoteReply(1, granted=True, trial=True)), 100_000)
-    assert (one.role, one.term) == (Role.CANDIDATE, 1)
-    told(one, "b", VoteReply(1, granted=True, trial=False))
-    assert one.role is Role.LEADER
+def test_the_term_increases_only_after_a_pre_vote_majority() -> None:
+    node = replica()
+    effects = fire(node)
+    assert sent_messages(effects) == [(peer, vote_request(1, trial=True)) for peer in "bc"]
+    assert not [effect for effect in effects if isinstance(effect, Persist)]
+    deliver(node, "b", VoteReply(0, granted=False, trial=True))
+    assert node.role is Role.TRIAL
+    complete_writes(node, deliver(node, "c", VoteReply(1, granted=True, trial=True)), 100_000)
+    assert (node.role, node.term) == (Role.CANDIDATE, 1)
+    deliver(node, "b", VoteReply(1, granted=True, trial=False))
+    assert node.role is Role.LEADER
 
 
 def test_votes_count_by_weight() -> None:
     """Source: [XIONG23], section 4.1.1, election, step 2: more than half, not half."""
     stored = first_start(configuration_of(0, {"a": 3, "b": 1, "c": 2}))
-    one = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
-    one.start(0)
-    fire(one)
-    assert one.role is Role.CANDIDATE  # 3 of 6
-    told(one, "b", VoteReply(1, granted=True, trial=False))
-    assert one.role is Role.LEADER
+    node = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
+    node.start(0)
+    fire(node)
+    assert node.role is Role.CANDIDATE  # 3 of 6
+    deliver(node, "b", VoteReply(1, granted=True, trial=False))
+    assert node.role is Role.LEADER
 
 
-def test_refusals_of_earlier_terms_do_not_hide_a_vote() -> None:
-    one = replica(PLAIN, term=4)
-    fire(one)
-    told(one, "b", VoteReply(4, granted=False, trial=False))
-    told(one, "b", VoteReply(4, granted=True, trial=False))
-    assert one.role is Role.CANDIDATE
-    told(one, "b", VoteReply(5, granted=True, trial=False))
-    assert one.role is Role.LEADER
+def test_replies_of_earlier_terms_do_not_affect_an_election() -> None:
+    node = replica(PLAIN, term=4)
+    fire(node)
+    deliver(node, "b", VoteReply(4, granted=False, trial=False))
+    deliver(node, "b", VoteReply(4, granted=True, trial=False))
+    assert node.role is Role.CANDIDATE
+    deliver(node, "b", VoteReply(5, granted=True, trial=False))
+    assert node.role is Role.LEADER
 
 
-def test_answers_of_the_other_sort_elect_nobody() -> None:
-    one = replica(PLAIN)
-    fire(one)
-    told(one, "b", VoteReply(1, granted=True, trial=True))
-    told(one, "b", VoteReply(2, granted=True, trial=True))
-    assert one.role is Role.CANDIDATE
+def test_votes_and_pre_votes_are_not_interchangeable() -> None:
+    node = replica(PLAIN)
+    fire(node)
+    deliver(node, "b", VoteReply(1, granted=True, trial=True))
+    deliver(node, "b", VoteReply(2, granted=True, trial=True))
+    assert node.role is Role.CANDIDATE
     trying = replica()
     fire(trying)
-    told(trying, "b", VoteReply(0, granted=True, trial=False))
+    deliver(trying, "b", VoteReply(0, granted=True, trial=False))
     assert trying.role is Role.TRIAL
 
 
-def test_one_voter_twice_is_one_vote() -> None:
+def test_a_duplicate_vote_counts_once() -> None:
     stored = first_start(configuration_of(0, FIVE))
-    one = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
-    one.start(0)
-    fire(one)
+    node = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
+    node.start(0)
+    fire(node)
     for _ in range(3):
-        told(one, "b", VoteReply(1, granted=True, trial=False))
-    assert one.role is Role.CANDIDATE
+        deliver(node, "b", VoteReply(1, granted=True, trial=False))
+    assert node.role is Role.CANDIDATE
 
 
-def test_who_is_alone_leads_at_once() -> None:
+def test_a_sole_member_leads_at_once() -> None:
     group = Group(HARD, {"a": 1})
     group.fire("a")
     group.step("a", Propose(1, b"x"))
@@ -233,39 +239,39 @@ def test_who_is_alone_leads_at_once() -> None:
 
 
 def test_a_leader_of_the_term_ends_a_candidacy() -> None:
-    one = replica(PLAIN)
-    fire(one)
-    told(one, "b", Append(1, 0, 0, [], 0, 0))
-    assert (one.role, one.leader, one.term) == (Role.FOLLOWER, "b", 1)
+    node = replica(PLAIN)
+    fire(node)
+    deliver(node, "b", Append(1, 0, 0, [], 0, 0))
+    assert (node.role, node.leader, node.term) == (Role.FOLLOWER, "b", 1)
 
 
-def test_who_is_no_member_does_not_stand() -> None:
+def test_a_non_member_does_not_campaign() -> None:
     stored = first_start(configuration_of(0, {"b": 1, "c": 1}))
-    one = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
-    one.start(0)
-    assert [type(each) for each in fire(one)] == [SetTimer]
-    assert one.term == 0
+    node = RaftReplica("a", stored, PLAIN, Random(0), framing("a"))
+    node.start(0)
+    assert [type(effect) for effect in fire(node)] == [SetTimer]
+    assert node.term == 0
 
 
-# Keeping to a leader
+# Leader stickiness
 
 
-def test_who_has_heard_of_a_leader_elects_no_other_for_the_shortest_timeout() -> None:
+def test_no_vote_is_granted_within_the_minimum_timeout_of_leader_contact() -> None:
     least_ms = HARD.timeouts.least_ms
-    one = replica()
-    told(one, "b", Append(1, 0, 0, [], 0, 0), 1_000)
-    assert told(one, "c", ask(2), 1_000 + least_ms - 1) == []
-    assert one.term == 1
-    trial = told(one, "c", ask(2, trial=True), 1_000 + least_ms - 1)
+    node = replica()
+    deliver(node, "b", Append(1, 0, 0, [], 0, 0), 1_000)
+    assert deliver(node, "c", vote_request(2), 1_000 + least_ms - 1) == []
+    assert node.term == 1
+    trial = deliver(node, "c", vote_request(2, trial=True), 1_000 + least_ms - 1)
     assert only(trial) == VoteReply(1, granted=False, trial=True)
-    told_to = told(one, "c", ask(2, asked_to=True), 1_000 + least_ms - 1)
-    assert only(told_to) == VoteReply(2, granted=True, trial=False)
+    transfer = deliver(node, "c", vote_request(2, asked_to=True), 1_000 + least_ms - 1)
+    assert only(transfer) == VoteReply(2, granted=True, trial=False)
     later = replica()
-    told(later, "b", Append(1, 0, 0, [], 0, 0), 1_000)
-    assert only(told(later, "c", ask(2), 1_000 + least_ms)) == VoteReply(2, True, False)
+    deliver(later, "b", Append(1, 0, 0, [], 0, 0), 1_000)
+    assert only(deliver(later, "c", vote_request(2), 1_000 + least_ms)) == VoteReply(2, True, False)
 
 
-def test_without_trial_votes_anybody_may_end_a_leader() -> None:
+def test_without_pre_vote_any_candidate_deposes_the_leader() -> None:
     group = Group(PLAIN, THREE)
     group.elect("a")
     group.fire("b")
@@ -273,8 +279,8 @@ def test_without_trial_votes_anybody_may_end_a_leader() -> None:
     assert group["a"].role is Role.FOLLOWER
 
 
-def test_a_disruptive_replica_does_not_end_a_leader_and_comes_back() -> None:
-    """b hears nothing for long (one way), then everything again."""
+def test_a_disruptive_replica_rejoins_without_deposing_the_leader() -> None:
+    """A follower receives nothing from the leader for a long time, and then recovers."""
     group = Group(HARD, THREE, delay_ms=lambda _sender, _receiver: 1)
     group.run(2_000, stop=lambda: len(group.leaders()) == 1)
     (leader,) = group.leaders()
@@ -290,7 +296,7 @@ def test_a_disruptive_replica_does_not_end_a_leader_and_comes_back() -> None:
 
 
 @pytest.mark.parametrize("way", ["in", "out"])
-def test_a_leader_that_is_cut_off_one_way_is_followed_by_another(way: str) -> None:
+def test_a_leader_in_a_one_way_partition_is_replaced(way: str) -> None:
     group = Group(HARD, THREE, delay_ms=lambda _sender, _receiver: 1)
     group.run(2_000, stop=lambda: len(group.leaders()) == 1)
     (old,) = group.leaders()
@@ -301,7 +307,7 @@ def test_a_leader_that_is_cut_off_one_way_is_followed_by_another(way: str) -> No
     assert len(group.leaders()) == 1
 
 
-def test_a_leader_that_no_quorum_answers_steps_down() -> None:
+def test_a_leader_without_an_active_quorum_steps_down() -> None:
     group = Group(HARD, FIVE)
     group.elect("a")
     group.part("a b", "c d e")
@@ -314,26 +320,25 @@ def test_a_leader_that_no_quorum_answers_steps_down() -> None:
     assert "election" in group.hosts["a"].timers
 
 
-def test_a_higher_term_in_any_answer_ends_a_leader() -> None:
+def test_a_higher_term_in_a_reply_deposes_the_leader() -> None:
     group = Group(HARD, THREE)
     group.elect("a")
-    one = group["a"]
-    told(one, "b", AppendReply(9, False, 0, 0), group.now_ms)
-    assert (one.role, one.term) == (Role.FOLLOWER, 9)
+    node = group["a"]
+    deliver(node, "b", AppendReply(9, False, 0, 0), group.now_ms)
+    assert (node.role, node.term) == (Role.FOLLOWER, 9)
 
 
 # Clocks
 
 
-def test_a_clock_that_goes_back_keeps_nobody_waiting() -> None:
-    """Neither the election timeout, nor a deposed leader, nor a transfer grow by the step."""
-    one = replica()
-    told(one, "b", Append(1, 0, 0, [], 0, 0), 1_000_000)
-    (again,) = one.step(TimerFired("election"), 1_000)
+def test_a_backward_clock_jump_does_not_extend_the_election_timeout() -> None:
+    node = replica()
+    deliver(node, "b", Append(1, 0, 0, [], 0, 0), 1_000_000)
+    (again,) = node.step(TimerFired("election"), 1_000)
     assert isinstance(again, SetTimer)
-    assert 0 < again.delay_ms <= one.elections.timeout_ms
-    fire(one, 1_000 + again.delay_ms)
-    assert one.role is Role.TRIAL
+    assert 0 < again.delay_ms <= node.elections.timeout_ms
+    fire(node, 1_000 + again.delay_ms)
+    assert node.role is Role.TRIAL
 
 
 def test_a_leader_whose_clock_went_back_still_steps_down() -> None:
@@ -348,7 +353,7 @@ def test_a_leader_whose_clock_went_back_still_steps_down() -> None:
     assert group["a"].role is Role.FOLLOWER
 
 
-def test_a_transfer_ends_though_the_clock_went_back() -> None:
+def test_a_transfer_times_out_despite_a_backward_clock_jump() -> None:
     group = Group(HARD, THREE)
     group.now_ms = 1_000_000
     group.elect("a")
@@ -370,11 +375,11 @@ def test_a_transfer_ends_though_the_clock_went_back() -> None:
 @pytest.mark.parametrize(
     ("message", "reason"),
     [
-        (ask(TERMS_AHEAD_MAX + 4), Reason.FUTURE_TERM),
-        (ask(4, 1, 4), Reason.CONTRADICTION),
-        (ask(4, 0, 1), Reason.CONTRADICTION),
-        (ask(4, 1, 0), Reason.CONTRADICTION),
-        (ask(4, trial=True, asked_to=True), Reason.CONTRADICTION),
+        (vote_request(TERMS_AHEAD_MAX + 4), Reason.FUTURE_TERM),
+        (vote_request(4, 1, 4), Reason.CONTRADICTION),
+        (vote_request(4, 0, 1), Reason.CONTRADICTION),
+        (vote_request(4, 1, 0), Reason.CONTRADICTION),
+        (vote_request(4, trial=True, asked_to=True), Reason.CONTRADICTION),
         (Append(4, 2, 5, [], 0, 0), Reason.CONTRADICTION),
         (Append(4, 0, 1, [], 0, 0), Reason.CONTRADICTION),
         (Append(4, 2, 2, [Entry(1, False, b"")], 0, 0), Reason.CONTRADICTION),
@@ -387,57 +392,55 @@ def test_a_transfer_ends_though_the_clock_went_back() -> None:
         (TimeoutNow(0), Reason.CONTRADICTION),
     ],
 )
-def test_what_contradicts_itself_or_a_decision_changes_nothing(
-    message: RaftMessage, reason: Reason
-) -> None:
-    """`a` follows `b` in term 3 and has decided its first entry, of term 1."""
-    one = replica(term=3, terms=(1, 2))
-    told(one, "b", Append(3, 2, 2, [], 1, 0))
-    assert (one.commit, one.leader) == (1, "b")
+def test_contradictory_messages_change_no_state(message: RaftMessage, reason: Reason) -> None:
+    """`a` follows `b` in term 3 and has committed its first entry, which is of term 1."""
+    node = replica(term=3, terms=(1, 2))
+    deliver(node, "b", Append(3, 2, 2, [], 1, 0))
+    assert (node.commit, node.leader) == (1, "b")
     before = (
-        one.term,
-        one.voted_for,
-        one.role,
-        one.leader,
-        one.log.last_index,
-        one.elections.deadline_ms,
+        node.term,
+        node.voted_for,
+        node.role,
+        node.leader,
+        node.log.last_index,
+        node.elections.deadline_ms,
     )
-    (effect,) = told(one, "c", message)
+    (effect,) = deliver(node, "c", message)
     assert isinstance(effect, Suspect)
     assert (effect.peer, effect.reason) == ("c", reason)
     after = (
-        one.term,
-        one.voted_for,
-        one.role,
-        one.leader,
-        one.log.last_index,
-        one.elections.deadline_ms,
+        node.term,
+        node.voted_for,
+        node.role,
+        node.leader,
+        node.log.last_index,
+        node.elections.deadline_ms,
     )
     assert after == before
 
 
 def test_old_messages_of_deposed_leaders_are_no_contradiction() -> None:
-    one = replica(term=3, terms=(1, 2))
-    told(one, "b", Append(3, 2, 2, [], 2, 0))
+    node = replica(term=3, terms=(1, 2))
+    deliver(node, "b", Append(3, 2, 2, [], 2, 0))
     stale = Append(2, 0, 0, [Entry(2, configuration=False, payload=b"y")], 0, 0)
-    assert only(told(one, "c", stale)) == AppendReply(3, False, 0, 0)
-    assert one.log.term_at(1) == 1
+    assert only(deliver(node, "c", stale)) == AppendReply(3, False, 0, 0)
+    assert node.log.term_at(1) == 1
 
 
-# Handing over
+# Leadership transfer
 
 
-def test_only_the_leader_of_the_term_may_tell_to_take_over() -> None:
-    one = replica()
-    told(one, "b", Append(1, 0, 0, [], 0, 0))
-    assert told(one, "c", TimeoutNow(1)) == []
-    told(one, "b", TimeoutNow(0))
-    assert one.role is Role.FOLLOWER
-    effects = told(one, "b", TimeoutNow(1))
-    assert said(effects) == [(peer, ask(2, asked_to=True)) for peer in "bc"]
+def test_only_the_current_leader_may_send_timeout_now() -> None:
+    node = replica()
+    deliver(node, "b", Append(1, 0, 0, [], 0, 0))
+    assert deliver(node, "c", TimeoutNow(1)) == []
+    deliver(node, "b", TimeoutNow(0))
+    assert node.role is Role.FOLLOWER
+    effects = deliver(node, "b", TimeoutNow(1))
+    assert sent_messages(effects) == [(peer, vote_request(2, asked_to=True)) for peer in "bc"]
 
 
-def test_a_leader_hands_over_to_members_once_they_have_all() -> None:
+def test_leadership_transfers_only_to_an_up_to_date_member() -> None:
     group = Group(HARD, THREE)
     group.elect("a")
     for nobody in ("a", "z"):
@@ -455,7 +458,7 @@ def test_a_leader_hands_over_to_members_once_they_have_all() -> None:
 # Timeouts
 
 
-def test_timeouts_as_stated() -> None:
+def test_timeouts_follow_their_formulas() -> None:
     """Source: [XIONG23], eq. (7): 105, 110, ... Ours: least + rank steps + jitter."""
     random = Random(1)
     assert [PaperRankTimeout().election_ms(rank, random) for rank in (1, 2, 9)] == [105, 110, 145]
@@ -471,7 +474,7 @@ def test_timeouts_as_stated() -> None:
     assert hardened == RankTimeout(800, 40, 80)
 
 
-def test_the_heaviest_waits_least_and_who_leaves_waits_longest() -> None:
+def test_the_heaviest_voter_times_out_first_and_a_non_voter_last() -> None:
     rules = weighted_raft(Profile.PAPER, Timing(1))
     group = Group(rules, {"a": 1, "b": 3, "c": 2}, spares={"d": configuration_of(0, THREE)})
     assert {name: group.hosts[name].timers["election"] for name in "abcd"} == {
@@ -482,8 +485,8 @@ def test_the_heaviest_waits_least_and_who_leaves_waits_longest() -> None:
     }
 
 
-def test_equal_weights_are_plain_raft_message_for_message() -> None:
-    """Weights 1 and weights 7 with the same draws send the same bytes at the same time."""
+def test_equal_weights_give_standard_raft_message_for_message() -> None:
+    """With the same random draws, all-1 and all-7 weights produce identical traces."""
     traces = []
     for weight in (1, 7):
         trace: list[tuple[int, str, str]] = []

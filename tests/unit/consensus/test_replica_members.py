@@ -1,4 +1,4 @@
-"""Weights and members that change, with a joint configuration and without one."""
+"""Raft weight and membership changes, with and without joint consensus."""
 
 from __future__ import annotations
 
@@ -40,7 +40,9 @@ def beat(group: Group, leader: str, times: int = 1) -> None:
         group.deliver_all()
 
 
-def led(weights: dict[str, int] = THREE, spares: str = "", leader: str = "a") -> Group:
+def group_with_leader(
+    weights: dict[str, int] = THREE, spares: str = "", leader: str = "a"
+) -> Group:
     start = configuration_of(0, weights)
     group = Group(HARD, start, spares=dict.fromkeys(spares, start))
     group.elect(leader)
@@ -48,8 +50,8 @@ def led(weights: dict[str, int] = THREE, spares: str = "", leader: str = "a") ->
     return group
 
 
-def until_led(group: Group, name: str) -> None:
-    """The others keep to the leader before for a while."""
+def campaign_until_elected(group: Group, name: str) -> None:
+    """Campaign repeatedly, since leader stickiness can reject the first attempts."""
     for _ in range(4):
         group.fire(name)
         group.deliver_all()
@@ -62,11 +64,11 @@ def numbers(group: Group, name: str) -> list[int]:
     return [configuration.number for _, configuration in group[name].log.configurations]
 
 
-def refused(group: Group, name: str) -> list[int]:
-    return [each.token for each in group.hosts[name].told if isinstance(each, Refused)]
+def rejected_tokens(group: Group, name: str) -> list[int]:
+    return [effect.token for effect in group.hosts[name].told if isinstance(effect, Refused)]
 
 
-def test_a_joint_configuration_needs_both_sides() -> None:
+def test_a_joint_configuration_needs_both_quorums() -> None:
     joint = JointChange().next_step(configuration_of(0, OLD), NEW, WeightMajority())
     membership = Membership(joint, WeightMajority())
     assert joint.is_joint
@@ -78,8 +80,8 @@ def test_a_joint_configuration_needs_both_sides() -> None:
     assert membership.rank == {"a": 1, "b": 2, "c": 3, "d": 4, "e": 5}
 
 
-def test_a_change_goes_by_a_joint_configuration_or_at_once_when_all_quorums_meet() -> None:
-    group = led(OLD, leader="c")
+def test_joint_consensus_is_skipped_only_if_all_quorums_intersect() -> None:
+    group = group_with_leader(OLD, leader="c")
     change(group, "c", NEW)
     assert group["c"].membership.configuration.is_joint
     group.deliver_all()
@@ -92,29 +94,29 @@ def test_a_change_goes_by_a_joint_configuration_or_at_once_when_all_quorums_meet
     assert numbers(group, "c") == [0, 1, 2, 3]
 
 
-def test_one_change_at_a_time_after_an_own_decision_and_of_weights_that_can_be_read() -> None:
+def test_changes_must_be_valid_serial_and_follow_a_commit_in_the_term() -> None:
     group = Group(HARD, THREE)
     group.fire("a")
     group.deliver_all(lambda _wire: group["a"].role is not Role.LEADER)
-    change(group, "a", {"a": 2, "b": 1, "c": 1}, 1)  # nothing of the own term is decided
+    change(group, "a", {"a": 2, "b": 1, "c": 1}, 1)  # nothing is committed in this term yet
     group.deliver_all()
-    change(group, "b", {"a": 2, "b": 1, "c": 1}, 2)  # no leader
+    change(group, "b", {"a": 2, "b": 1, "c": 1}, 2)  # not the leader
     for token, weights in enumerate(({}, {"a": 0, "b": 1}, {"A": 1}, {"a": 2**40}), start=3):
         change(group, "a", weights, token)
     change(group, "a", THREE, 7)  # no change
     assert group["a"].log.last_index == 1
     change(group, "a", {"a": 2, "b": 1, "c": 1}, 8)
-    change(group, "a", {"a": 3, "b": 1, "c": 1}, 9)  # one is under way
+    change(group, "a", {"a": 3, "b": 1, "c": 1}, 9)  # a change is in progress
     group.deliver_all()
     group.step("a", TransferLeadership("b"))
     change(group, "a", {"a": 3, "b": 1, "c": 1}, 10)
-    assert refused(group, "a") == [1, 3, 4, 5, 6, 9, 10]
-    assert refused(group, "b") == [2]
+    assert rejected_tokens(group, "a") == [1, 3, 4, 5, 6, 9, 10]
+    assert rejected_tokens(group, "b") == [2]
 
 
-def test_the_last_answer_of_a_member_may_let_it_go() -> None:
-    """c's answer decides the joint configuration; the next one is without c."""
-    group = led(THREE, spares="de")
+def test_a_members_acknowledgement_can_commit_its_own_removal() -> None:
+    """The reply of c commits the joint configuration, and the next one excludes c."""
+    group = group_with_leader(THREE, spares="de")
     change(group, "a", {"a": 1, "d": 1, "e": 1})
     group.deliver_all(lambda wire: "b" not in (wire.sender, wire.receiver) and wire.sender != "c")
     assert group["a"].membership.configuration.is_joint
@@ -124,22 +126,22 @@ def test_the_last_answer_of_a_member_may_let_it_go() -> None:
     assert group["a"].commit == group["a"].log.last_index
 
 
-def test_who_is_going_is_not_asked_to_take_over() -> None:
-    group = led(THREE, spares="de")
+def test_leadership_is_not_transferred_to_an_outgoing_voter() -> None:
+    group = group_with_leader(THREE, spares="de")
     change(group, "a", {"a": 1, "d": 1, "e": 1})
     group.step("a", TransferLeadership("c"))
     group.deliver_all()
     assert group.leaders() == ["a"]
 
 
-def test_a_leader_that_goes_leads_until_the_change_is_decided_without_it() -> None:
-    group = led(THREE, spares="d")
+def test_a_removed_leader_leads_until_its_removal_commits() -> None:
+    group = group_with_leader(THREE, spares="d")
     change(group, "a", {"b": 1, "c": 1, "d": 1})
     group.deliver_all(lambda wire: "b" in (wire.sender, wire.receiver))
-    assert group["a"].membership.configuration.is_joint  # b is two of three, and one of three
+    assert group["a"].membership.configuration.is_joint  # a and b: an old quorum, no new one
     group.deliver_all(lambda wire: {wire.sender, wire.receiver} == {"a", "c"})
     assert group["a"].membership.members == {"b", "c", "d"}
-    assert (group.leaders(), group["a"].commit) == (["a"], 2)  # c has the last, one of three
+    assert (group.leaders(), group["a"].commit) == (["a"], 2)  # only c has the last entry
     group.deliver_all()
     assert (group.leaders(), group["a"].commit) == ([], 3)
     assert group["b"].commit == 3
@@ -147,10 +149,12 @@ def test_a_leader_that_goes_leads_until_the_change_is_decided_without_it() -> No
     assert group["b"].membership.members == {"b", "c", "d"}
 
 
-def test_who_goes_still_stands_while_its_log_may_be_needed() -> None:
-    """a alone has the entry that lets it go; b may not be elected without a, and a not without
-    standing. Source: [ONGARO14], section 4.2.2."""
-    alone = led({"a": 1, "b": 1})
+def test_a_removed_replica_campaigns_while_its_log_may_be_needed() -> None:
+    """Only a has the entry that removes it, so b cannot win and a must campaign.
+
+    Source: [ONGARO14], section 4.2.2.
+    """
+    alone = group_with_leader({"a": 1, "b": 1})
     alone.part("a", "b")
     change(alone, "a", {"b": 1})
     assert alone["a"].membership.members == {"b"}
@@ -169,8 +173,8 @@ def test_who_goes_still_stands_while_its_log_may_be_needed() -> None:
     assert alone.leaders() == ["b"]
 
 
-def test_who_has_gone_stands_no_more() -> None:
-    group = led(THREE)
+def test_a_removed_replica_does_not_take_over() -> None:
+    group = group_with_leader(THREE)
     change(group, "a", {"a": 1, "b": 1})
     group.deliver_all()
     beat(group, "a")
@@ -182,9 +186,9 @@ def test_who_has_gone_stands_no_more() -> None:
     assert group.leaders() == ["a"]
 
 
-def test_a_member_that_others_do_not_know_yet_may_lead_them() -> None:
-    """d has the longest log; c has not heard that d is a member, and its vote is needed."""
-    group = led(THREE, spares="d")
+def test_a_new_member_can_be_elected_by_voters_unaware_of_it() -> None:
+    """d has the longest log and needs the vote of c, which does not know that d is a member."""
+    group = group_with_leader(THREE, spares="d")
     change(group, "a", {**THREE, "d": 1})
     group.step("a", Propose(1, b"x"))
     group.deliver_all(lambda wire: {wire.sender, wire.receiver} == {"a", "d"})
@@ -192,12 +196,12 @@ def test_a_member_that_others_do_not_know_yet_may_lead_them() -> None:
     group.crash("a")
     group.wires.clear()
     assert [group[name].log.last_index for name in "bcd"] == [2, 1, 3]
-    until_led(group, "d")
+    campaign_until_elected(group, "d")
     assert group["c"].membership.members == set("abcd")
 
 
-def test_a_truncated_configuration_takes_its_weights_with_it() -> None:
-    group = led(OLD)
+def test_truncating_a_configuration_reverts_its_weights() -> None:
+    group = group_with_leader(OLD)
     group.part("a b", "c d e")
     change(group, "a", NEW)
     group.deliver_all()
@@ -209,10 +213,9 @@ def test_a_truncated_configuration_takes_its_weights_with_it() -> None:
     assert weights_of(group["a"].membership.configuration.voters) == OLD
 
 
-def test_a_snapshot_carries_a_joint_configuration_and_its_end_still_comes() -> None:
-    """The joint entry is decided and compacted before its end is; who restarts from there leads
-    on and ends it."""
-    group = led(THREE, spares="de")
+def test_a_joint_configuration_in_a_snapshot_is_completed_after_a_restart() -> None:
+    """The joint entry is committed and compacted before the final configuration commits."""
+    group = group_with_leader(THREE, spares="de")
     change(group, "a", {"a": 1, "d": 1, "e": 1})
     group.deliver_all(lambda wire: wire.sender != "a" or len(group["a"].log.configurations) < 3)
     assert group["a"].commit == 2
@@ -223,39 +226,39 @@ def test_a_snapshot_carries_a_joint_configuration_and_its_end_still_comes() -> N
     disk = group.hosts["a"].disk
     group.restart("a")
     assert disk
-    until_led(group, "a")
+    campaign_until_elected(group, "a")
     beat(group, "a", 2)
     assert group["a"].membership.members == {"a", "d", "e"}
     assert not group["d"].membership.configuration.is_joint
     assert group["d"].log.last_index == group["a"].log.last_index
 
 
-def test_a_leader_ends_a_joint_configuration_that_another_has_begun() -> None:
-    group = led(THREE, spares="d")
+def test_a_new_leader_completes_its_predecessors_joint_configuration() -> None:
+    group = group_with_leader(THREE, spares="d")
     change(group, "a", {**THREE, "d": 5})
     group.deliver_all(lambda wire: wire.sender == "a")
     assert group["b"].membership.configuration.is_joint
     group.crash("a")
     group.wires.clear()
-    until_led(group, "b")
+    campaign_until_elected(group, "b")
     beat(group, "b", 2)
     assert not group["d"].membership.configuration.is_joint
     assert weights_of(group["c"].membership.configuration.voters)["d"] == 5
 
 
-def test_a_read_in_a_joint_configuration_asks_both_sides() -> None:
-    group = led(THREE, spares="de")
+def test_a_read_in_a_joint_configuration_needs_both_quorums() -> None:
+    group = group_with_leader(THREE, spares="de")
     change(group, "a", {"a": 1, "d": 1, "e": 1})
     group.wires.clear()
     group.step("a", ReadRequest(5))
     group.deliver_all(lambda wire: not {wire.sender, wire.receiver} & {"d", "e"})
-    assert not [each for each in group.hosts["a"].told if isinstance(each, ReadReady)]
+    assert not [effect for effect in group.hosts["a"].told if isinstance(effect, ReadReady)]
     group.deliver_all()
-    assert [each for each in group.hosts["a"].told if isinstance(each, ReadReady)]
+    assert [effect for effect in group.hosts["a"].told if isinstance(effect, ReadReady)]
 
 
-def test_one_by_one_a_group_becomes_another() -> None:
-    group = led(THREE, spares="def")
+def test_all_members_can_be_replaced_one_by_one() -> None:
+    group = group_with_leader(THREE, spares="def")
     members, leader = dict(THREE), "a"
     for gone, come in (("b", "d"), ("c", "e"), ("a", "f")):
         members[come] = 1
@@ -274,7 +277,7 @@ def test_one_by_one_a_group_becomes_another() -> None:
     assert group.hosts[leader].decided[-1][1] == b"x"
 
 
-def test_weights_at_apply_count_from_the_decision() -> None:
+def test_weights_at_apply_take_effect_on_commit() -> None:
     rule = ChangeAtApply()
     log = Log(first_start(configuration_of(0, OLD)))
     step = rule.next_step(configuration_of(0, OLD), NEW, WeightMajority())
@@ -286,7 +289,7 @@ def test_weights_at_apply_count_from_the_decision() -> None:
 
 
 @pytest.mark.parametrize("profile", list(Profile))
-def test_compositions_differ_in_what_they_are_made_of_alone(profile: Profile) -> None:
+def test_variants_differ_only_in_their_rules(profile: Profile) -> None:
     timing = Timing(5)
     plain, weighted = raft(profile, timing), weighted_raft(profile, timing)
     assert plain.quorum == weighted.quorum == WeightMajority()

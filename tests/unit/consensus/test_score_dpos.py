@@ -1,4 +1,4 @@
-"""The hardened DPoS: delegates propose in turns, who fails misses some, nobody forges a queue."""
+"""Hardened DPoS: proposer turns, bans, and rejection of forged queues."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from gridpact.lab.simulator.byzantine import Liar, equivocate
 from gridpact.lab.simulator.world import World
 
 BLOCKS = TURN_BLOCKS - 1
-"""Of a turn, besides the one that ends it."""
+"""Application blocks per turn, excluding the block that ends it."""
 
 
 def queue_of(world: World, host: int = 0) -> Queue:
@@ -37,7 +37,7 @@ def queue_of(world: World, host: int = 0) -> Queue:
 
 
 def propose_all(world: World, count: int, first: int = 0) -> list[str]:
-    """Let blocks be decided, and return who has proposed each."""
+    """Commit blocks, and return the proposer of each."""
     proposers = []
     for number in range(first, first + count):
         if world.leader() is None:
@@ -51,21 +51,21 @@ def propose_all(world: World, count: int, first: int = 0) -> list[str]:
 
 
 def test_each_delegate_proposes_for_one_turn() -> None:
-    """Source: [WANG24], 3.3.2, the queue of blocks."""
+    """Source: [WANG24], 3.3.2, the block production queue."""
     world, _ = world_of("abcd", protocol=SCORE)
     assert propose_all(world, 5 * BLOCKS) == [name for name in "abcda" for _ in range(BLOCKS)]
     assert {host.count for host in world.hosts} == {5 * BLOCKS}
 
 
-def test_messages_of_a_block() -> None:
+def test_message_count_per_block() -> None:
     world, _ = world_of("abcd", protocol=SCORE)
     before = world.messages
     propose(world, b"block")
     assert world.messages - before == 3 + 2 * 4 * 3
 
 
-def test_who_fails_loses_its_turn_and_the_next_elections() -> None:
-    """Source: [WANG24], 3.3.2, no right to produce, and K elections without it."""
+def test_a_failed_proposer_loses_its_turn_and_the_next_elections() -> None:
+    """Source: [WANG24], 3.3.2: it loses the right to produce blocks for K elections."""
     world, _ = world_of("abcd", protocol=SCORE)
     propose_all(world, 1)
     world.crash(world.hosts[0])
@@ -74,20 +74,20 @@ def test_who_fails_loses_its_turn_and_the_next_elections() -> None:
     world.start(world.hosts[0])
     in_turn = propose_all(world, (2 + 3 * BANNED_ELECTIONS + 1) * BLOCKS, first=100)[::BLOCKS]
     assert in_turn == list("cd" + "bcd" * BANNED_ELECTIONS + "a")
-    assert len({host.count for host in world.hosts}) == 1  # who is banned votes, and follows
+    assert len({host.count for host in world.hosts}) == 1  # a banned delegate still votes
 
 
-def test_somebody_proposes_where_all_who_wait_are_away() -> None:
+def test_other_delegates_take_over_when_all_queued_ones_fail() -> None:
     members = Proposers(dict.fromkeys("abcd", 1), Queue(["d"], [("a", 1)]))
     assert [members.starter(view) for view in range(5)] == list("dbcad")
 
 
-def test_where_all_are_banned_all_propose() -> None:
+def test_all_propose_when_all_are_banned() -> None:
     members = Proposers(dict.fromkeys("ab", 1), Queue(["b"], [("a", 3)]))
     assert members.next_queue(1, "ab", []) == Queue(["a", "b"], [("a", 2), ("b", 2)])
 
 
-def test_other_members_begin_an_election() -> None:
+def test_a_membership_change_starts_an_election() -> None:
     world, _ = world_of("abcde", protocol=SCORE)
     propose_all(world, BLOCKS + 1)
     assert queue_of(world).waiting == list("bcde")
@@ -99,17 +99,17 @@ def test_other_members_begin_an_election() -> None:
     assert propose_all(world, BLOCKS, first=50) == ["a"] * BLOCKS
 
 
-def test_a_proposer_that_goes_on_after_its_turn_loses_the_next_ones(
+def test_a_proposer_that_overruns_its_turn_is_banned(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     honest = QueueVoting._is_due.fget
     assert honest is not None
     is_due = property(lambda voting: voting._state.name != "a" and honest(voting))
     monkeypatch.setattr(QueueVoting, "_is_due", is_due)
-    clings_to_its_turn()
+    assert_first_proposer_is_banned()
 
 
-def test_a_proposer_that_forges_the_queue_loses_its_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_proposer_that_forges_the_queue_is_banned(monkeypatch: pytest.MonkeyPatch) -> None:
     honest = QueueVoting._change
 
     def forge(voting: QueueVoting, weights: tuple[tuple[str, int], ...]) -> Change:
@@ -119,21 +119,21 @@ def test_a_proposer_that_forges_the_queue_loses_its_turns(monkeypatch: pytest.Mo
 
     monkeypatch.setattr(QueueVoting, "_change", forge)
     approve_own(monkeypatch)
-    clings_to_its_turn()
+    assert_first_proposer_is_banned()
 
 
 def approve_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let `a` stand by whatever it proposes."""
+    """Make `a` accept every change that it proposes."""
     honest = QueueVoting._is_valid_change
 
-    def is_right(voting: QueueVoting, change: Change) -> bool:
+    def is_valid(voting: QueueVoting, change: Change) -> bool:
         return voting._state.name == "a" or honest(voting, change)
 
-    monkeypatch.setattr(QueueVoting, "_is_valid_change", is_right)
+    monkeypatch.setattr(QueueVoting, "_is_valid_change", is_valid)
 
 
-def clings_to_its_turn() -> None:
-    """Let `a` lie at the end of its turn; the others refuse its block and ban it."""
+def assert_first_proposer_is_banned() -> None:
+    """Run past the end of `a`'s turn, and assert that the others reject its block and ban it."""
     world, watch = world_of("abcd", protocol=SCORE)
     propose_all(world, BLOCKS + 1)
     world.run(world.now_us + 30 * SECOND_US)
@@ -145,10 +145,10 @@ def clings_to_its_turn() -> None:
 
 
 @pytest.mark.parametrize("hides", [True, False])
-def test_who_votes_for_two_blocks_never_proposes_again(hides: bool) -> None:
-    """`d` hears of another block, and shows both votes when its turn ends."""
+def test_an_equivocating_delegate_is_banned_permanently(hides: bool) -> None:
+    """`d` receives a conflicting block, and submits both votes as evidence when its turn ends."""
 
-    def lied(message: PbftMessage) -> PbftMessage | None:
+    def tamper(message: PbftMessage) -> PbftMessage | None:
         if isinstance(message, PrePrepare) and message.payload == b"block 0":
             return PrePrepare(message.view, message.height, b"other")
         if isinstance(message, Prepare) and message.height == 1:
@@ -157,7 +157,7 @@ def test_who_votes_for_two_blocks_never_proposes_again(hides: bool) -> None:
         return None if hides and isinstance(message, Commit) and message.height == 1 else message
 
     def lying(honest: PbftReplica) -> Liar:
-        return Liar(honest, equivocate(framing("a"), PbftMessage, "d", lied))
+        return Liar(honest, equivocate(framing("a"), PbftMessage, "d", tamper))
 
     world, watch = world_of("abcd", protocol=SCORE, liars={"a": lying})
     propose_all(world, 1)
@@ -167,12 +167,14 @@ def test_who_votes_for_two_blocks_never_proposes_again(hides: bool) -> None:
     queue = queue_of(world)
     assert queue.waiting == list("bcd")
     assert queue.banned == [("a", FOR_GOOD - 1)]
-    (shown,) = queue.doubled
-    assert is_proved(shown, framing("b").vouches)
-    assert not is_proved(msgspec.structs.replace(shown, name="b"), framing("b").vouches)
+    (evidence,) = queue.doubled
+    assert is_proved(evidence, framing("b").vouches)
+    assert not is_proved(msgspec.structs.replace(evidence, name="b"), framing("b").vouches)
 
 
-def test_nobody_is_banned_without_two_votes_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_forged_evidence_bans_the_accuser_and_not_the_accused(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     honest = QueueVoting._change
 
     def accuse(voting: QueueVoting, weights: tuple[tuple[str, int], ...]) -> Change:
@@ -186,45 +188,47 @@ def test_nobody_is_banned_without_two_votes_of_its_own(monkeypatch: pytest.Monke
 
     monkeypatch.setattr(QueueVoting, "_change", accuse)
     approve_own(monkeypatch)
-    clings_to_its_turn()
+    assert_first_proposer_is_banned()
 
 
-def test_who_decides_alone_hands_on_to_itself_and_others_follow() -> None:
-    """Each decision of one delegate ends within the step that proposes it."""
+def test_a_sole_delegate_succeeds_itself_and_learners_follow() -> None:
+    """With one delegate, each block commits within the step that proposes it."""
     world, _ = world_of("ab", weights={"a": 1}, protocol=SCORE)
     propose_all(world, 1)
     world.crash(world.hosts[1])
     propose_all(world, 3 * BLOCKS, first=1)
     decided = world.hosts[0].replica.state.decided
-    assert [one.height for one in decided] == list(range(1, len(decided) + 1))
+    assert [record.height for record in decided] == list(range(1, len(decided) + 1))
     world.start(world.hosts[1])
     world.run(world.now_us + SECOND_US)
     assert [host.count for host in world.hosts] == [3 * BLOCKS + 1] * 2
 
 
-def test_who_is_banned_votes_and_proposes_nothing() -> None:
+def test_a_banned_delegate_votes_but_cannot_propose() -> None:
     world, _ = world_of("abcd", protocol=SCORE)
     propose_all(world, 1)
     world.crash(world.hosts[0])
     propose_all(world, BLOCKS - 1, first=1)
     world.start(world.hosts[0])
     world.run(world.now_us + 5 * SECOND_US)
-    one, view = world.hosts[1].replica, world.hosts[1].replica.state.view
-    before = SCORE.state_hash(one)
-    block = PrePrepare(view, one.state.height + 1, b"of a")
-    effects = one.step(Received("a", framing("a").seal(block, "b")), 0)
-    assert [each.reason for each in effects if isinstance(each, Suspect)] == [Reason.CONTRADICTION]
-    assert SCORE.state_hash(one) == before
+    replica, view = world.hosts[1].replica, world.hosts[1].replica.state.view
+    before = SCORE.state_hash(replica)
+    block = PrePrepare(view, replica.state.height + 1, b"of a")
+    effects = replica.step(Received("a", framing("a").seal(block, "b")), 0)
+    assert [effect.reason for effect in effects if isinstance(effect, Suspect)] == [
+        Reason.CONTRADICTION
+    ]
+    assert SCORE.state_hash(replica) == before
     world.crash(world.hosts[3])
-    propose_all(world, 1, first=50)  # which takes the vote of a
+    propose_all(world, 1, first=50)  # the quorum needs the vote of a
     assert queue_of(world).banned == [("a", BANNED_ELECTIONS)]
 
 
 @given(st.lists(st.integers(0, 6), min_size=1, max_size=40))
-def test_whoever_fails_somebody_proposes_and_nobody_is_left_out_for_long(
+def test_there_is_always_a_proposer_and_none_starves(
     failures: list[int],
 ) -> None:
-    """Each number says how many leaders are replaced in a turn."""
+    """Each number is the count of leaders replaced in one turn."""
     members = Proposers(dict.fromkeys("abcd", 1))
     missed = dict.fromkeys("abcd", 0)
     for replaced in failures:

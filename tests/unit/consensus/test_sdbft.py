@@ -1,7 +1,7 @@
-"""SDBFT in the simulator: messages counted exactly, leaders in turn, faults that it survives.
+"""SDBFT in the simulator: exact message counts, leader rotation and tolerated faults.
 
-Method: the same `World` that drives Raft, with replicas that know nothing of it. The last test has
-the gap of the paper: with one liar of three the chain forks.
+The tests use the same `World` that drives Raft. The last one shows the paper's gap: one Byzantine
+delegate of three forks the chain.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from random import Random
 
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
-from tests.unit.consensus.pbft_world import SECOND_US, begin, connected, propose
+from tests.unit.consensus.pbft_world import SECOND_US, begin, connect_hosts, propose
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.frames import Framing
@@ -47,8 +47,8 @@ from gridpact.lab.simulator.world import World
 PATIENCE_MS = 5_000
 
 
-class Seen:
-    """What every host has decided, in order."""
+class CommitRecorder:
+    """Records each host's committed payloads by height."""
 
     def __init__(self) -> None:
         self.by_host: dict[str, dict[int, bytes]] = {}
@@ -61,8 +61,8 @@ class Seen:
     def on_refuse(self, host: Host, effect: object) -> None: ...
 
 
-def world_of(count: int, seed: int = 1) -> tuple[World, Seen]:
-    """Delegates `a`, `b`, ... that have started and have nothing to say."""
+def world_of(count: int, seed: int = 1) -> tuple[World, CommitRecorder]:
+    """Return started, idle delegates `a`, `b`, ... and a record of their commits."""
     names = [chr(ord("a") + number) for number in range(count)]
     members = configuration_of(0, dict.fromkeys(names, 1))
 
@@ -73,10 +73,10 @@ def world_of(count: int, seed: int = 1) -> tuple[World, Seen]:
         )
         return SdbftReplica(host.name, stored, PATIENCE_MS, framing)
 
-    world = connected(names, make, seed)
-    world.clients = seen = Seen()
+    world = connect_hosts(names, make, seed)
+    world.clients = commits = CommitRecorder()
     begin(world)
-    return world, seen
+    return world, commits
 
 
 @pytest.mark.parametrize("count", [1, 3, 4, 7])
@@ -92,7 +92,7 @@ def test_a_block_takes_three_messages_for_each_other_delegate(count: int) -> Non
     assert seen.by_host == {host.name: blocks for host in world.hosts}
 
 
-def test_without_a_follower_the_others_go_on_and_it_catches_up() -> None:
+def test_a_crashed_follower_does_not_block_commits_and_catches_up() -> None:
     world, seen = world_of(3)
     world.crash(world.hosts[2])
     propose(world, b"one")
@@ -104,7 +104,7 @@ def test_without_a_follower_the_others_go_on_and_it_catches_up() -> None:
     assert {len(blocks) for blocks in seen.by_host.values()} == {3}
 
 
-def test_who_starts_before_its_links_asks_again_where_nothing_happens() -> None:
+def test_a_delegate_that_starts_disconnected_retries_on_an_idle_network() -> None:
     world, seen = world_of(3)
     world.crash(world.hosts[2])
     propose(world, b"one")
@@ -121,7 +121,7 @@ def test_who_starts_before_its_links_asks_again_where_nothing_happens() -> None:
     assert world.messages - before == 6, "nobody asks once all have decided together"
 
 
-def test_a_dead_leader_is_replaced_where_transactions_wait() -> None:
+def test_a_crashed_leader_is_replaced_once_transactions_are_overdue() -> None:
     world, seen = world_of(3)
     world.crash(world.hosts[0])
     world.run(world.now_us + 60 * SECOND_US)
@@ -133,8 +133,8 @@ def test_a_dead_leader_is_replaced_where_transactions_wait() -> None:
     assert seen.by_host == {"b": {1: b"block"}, "c": {1: b"block"}}
 
 
-def test_a_leader_that_dies_in_its_turn_proposes_nothing_else_in_it() -> None:
-    """It has forgotten what it stood by, and its signature may be anywhere."""
+def test_a_restarted_leader_does_not_propose_twice_in_a_turn() -> None:
+    """It has lost the block that it approved, but peers may hold its signature."""
     world, seen = world_of(3)
     leader = world.hosts[0]
     world.step(leader, Propose(1, b"lost"))
@@ -148,7 +148,7 @@ def test_a_leader_that_dies_in_its_turn_proposes_nothing_else_in_it() -> None:
     assert len({tuple(blocks.items()) for blocks in seen.by_host.values()}) == 1
 
 
-def test_who_lacks_more_than_is_kept_gets_a_summary() -> None:
+def test_a_delegate_behind_the_snapshot_receives_it() -> None:
     world, seen = world_of(3)
     world.crash(world.hosts[2])
     for number in range(4):
@@ -164,8 +164,8 @@ def test_who_lacks_more_than_is_kept_gets_a_summary() -> None:
     assert seen.by_host["c"] == {4: b"3"}
 
 
-def test_a_bad_block_changes_the_leader_at_once() -> None:
-    """Source: [AEPS22], 3.3, case 2: the altered result is refused."""
+def test_an_invalid_block_changes_the_leader_at_once() -> None:
+    """Source: [AEPS22], 3.3, case 2: the altered result is rejected."""
     world, seen = world_of(3)
     honest = world.judge
     world.judge = lambda host, data: (
@@ -178,8 +178,8 @@ def test_a_bad_block_changes_the_leader_at_once() -> None:
     assert seen.by_host == {host.name: {1: b"good"} for host in world.hosts}
 
 
-def test_a_block_on_top_of_nothing_does_not_stop_the_chain() -> None:
-    """Its parent never comes, so no application ever answers."""
+def test_an_orphan_block_does_not_stop_the_chain() -> None:
+    """Its parent never arrives, so no application ever finishes validating it."""
     world, seen = world_of(3)
     honest = world.judge
     world.judge = lambda host, data: honest(host, data) if data == b"good" else None
@@ -191,8 +191,8 @@ def test_a_block_on_top_of_nothing_does_not_stop_the_chain() -> None:
 
 
 @pytest.mark.parametrize(("judge_s", "changes"), [(4, 0), (12, 2)])
-def test_a_leader_has_time_for_what_takes_long_to_judge(judge_s: int, changes: int) -> None:
-    """Delegates do not count the time that they need themselves, and give each next leader more."""
+def test_slow_validation_extends_the_timeout(judge_s: int, changes: int) -> None:
+    """Delegates exclude their own validation time, and give each next leader more time."""
     world, seen = world_of(3)
     world.judge_us = judge_s * SECOND_US
     leaders = []
@@ -206,16 +206,17 @@ def test_a_leader_has_time_for_what_takes_long_to_judge(judge_s: int, changes: i
     assert leaders == ["a", "b", "c"][: changes + 1]
 
 
-def under_crashes(seed: int) -> int:
-    """Trade while delegates are away, one at a time, some killed in the middle of leading.
+def run_under_crashes(seed: int) -> int:
+    """Run clients while delegates crash one at a time, some in the middle of leading.
 
-    Messages come in time, as the protocol assumes: whoever calls a leader off has waited for longer
-    than a block can take.
+    The network is synchronous, as the protocol assumes: the timeout exceeds the time that a block
+    can take.
 
     Returns:
-        How many requests were acknowledged.
+        The number of acknowledged requests.
+
     Raises:
-        Violation: delegates or clients have seen different orders.
+        Violation: Delegates or clients observed different orders.
     """
     world, _ = world_of(3, seed)
     watch = DecisionWatch()
@@ -258,11 +259,11 @@ def under_crashes(seed: int) -> int:
 
 @pytest.mark.parametrize("seed", range(12))
 def test_clients_see_one_order_while_delegates_crash(seed: int) -> None:
-    assert under_crashes(seed) > 20
+    assert run_under_crashes(seed) > 20
 
 
-def lonely_leader() -> list[bytes]:
-    """The first leader proposes while nobody hears it, then the others go on; what is decided."""
+def run_partitioned_leader() -> list[bytes]:
+    """Let a partitioned leader and then its successor propose, and return the commits."""
     world, _ = world_of(3)
     world.watch = watch = DecisionWatch()
     first, second, _ = world.hosts
@@ -277,14 +278,14 @@ def lonely_leader() -> list[bytes]:
     return watch.payloads
 
 
-def test_a_leader_that_nobody_hears_decides_nothing() -> None:
-    assert lonely_leader() == [b"together"]
+def test_a_partitioned_leader_commits_nothing() -> None:
+    assert run_partitioned_leader() == [b"together"]
 
 
-def test_broken_twin_decides_with_one_signature(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_that_commits_with_one_signature_forks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SdbftReplica, "enough", staticmethod(lambda count, _: count > 0))
     with pytest.raises(Violation, match="state machine agreement"):
-        lonely_leader()
+        run_partitioned_leader()
 
 
 MEMBERS = configuration_of(0, {"a": 1, "b": 1, "c": 1})
@@ -295,56 +296,56 @@ FRAMINGS = {
 
 
 def delegate(name: str) -> SdbftReplica:
-    """A delegate whose peers are a test."""
-    found = SdbftReplica(name, first_start(MEMBERS), 1_000, FRAMINGS[name])
-    found.start(0)
-    return found
+    """Return a started delegate whose peers are played by the test."""
+    replica = SdbftReplica(name, first_start(MEMBERS), 1_000, FRAMINGS[name])
+    replica.start(0)
+    return replica
 
 
-def hears(one: SdbftReplica, peer: str, message: SdbftMessage) -> list[Effect]:
-    return one.step(Received(peer, FRAMINGS[peer].seal(message, one.name)), 1)
+def deliver(replica: SdbftReplica, peer: str, message: SdbftMessage) -> list[Effect]:
+    return replica.step(Received(peer, FRAMINGS[peer].seal(message, replica.name)), 1)
 
 
 def signatures(signers: str, approval: Approval) -> list[tuple[str, bytes]]:
-    """What these delegates give the first leader."""
+    """Return these delegates' signatures of an approval for the first leader."""
     return [(name, FRAMINGS[name].signature(approval, "a")) for name in signers]
 
 
-def test_a_late_decision_leaves_nothing_of_the_next_turn() -> None:
-    """A delegate that has turned to the next leader goes on from the decision."""
-    one = delegate("c")
-    one.step(Overdue(), 1)
-    one.step(TimerFired("patience"), 2)
-    hears(one, "b", Proposal(1, 1, b"of the next turn"))
-    assert (one.turn, one.proposal) == (1, b"of the next turn")
+def test_a_late_commit_discards_the_next_turns_proposal() -> None:
+    """A delegate that has moved on to the next leader resumes from the commit."""
+    replica = delegate("c")
+    replica.step(Overdue(), 1)
+    replica.step(TimerFired("patience"), 2)
+    deliver(replica, "b", Proposal(1, 1, b"of the next turn"))
+    assert (replica.turn, replica.proposal) == (1, b"of the next turn")
     approval = Approval(1, 0, sha256(b"one").digest(), b"block")
-    effects = hears(one, "a", Answer(1, 0, b"one", b"block", signatures("ab", approval)))
+    effects = deliver(replica, "a", Answer(1, 0, b"one", b"block", signatures("ab", approval)))
     assert [effect.payload for effect in effects if isinstance(effect, Decide)] == [b"one"]
-    assert (one.height, one.turn, one.proposal) == (1, 1, b"")
+    assert (replica.height, replica.turn, replica.proposal) == (1, 1, b"")
 
 
-def test_news_that_overtakes_a_decision_is_asked_for_again() -> None:
-    """Links of two leaders keep no order between them, and afterwards all may be silent."""
-    one = delegate("c")
+def test_a_proposal_that_overtakes_a_commit_is_requested_again() -> None:
+    """Messages of different leaders are unordered, and the network may then fall idle."""
+    replica = delegate("c")
     first = Approval(1, 0, sha256(b"one").digest(), b"block")
-    hears(one, "a", Proposal(1, 0, b"one"))
-    hears(one, "b", Proposal(2, 1, b"two"))
-    told = Publication(1, 0, first.digest, b"block", signatures("ab", first))
-    asked = [effect for effect in hears(one, "a", told) if isinstance(effect, Send)]
+    deliver(replica, "a", Proposal(1, 0, b"one"))
+    deliver(replica, "b", Proposal(2, 1, b"two"))
+    publication = Publication(1, 0, first.digest, b"block", signatures("ab", first))
+    requests = [effect for effect in deliver(replica, "a", publication) if isinstance(effect, Send)]
     framing = FRAMINGS["b"]
-    assert [(each.peer, framing.open("c", each.data, "abc")) for each in asked] == [
+    assert [(send.peer, framing.open("c", send.data, "abc")) for send in requests] == [
         ("b", Question(2, 1))
     ]
 
 
-def test_one_liar_of_three_forks_the_chain() -> None:
-    """The paper's gap: two sets of more than half may share the liar alone."""
+def test_one_byzantine_delegate_of_three_forks_the_chain() -> None:
+    """The paper's gap: two majorities may share only the Byzantine delegate."""
     decided = {}
     for name, payload in (("b", b"one"), ("c", b"other")):
         approval = Approval(1, 0, sha256(payload).digest(), b"block")
         signed = signatures(f"a{name}", approval)
-        one = delegate(name)
-        hears(one, "a", Proposal(1, 0, payload))
-        effects = hears(one, "a", Publication(1, 0, approval.digest, b"block", signed))
+        replica = delegate(name)
+        deliver(replica, "a", Proposal(1, 0, payload))
+        effects = deliver(replica, "a", Publication(1, 0, approval.digest, b"block", signed))
         decided[name] = [effect.payload for effect in effects if isinstance(effect, Decide)]
     assert decided == {"b": [b"one"], "c": [b"other"]}

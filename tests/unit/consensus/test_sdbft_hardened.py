@@ -1,5 +1,4 @@
-"""The hardened SDBFT: what forks the paper's profile does not fork this one while messages are in
-time, and each of its waits is needed."""
+"""Hardened SDBFT: under synchrony it survives the paper's fork, and each safeguard is needed."""
 
 from __future__ import annotations
 
@@ -22,7 +21,7 @@ from gridpact.lab.simulator.world import World
 
 @pytest.mark.parametrize("count", [1, 3, 4, 5])
 def test_each_delegate_leads_for_one_block(count: int) -> None:
-    """Source: [AEPS22], 2.2: the next one leads the next round."""
+    """Source: [AEPS22], 2.2: the leader rotates with every round."""
     world, watch = world_of("abcdefg"[:count], protocol=HARDENED)
     leaders = []
     others = count - 1
@@ -32,7 +31,7 @@ def test_each_delegate_leads_for_one_block(count: int) -> None:
         assert leader is not None
         leaders.append(leader.name)
         propose(world, b"block %d" % number)
-        # the block, votes, the leader's vote shown, commits with what was prepared
+        # proposal, votes, echoes of the leader's vote, commits with prepared certificates
         expected = others + count * others + others * others + 2 * count * others
         assert world.messages - before == expected
     assert leaders == [*"abcdefg"[:count], "a"]
@@ -40,7 +39,7 @@ def test_each_delegate_leads_for_one_block(count: int) -> None:
     assert {host.count for host in world.hosts} == {count + 1}
 
 
-def test_a_dead_leader_is_passed_over() -> None:
+def test_a_crashed_leader_is_skipped() -> None:
     world, watch = world_of("abc", protocol=HARDENED)
     world.crash(world.hosts[0])
     world.step(world.hosts[2], Overdue())
@@ -50,7 +49,7 @@ def test_a_dead_leader_is_passed_over() -> None:
     assert watch.payloads == [b"block"]
 
 
-def test_a_read_that_comes_while_a_block_is_decided_goes_to_the_next_leader() -> None:
+def test_a_read_during_a_commit_is_redirected_to_the_next_leader() -> None:
     world, _ = world_of("abc", protocol=HARDENED)
     world.clients = answers = Answers()
     world.step(world.hosts[0], Propose(1, b"block"))
@@ -61,42 +60,40 @@ def test_a_read_that_comes_while_a_block_is_decided_goes_to_the_next_leader() ->
 
 
 @pytest.mark.parametrize(("delay_us", "is_late"), [(20_000, False), (200_000, True)])
-def test_delegates_notice_when_messages_take_longer_than_assumed(
-    delay_us: int, is_late: bool
-) -> None:
+def test_delegates_report_violations_of_the_synchrony_bound(delay_us: int, is_late: bool) -> None:
     world, _ = world_of("abc", protocol=HARDENED, delay_us=delay_us)
-    found: list[Late] = []
+    reports: list[Late] = []
     replica = world.hosts[1].replica
     step = replica.step
 
-    def watched(event: Event, now_ms: int) -> list[Effect]:
+    def recording_step(event: Event, now_ms: int) -> list[Effect]:
         effects = step(event, now_ms)
-        found.extend(effect for effect in effects if isinstance(effect, Late))
+        reports.extend(effect for effect in effects if isinstance(effect, Late))
         return effects
 
-    replica.step = watched
+    replica.step = recording_step
     propose(world, b"block")
     world.run(world.now_us + 5 * SECOND_US)
-    assert bool(found) is is_late
-    assert all(late.took_ms > late.bound_ms for late in found)
+    assert bool(reports) is is_late
+    assert all(late.took_ms > late.bound_ms for late in reports)
 
 
-def two_faces() -> World:
-    """The first leader of three signs one block for `b` and another for `c`, and says no more."""
+def run_equivocation() -> World:
+    """Let the first of three leaders propose one block to `b` and another to `c`."""
     world, _ = world_of("abca", protocol=HARDENED)
-    one, b, c, other = world.hosts
-    for here, there in ((one, c), (other, b), (one, other)):
+    first, b, c, second = world.hosts
+    for here, there in ((first, c), (second, b), (first, second)):
         here.links[there.index].cut += 1
         there.links[here.index].cut += 1
-    world.step(one, Propose(1, b"for b"))
-    world.step(other, Propose(1, b"for c"))
+    world.step(first, Propose(1, b"for b"))
+    world.step(second, Propose(1, b"for c"))
     world.run(world.now_us + SECOND_US // 2)
     return world
 
 
-def test_a_leader_with_two_faces_forks_nothing() -> None:
-    """Two sets of more than half share the liar alone: the paper's profile forks here."""
-    world = two_faces()
+def test_an_equivocating_leader_causes_no_fork() -> None:
+    """Two majorities share only the Byzantine delegate, which forks the paper profile."""
+    world = run_equivocation()
     world.run(world.now_us + 20 * SECOND_US)
     leader = world.leader()
     assert leader is not None
@@ -107,13 +104,13 @@ def test_a_leader_with_two_faces_forks_nothing() -> None:
     assert honest[0].count >= 1
 
 
-def test_broken_twin_commits_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_that_commits_without_waiting_forks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SynchronousVoting, "may_commit", lambda _: True)
     with pytest.raises(Violation, match="state machine agreement"):
-        two_faces()
+        run_equivocation()
 
 
-def test_broken_twin_does_not_show_what_leaders_sign(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_that_does_not_echo_forks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SynchronousVoting, "echo", lambda _self, _claim: True)
     with pytest.raises(Violation, match="state machine agreement"):
-        two_faces()
+        run_equivocation()

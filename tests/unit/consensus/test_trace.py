@@ -1,4 +1,4 @@
-"""Traces as bytes: what is written is what is read, and damage is seen."""
+"""The trace format: round trips, truncation and detection of corruption."""
 
 from __future__ import annotations
 
@@ -99,20 +99,20 @@ def frames_in(data: bytes) -> list[Step | End]:
     return list(frames)
 
 
-def test_there_is_one_of_each() -> None:
+def test_the_samples_cover_every_event_and_effect() -> None:
     assert {type(event) for event in EVENTS} == set(get_args(Event))
     assert {type(effect) for effect in EFFECTS} == set(get_args(Effect))
 
 
-def test_what_is_written_is_read() -> None:
+def test_a_trace_round_trips() -> None:
     assert frames_in(TRACE) == [*STEPS, End(b"h" * 32)]
 
 
-def test_effects_are_told_apart() -> None:
+def test_different_effects_have_different_digests() -> None:
     alike: list[Effect] = [Restore(1, b"r"), SetTimer("b", 2), Send("c", b"r"), Send("b", b"q")]
     digests = {digest(effect) for effect in (*EFFECTS, *alike)}
     assert len(digests) == len({*EFFECTS, *alike})
-    assert {len(one) for one in digests} == {DIGEST_BYTES}
+    assert {len(value) for value in digests} == {DIGEST_BYTES}
 
 
 def test_a_decision_without_a_proof_has_the_digest_of_old_traces() -> None:
@@ -120,34 +120,34 @@ def test_a_decision_without_a_proof_has_the_digest_of_old_traces() -> None:
     assert digest(plain).hex() == "2782f60812dff8e1"
     proved = Decide(1, b"r", Finality.CRASH, b"proof")
     assert digest(proved) != digest(plain)
-    for one in (plain, proved):
-        assert digest(msgspec.structs.replace(one, acknowledged=("b",))) == digest(one)
+    for effect in (plain, proved):
+        assert digest(msgspec.structs.replace(effect, acknowledged=("b",))) == digest(effect)
 
 
-def test_a_trace_that_was_cut_has_its_whole_frames() -> None:
+def test_a_truncated_trace_yields_its_complete_frames() -> None:
     ends = [len(begin_bytes(ORIGIN))]
     for frame in FRAMES:
         ends.append(ends[-1] + len(frame))
     for size in range(ends[0], len(TRACE)):
-        whole = sum(end <= size for end in ends[1:])
-        assert frames_in(TRACE[:size]) == STEPS[:whole]
+        complete = sum(end <= size for end in ends[1:])
+        assert frames_in(TRACE[:size]) == STEPS[:complete]
 
 
-def test_a_flipped_bit_is_seen_wherever_it_is() -> None:
-    for place in range(len(TRACE)):
+def test_a_flipped_bit_is_detected_at_any_offset() -> None:
+    for offset in range(len(TRACE)):
         flipped = bytearray(TRACE)
-        flipped[place] ^= 1 << place % 8
-        with pytest.raises(InputError, match=r"home/trace: (is no trace|damaged at byte \d+)"):
+        flipped[offset] ^= 1 << offset % 8
+        with pytest.raises(InputError, match=r"home/trace: (is not a trace|damaged at byte \d+)"):
             frames_in(bytes(flipped))
 
 
 @pytest.mark.parametrize("data", [b"", b"gridpact", b"SQLite format 3\x00"])
-def test_what_is_no_trace_is_named(data: bytes) -> None:
-    with pytest.raises(InputError, match=r"home/trace: is no trace .* name a file `trace`"):
+def test_a_file_that_is_not_a_trace_is_rejected(data: bytes) -> None:
+    with pytest.raises(InputError, match=r"home/trace: is not a trace .* `trace` file"):
         read_trace(data, "home/trace")
 
 
-def test_frames_of_a_later_release_are_refused() -> None:
+def test_frames_of_a_later_release_are_rejected() -> None:
     other = Origin("paxos", CHAIN, "a", 5, ["a"], 0, STORED)
     with pytest.raises(InputError, match="'paxos' is not one of: raft, weighted-raft"):
         read_trace(begin_bytes(other), "home/trace")
@@ -159,11 +159,11 @@ def test_frames_of_a_later_release_are_refused() -> None:
         list(frames)
 
 
-def test_one_origin_makes_one_replica() -> None:
-    one, other = (replica_of(ORIGIN, KeyedHash("a"), KeyedHash()) for _ in range(2))
-    assert one.start(5) == other.start(5)
-    assert (one.name, one.term, one.voted_for, one.log.last_index) == ("a", 4, "b", 4)
-    assert RAFT.state_hash(one) == RAFT.state_hash(other)
+def test_the_same_origin_gives_identical_replicas() -> None:
+    first, second = (replica_of(ORIGIN, KeyedHash("a"), KeyedHash()) for _ in range(2))
+    assert first.start(5) == second.start(5)
+    assert (first.name, first.term, first.voted_for, first.log.last_index) == ("a", 4, "b", 4)
+    assert RAFT.state_hash(first) == RAFT.state_hash(second)
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,7 @@
-"""A leader that keeps the signatures of its block to itself until another one leads.
+"""A leader that withholds its block's signatures until another delegate leads.
 
-On paper they prove the block all the same, and so does the next leader's for the same height. In
-the hardened profile what a leader can collect alone proves nothing.
+In the paper profile they still prove the block, and so do the next leader's for the same height. In
+the hardened profile, the signatures that a leader can collect alone prove nothing.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ MEMBERS = configuration_of(0, {"a": 1, "b": 1, "c": 1})
 
 
 class Trio:
-    """Three delegates of the paper; what `a` has decided stays with it."""
+    """Three paper-profile delegates, of which `a` does not publish its commits."""
 
     def __init__(self) -> None:
         self.proofs: dict[str, dict[bytes, bytes]] = {"a": {}, "b": {}, "c": {}}
-        """Of each block that a delegate has decided."""
+        """Commit proofs by delegate and payload."""
         self.delegates = {}
         for name in "abc":
             framing = Framing[SdbftMessage](CHAIN, name, SdbftMessage, KeyedHash(name), KeyedHash())
@@ -71,7 +71,7 @@ class Trio:
                     self.step(effect.peer, Received(name, effect.data))
 
 
-def test_on_paper_two_blocks_are_proved_at_one_height() -> None:
+def test_the_paper_profile_proves_two_blocks_at_one_height() -> None:
     trio = Trio()
     trio.step("a", Propose(1, b"one"))
     assert trio.proofs["a"].keys() == {b"one"}
@@ -84,7 +84,7 @@ def test_on_paper_two_blocks_are_proved_at_one_height() -> None:
         assert proves(trio.proofs[name][payload], subject, CHAIN, MEMBERS, KeyedHash())
 
 
-def test_hardened_the_block_is_decided_by_the_next_leader_or_by_nobody() -> None:
+def test_the_hardened_profile_commits_a_withheld_block_under_the_next_leader() -> None:
     read = msgspec.msgpack.Decoder(DelegateMessage).decode
     keeps = {"Commit", "Shown", "Answer", "Blame", "Blames", "ViewChange"}
 

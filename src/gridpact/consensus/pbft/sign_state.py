@@ -81,11 +81,11 @@ class PbftPromises:
     def breaks(self, held: PbftPosition, signed: PbftPosition, to: PbftPosition) -> str:
         """Describe a regressed view or a changed vote; return "" if there is neither."""
         if to.view < held.view:
-            return f"view {to.view} after view {held.view}"
+            return f"the log regresses to view {to.view} after view {held.view}"
         for known in (held, signed):
             is_same = (to.view, to.height) == (known.view, known.height)
             if is_same and known.digest not in (b"", to.digest):
-                return f"view {to.view}, height {to.height}: not the block that it voted for"
+                return f"view {to.view}, height {to.height}: conflicts with the signed vote"
         return ""
 
     def lacks(self, held: PbftPosition, to: PbftPosition) -> bool:
@@ -132,13 +132,13 @@ class PbftPromises:
         else:
             return signed
         if message.view < signed.view:
-            return f"votes in view {message.view} after view {signed.view}"
+            return f"a vote in view {message.view} after view {signed.view}"
         if message.view == signed.view:
             if message.height < signed.height:
-                return f"votes at height {message.height} after height {signed.height}"
+                return f"a vote at height {message.height} after height {signed.height}"
             # No equivocation: at most one block is signed per view and height.
             if message.height == signed.height and signed.digest not in (b"", digest):
-                return f"view {message.view}, height {message.height}: voted for another block"
+                return f"view {message.view}, height {message.height}: a vote for a second block"
         return _record_vote(signed, message.view, message.height, digest)
 
     def weighs(self, message: PbftMessage) -> bool:
@@ -163,8 +163,8 @@ def _advance_view(position: PbftPosition, view: int) -> PbftPosition:
 def _sign_view_change(signed: PbftPosition, message: ViewChange) -> PbftPosition | str:
     """Refuse a view change that omits the lock, which would let the next view fork."""
     if message.view < signed.view:
-        return f"leaves for view {message.view} after view {signed.view}"
+        return f"a view change to view {message.view} after view {signed.view}"
     reported_view = message.locked.view if message.locked else -1
     if signed.locked_height == message.height + 1 and reported_view < signed.locked_view:
-        return f"hides the block that was prepared at height {signed.locked_height}"
+        return f"the view change omits the block prepared at height {signed.locked_height}"
     return _advance_view(signed, message.view)

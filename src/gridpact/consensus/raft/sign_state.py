@@ -67,10 +67,10 @@ class RaftPromises:
     def breaks(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
         """Describe a regressed term or a forgotten or changed vote; return "" if there is none."""
         if to.term < held.term:
-            return f"term {to.term} after term {held.term}"
+            return f"the log regresses to term {to.term} after term {held.term}"
         forgets = to.term == held.term and held.voted_for not in ("", to.voted_for)
         if forgets or _is_second_vote(signed, to.term, to.voted_for):
-            return f"term {to.term}: not the vote that was given, but {to.voted_for!r}"
+            return f"term {to.term}: the vote for {to.voted_for!r} conflicts with the recorded vote"
         return ""
 
     def lacks(self, held: RaftPosition, to: RaftPosition) -> bool:
@@ -109,10 +109,10 @@ class RaftPromises:
                 return signed
             candidate = sender if isinstance(message, VoteRequest) else receiver
             if _is_second_vote(signed, term, candidate):
-                return f"term {term}: {signed.voted_for} has the vote, so not {candidate}"
+                return f"term {term}: already voted for {signed.voted_for}, not {candidate}"
             return RaftPosition(term, candidate)
         if (term, sender) != (signed.term, signed.voted_for):
-            return f"leads term {term} without its own vote"
+            return f"a leader's message in term {term} without its own vote"
         return signed
 
     def weighs(self, message: RaftMessage) -> bool:

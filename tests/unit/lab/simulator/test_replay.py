@@ -301,7 +301,7 @@ def test_traces_are_found_in_their_order(tmp_path: Path) -> None:
         (tmp_path / name).touch()
     assert [file.name for file in trace_files(tmp_path)] == ["trace", "trace-2", "trace-10"]
     assert trace_files(tmp_path / "raft.wal") == [tmp_path / "raft.wal"]
-    with pytest.raises(InputError, match="is no trace"):
+    with pytest.raises(InputError, match="is not a trace"):
         replay([tmp_path / "trace"])
     with pytest.raises(InputError, match="nowhere: holds no trace"):
         trace_files(tmp_path / "nowhere")

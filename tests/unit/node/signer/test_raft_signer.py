@@ -133,8 +133,8 @@ def test_one_vote_a_term(folder: Path) -> None:
         begin(signer, 4, "", 0)
         first = signer.sign(signed(vote(5), "b"))
         assert signer.sign(signed(vote(5), "b")) == first
-        refuses(signer, lambda: signer.sign(signed(vote(5), "c")), "b has the vote")
-        refuses(signer, lambda: signer.sign(signed(candidacy(5), "c")), "b has the vote, so not a")
+        refuses(signer, lambda: signer.sign(signed(vote(5), "c")), "already voted for b")
+        refuses(signer, lambda: signer.sign(signed(candidacy(5), "c")), "voted for b, not a")
         refuses(signer, lambda: signer.sign(signed(heartbeat(5))), "without its own vote")
         signer.sign(signed(vote(6), "c"))
 
@@ -144,7 +144,7 @@ def test_standing_is_a_vote_for_oneself(folder: Path) -> None:
         begin(signer, 4, "", 0)
         for peer in ("b", "c"):
             signer.sign(signed(candidacy(5), peer))
-        refuses(signer, lambda: signer.sign(signed(vote(5), "b")), "a has the vote, so not b")
+        refuses(signer, lambda: signer.sign(signed(vote(5), "b")), "voted for a, not b")
         signer.sign(signed(vote(5), NAME))
 
 
@@ -210,7 +210,7 @@ def test_a_crash_before_the_records_were_durable_is_no_step_back(folder: Path) -
             5,
             "b",
         )
-        refuses(signer, lambda: signer.sign(signed(vote(5), "c")), "b has the vote")
+        refuses(signer, lambda: signer.sign(signed(vote(5), "c")), "already voted for b")
     with Opened(folder) as signer:  # both have crashed: nothing of it had been sent
         begun = begin(signer, 4, "", 3)
         assert (begun.status, begun.position.term, begun.position.voted_for) == (
@@ -225,7 +225,7 @@ def test_a_log_that_is_ahead_moves_the_signer(folder: Path) -> None:
     with Opened(folder) as signer:
         begin(signer, 6, "c", 9, 8)
         assert stored(folder) == RaftPosition(6, "c", 8, 8)
-        refuses(signer, lambda: signer.sign(signed(vote(6), "b")), "c has the vote")
+        refuses(signer, lambda: signer.sign(signed(vote(6), "b")), "already voted for c")
 
 
 def test_the_index_begins_again_with_a_term_and_the_highest_stays(folder: Path) -> None:
@@ -242,10 +242,10 @@ def test_no_step_back_on_the_disk(folder: Path) -> None:
     with Opened(folder) as signer:
         begin(signer, 5, "b", 9, 9)
         refuses(signer, lambda: advance(signer, 4, "", 9), "term 4 after term 5")
-        refuses(signer, lambda: advance(signer, 5, "c", 9), "not the vote that was given")
-        refuses(signer, lambda: advance(signer, 5, "", 9), "not the vote that was given")
+        refuses(signer, lambda: advance(signer, 5, "c", 9), "conflicts with the recorded vote")
+        refuses(signer, lambda: advance(signer, 5, "", 9), "conflicts with the recorded vote")
         signer.sign(signed(vote(7), "b"))
-        refuses(signer, lambda: advance(signer, 7, "c", 9), "not the vote that was given")
+        refuses(signer, lambda: advance(signer, 7, "c", 9), "conflicts with the recorded vote")
         advance(signer, 6, "", 0)  # an earlier record than the vote's is durable now
         advance(signer, 7, "", 0)
         advance(signer, 7, "b", 0)

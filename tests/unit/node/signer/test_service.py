@@ -72,7 +72,7 @@ def test_a_node_signs_through_the_socket(folder: Path, client: SignerClient) -> 
     assert show(folder).position == RaftPosition(4, "", 0, 0)
     advance(client, 5, "b", 0)
     assert show(folder).position == RaftPosition(5, "b", 0, 0)
-    with pytest.raises(SignerRefusedError, match="b has the vote"):
+    with pytest.raises(SignerRefusedError, match="already voted for b"):
         client.sign(signed(vote(5), "c"))
     with pytest.raises(SignerRefusedError, match="term 4 after term 5"):
         advance(client, 4, "", 0)
