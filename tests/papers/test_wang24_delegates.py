@@ -26,7 +26,7 @@ from gridpact.lab.studies.delegates.study import (
     DelegateResults,
     simulate,
 )
-from gridpact.ledger.rules.delegates import chosen
+from gridpact.ledger.rules.delegates import elect_by_score
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +70,7 @@ def test_the_study_elects_as_a_ledger_does() -> None:
     """Compares with a ledger that has `voting = "delegates"` and on which nobody votes."""
     scores = np.random.default_rng(3).integers(0, 20, 60)
     names = [f"n{index:03}" for index in range(60)]
-    ledger = chosen({}, dict(zip(names, scores.tolist(), strict=True)), names, DELEGATES)
+    ledger = elect_by_score({}, dict(zip(names, scores.tolist(), strict=True)), names, DELEGATES)
     winners = elect(scores.astype(float), np.ones(60, dtype=bool))
     assert sorted(names[index] for index in winners) == ledger
 

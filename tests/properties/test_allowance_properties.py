@@ -227,7 +227,7 @@ TWINS = {
     "gives and keeps": (transfers, "_move", lambda *_: None),
     "leaves orders in the book": (cycle_close, "empty_book", lambda *_: None),
     "forgets what was banked": (cycle_close, "_carry_over", lambda *_: None),
-    "sells an order twice": (trading, "_keep_rest", lambda *_: None),
+    "sells an order twice": (trading, "_store_remainders", lambda *_: None),
     "fines nobody": (cycle_close, "_post_fines", lambda *_: None),
 }
 """What is wrong: module, function, and what stands in its place."""

@@ -88,5 +88,5 @@ def test_transactions_of_different_senders_commute_inside_a_phase() -> None:
 
 def test_a_twin_that_counts_parts_at_once_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     """The check above must see that the package is taken after the parts and refused before."""
-    monkeypatch.setattr(instructions, "_counts", lambda _, noted: bool(noted.data))
+    monkeypatch.setattr(instructions, "_is_visible", lambda _, noted: bool(noted.data))
     assert len(roots_of(12)) > 1

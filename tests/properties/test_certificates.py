@@ -337,8 +337,8 @@ def issued_again_and_again(patch: Patch) -> None:
 
 def claims_without_use(patch: Patch) -> None:
     """What others of a member's certificates cover is covered again."""
-    patch.setattr(retirement._Room, "cover", lambda *_: None)
-    patch.setattr(retirement._Room, "_read", lambda *_: [9] * SLOTS)
+    patch.setattr(retirement._UncoveredUse, "cover", lambda *_: None)
+    patch.setattr(retirement._UncoveredUse, "_read", lambda *_: [9] * SLOTS)
 
 
 def what_is_on_offer_stays_free(patch: Patch) -> None:

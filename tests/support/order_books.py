@@ -25,7 +25,7 @@ from gridpact.ledger.orderbook.reference import (
     pairs,
     quotes,
 )
-from gridpact.ledger.orderbook.reference import filled as filled_in_order
+from gridpact.ledger.orderbook.reference import allocate_fills as filled_in_order
 from gridpact.markets.auction.reference import match_plain
 
 Match: TypeAlias = Callable[[Orders, Orders, TieRule], Matching]

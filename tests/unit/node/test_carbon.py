@@ -164,7 +164,7 @@ def test_an_auditor_asks_for_the_sums_of_a_release_that_lies(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, bare: bool
 ) -> None:
     """Its replay gives the same wrong state, so only the sums can tell."""
-    monkeypatch.setattr(carbon_allocation, "_held_after", lambda *_: None)
+    monkeypatch.setattr(carbon_allocation, "_store_after", lambda *_: None)
     bench = Unwatched(tmp_path / "ledger", GENESIS)
     settle(bench)
     past_s = SLOT - LENGTH_S

@@ -1,6 +1,7 @@
-"""Carbon allowances: rights to emit, counted in whole units and surrendered cycle by cycle.
+"""Registry of carbon allowances: rights to emit, held in whole units and surrendered per cycle.
 
-An allowance authority opens a cycle and allocates, members trade, the cycle's emissions are
-verified, members surrender, and the cycle closes: what is missing is fined, what is left is banked.
-`register` names all that the ledger has to know; `docs/allowances.md` is the manual.
+The allowance authority opens a cycle and allocates allowances, members trade them, emissions are
+verified, members surrender, and the cycle closes with fines for shortfalls and banking of
+surpluses. `transactions` and `keys` connect the registry to the ledger; `docs/allowances.md` is the
+manual.
 """

@@ -1,4 +1,4 @@
-"""What allowances must come to at every barrier, computed from the state alone."""
+"""Conservation invariants of allowances, checked from the state alone at every barrier."""
 
 from __future__ import annotations
 
@@ -11,30 +11,31 @@ from gridpact.ledger.kernel import State
 
 
 def allowance_residuals(state: State) -> list[str]:
-    """Return every way in which allowances do not add up, in words; empty when they do.
+    """Return a message for each violated allowance balance.
 
-    allocated + carried = held + surrendered + cancelled, of each member with what it received and
-    sent, and over all; a cycle carries what the one before banked.
+    allocated + carried = held + surrendered + cancelled must hold in total and, including
+    transfers, for each member. Each cycle must carry over exactly the amount that the previous one
+    banked.
     """
-    found = []
+    problems = []
     for key in sorted(state.group("allowance-scheme")):
-        scheme, held = key.split("/")[1], state.entries[key].value
-        if isinstance(held, Scheme):
-            found += _of_scheme(state, scheme, held.cycle)
-    return found
+        scheme, stored = key.split("/")[1], state.entries[key].value
+        if isinstance(stored, Scheme):
+            problems += _check_scheme(state, scheme, stored.cycle)
+    return problems
 
 
-def _of_scheme(state: State, scheme: str, last: int) -> list[str]:
-    found = []
+def _check_scheme(state: State, scheme: str, last: int) -> list[str]:
+    problems = []
     banked, open_flows = 0, NO_FLOWS
     for number in range(1, last + 1):
         cycle = _cycle(state, scheme, number)
         name = f"allowances of {scheme}, cycle {number}"
         flows = cycle.flows
         if flows.residual or flows.received != flows.sent:
-            found.append(f"{name}: {flows.residual} do not add up")
+            problems.append(f"{name}: {flows.residual} do not add up")
         if flows.carried != banked:
-            found.append(f"{name}: {flows.carried} carried, {banked} were banked")
+            problems.append(f"{name}: {flows.carried} carried, {banked} were banked")
         banked = flows.banked
         if cycle.state != CycleState.CLOSED:
             open_flows = flows
@@ -43,15 +44,15 @@ def _of_scheme(state: State, scheme: str, last: int) -> list[str]:
         holding = state.entries[key].value
         if isinstance(holding, AllowanceHolding):
             if holding.flows.residual or not 0 <= holding.locked <= holding.flows.held:
-                found.append(f"{key}: {holding.flows.residual} allowances do not add up")
+                problems.append(f"{key}: {holding.flows.residual} allowances do not add up")
             total = plus(total, **asdict(holding.flows))
     carried = open_flows.carried if open_flows is not NO_FLOWS else banked
     if (total.allocated, total.carried) != (open_flows.allocated, carried):
         text = f"members have {total.allocated} + {total.carried}"
-        found.append(f"allowances of {scheme}: {text}, not {open_flows.allocated} + {carried}")
+        problems.append(f"allowances of {scheme}: {text}, not {open_flows.allocated} + {carried}")
     if total.received != total.sent:
-        found.append(f"allowances of {scheme}: {total.received} received, {total.sent} sent")
-    return found
+        problems.append(f"allowances of {scheme}: {total.received} received, {total.sent} sent")
+    return problems
 
 
 def _cycle(state: State, scheme: str, number: int) -> Cycle:

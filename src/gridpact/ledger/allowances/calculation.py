@@ -1,4 +1,4 @@
-"""Compute shares, duties, fines and carry-over of a cycle, without the ledger."""
+"""Pure calculation of a cycle's allocations, obligations, fines and banking."""
 
 from __future__ import annotations
 
@@ -11,12 +11,13 @@ from gridpact.ledger.allowances.types import Duty, Flows, SchemeRules
 PERMILLE = 1000
 NANO_PER_MICRO = 1000
 FINE_MAX_NANO = 2**56
-"""Most that one member is fined in one cycle, 72 million of the currency, so that no cycle is kept
-from closing by a number that fits no account."""
+"""Cap on one member's fine per cycle (72 million currency units), so that an overflow cannot
+prevent a cycle from closing.
+"""
 
 
 def within_budget(wanted: Mapping[str, int], budget: int) -> dict[str, int]:
-    """Return each member's part of a budget: all it wants, or less in proportion.
+    """Return each member's requested amount, scaled down pro rata if the budget is exceeded.
 
     >>> within_budget({"a": 30, "b": 10}, 100), within_budget({"a": 30, "b": 10}, 20)
     ({'a': 30, 'b': 10}, {'a': 15, 'b': 5})
@@ -29,9 +30,9 @@ def within_budget(wanted: Mapping[str, int], budget: int) -> dict[str, int]:
 
 
 def due_units(duty: Duty, emitted_ug: int, rules: SchemeRules) -> tuple[int, int]:
-    """Return how many units a member has to surrender, and the micrograms that make no whole one.
+    """Return the units that a member must surrender and the remainder in micrograms.
 
-    Rests are carried, so that cycles never count more or less than what was emitted.
+    The remainder is carried to the next cycle, so rounding never loses or adds emissions.
     """
     if not duty.obliged or emitted_ug < rules.threshold * rules.unit_ug:
         return duty.owed, duty.rest_ug
@@ -40,9 +41,9 @@ def due_units(duty: Duty, emitted_ug: int, rules: SchemeRules) -> tuple[int, int
 
 
 def fine_micro(rules: SchemeRules, traded: int, turnover_nano: int) -> int:
-    """Return the fine for one missing unit: the fixed one, or the multiple of the average price.
+    """Return the fine per missing unit: the fixed fine or a multiple of the average price.
 
-    The larger counts, so the fixed fine holds in cycles without a trade.
+    The larger applies, and the multiple is rounded up. A cycle without trades uses the fixed fine.
     """
     if not traded:
         return rules.fine_micro
@@ -51,28 +52,28 @@ def fine_micro(rules: SchemeRules, traded: int, turnover_nano: int) -> int:
     return max(rules.fine_micro, average_micro)
 
 
-class Closed(NamedTuple):
-    """What the end of a cycle makes of one member's allowances."""
+class CycleOutcome(NamedTuple):
+    """The outcome of closing a cycle for one member."""
 
     flows: Flows
-    """With nothing held any more."""
+    """Final flows, with `held` at zero."""
     missing: int
     owed: int
     fine_nano: int
 
 
-def close_flows(flows: Flows, due: int, rules: SchemeRules, price_micro: int) -> Closed:
-    """Settle one member's cycle.
+def close_flows(flows: Flows, due: int, rules: SchemeRules, price_micro: int) -> CycleOutcome:
+    """Settle one member's cycle, rounding banked and owed units down.
 
     Args:
-        flows: before; what is held is all free.
-        price_micro: fine for each missing unit.
+        flows: flows before the close; all held units count as unlocked.
+        price_micro: fine per missing unit.
     """
     more = min(flows.held, due - flows.surrendered) if rules.automatic else 0
     surrendered, left = flows.surrendered + more, flows.held - more
     missing = due - surrendered
     banked = min(floor_divide(left * rules.banked_permille, PERMILLE), rules.banked_max)
-    return Closed(
+    return CycleOutcome(
         Flows(
             flows.allocated,
             flows.carried,

@@ -1,7 +1,7 @@
 """Close a carbon cycle: fine missing allowances, bank unused ones, and score members.
 
-Source: [XIONG23], section 4.2.5, where who exceeds its quota must buy allowances. Ours: what
-happens to members who do not, and to unused allowances.
+Source: [XIONG23], section 4.2.5, in which a member that exceeds its quota must buy allowances.
+Ours: the treatment of members that do not, and of unused allowances.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from msgspec.structs import asdict
 from gridpact.core.codec import plus
 from gridpact.core.model import Verdict
 from gridpact.core.units import split_by_largest_remainder
-from gridpact.ledger.allowances.calculation import Closed, close_flows, due_units, fine_micro
-from gridpact.ledger.allowances.emissions import judge_cycle
+from gridpact.ledger.allowances.calculation import CycleOutcome, close_flows, due_units, fine_micro
+from gridpact.ledger.allowances.emissions import validate_cycle
 from gridpact.ledger.allowances.keys import (
     NO_DUTY,
     NO_FLOWS,
@@ -43,19 +43,20 @@ FUND = system_key("fund")
 
 
 def close_cycle(call: Call, body: CloseCycle, _: None) -> Verdict:
-    """Ask to close a verified cycle. Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
-    return judge_cycle(call.draft, body.scheme, body.cycle, CycleState.VERIFIED)
+    """Request a cycle's close. Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
+    return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.VERIFIED)
 
 
 def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
-    """Settle a cycle for all members; unsold allowances leave the order book first.
+    """Settle a verified cycle for all members and cancel all open orders.
 
-    Money moves before anything else is written: a balance may not fit.
+    Fines are posted before any other write, because they may overflow and a barrier does not roll
+    back a failed effect.
 
-    Refusals: as of `close_cycle`, OVERFLOW.
+    Rejections: those of `close_cycle`, OVERFLOW.
     """
     draft, scheme = claimed.draft, body.scheme
-    verdict = judge_cycle(draft, scheme, body.cycle, CycleState.VERIFIED)
+    verdict = validate_cycle(draft, scheme, body.cycle, CycleState.VERIFIED)
     if verdict != Verdict.ACCEPTED:
         return verdict
     rules = draft.require(scheme_key(scheme), Scheme).rules
@@ -65,32 +66,32 @@ def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
         owner_of(key): draft.require(key, AllowanceHolding)
         for key in draft.group(f"allowances/{scheme}")
     }
-    closed = {
+    outcomes = {
         owner: close_flows(holding.flows, holding.duty.due, rules, price_micro)
         for owner, holding in before.items()
     }
-    shares = _shares_of_fines(closed) if rules.shared else {}
-    _post_fines(draft, closed, shares)
+    shares = _shares_of_fines(outcomes) if rules.shared else {}
+    _post_fines(draft, outcomes, shares)
     empty_book(claimed.rules, draft, ALLOWANCE_GOODS, scheme)
     scores = carbon_scores(before, rules.unit_ug)
     total = NO_FLOWS
-    for owner, end in closed.items():
+    for owner, outcome in outcomes.items():
         duty = before[owner].duty
         _due, rest_ug = due_units(duty, duty.emitted_ug, rules)
         statement = AllowanceStatement(
-            flows=end.flows,
+            flows=outcome.flows,
             paid_nano=before[owner].paid_nano,
             duty=duty,
-            missing=end.missing,
-            owed=end.owed,
-            fine_nano=end.fine_nano,
+            missing=outcome.missing,
+            owed=outcome.owed,
+            fine_nano=outcome.fine_nano,
             share_nano=shares.get(owner, 0),
             rest_ug=rest_ug,
             score_micro=scores.get(owner),
         )
         draft.put(statement_key(owner, scheme, body.cycle), statement)
-        _carry_over(draft, owner, scheme, end)
-        total = plus(total, **asdict(end.flows))
+        _carry_over(draft, owner, scheme, outcome)
+        total = plus(total, **asdict(outcome.flows))
     draft.put(
         cycle_key(scheme, body.cycle),
         msgspec.structs.replace(
@@ -98,49 +99,55 @@ def apply_close_cycle(claimed: Claimed, body: CloseCycle, _: None) -> Verdict:
             state=CycleState.CLOSED,
             flows=total,
             due=sum(holding.duty.due for holding in before.values()),
-            missing=sum(end.missing for end in closed.values()),
+            missing=sum(outcome.missing for outcome in outcomes.values()),
             fine_micro=price_micro,
-            fines_nano=sum(end.fine_nano for end in closed.values()),
+            fines_nano=sum(outcome.fine_nano for outcome in outcomes.values()),
             shared_nano=sum(shares.values()),
         ),
     )
     return Verdict.ACCEPTED
 
 
-def _shares_of_fines(closed: Mapping[str, Closed]) -> dict[str, int]:
-    """Divide the fines among members whose allowances lapse; without any there are no shares."""
-    lapsed = {owner: end.flows.lapsed for owner, end in closed.items() if end.flows.lapsed}
-    fines_nano = sum(end.fine_nano for end in closed.values())
+def _shares_of_fines(outcomes: Mapping[str, CycleOutcome]) -> dict[str, int]:
+    """Distribute the fines in proportion to lapsed allowances; empty if none lapse."""
+    lapsed = {
+        owner: outcome.flows.lapsed for owner, outcome in outcomes.items() if outcome.flows.lapsed
+    }
+    fines_nano = sum(outcome.fine_nano for outcome in outcomes.values())
     parts = split_by_largest_remainder(fines_nano if lapsed else 0, list(lapsed.values()))
     return dict(zip(lapsed, parts, strict=True))
 
 
-def _post_fines(draft: Draft, closed: Mapping[str, Closed], shares: Mapping[str, int]) -> None:
+def _post_fines(
+    draft: Draft, outcomes: Mapping[str, CycleOutcome], shares: Mapping[str, int]
+) -> None:
     """Charge fines, pay shares, and leave the rest to the market fund."""
     legs = []
-    for owner, end in closed.items():
-        change_nano = shares.get(owner, 0) - end.fine_nano
+    for owner, outcome in outcomes.items():
+        change_nano = shares.get(owner, 0) - outcome.fine_nano
         if change_nano:
             legs.append(Leg(account_key(owner), change_nano, 0))
     if legs:
         draft.post(*legs, Leg(FUND, -sum(leg.available_nano for leg in legs), 0))
 
 
-def _carry_over(draft: Draft, owner: str, scheme: str, end: Closed) -> None:
-    """Begin the member's next cycle; without anything in it, its account may be closed."""
+def _carry_over(draft: Draft, owner: str, scheme: str, outcome: CycleOutcome) -> None:
+    """Write the member's next holding, or delete it if empty so that the account can close."""
     key = holding_key(owner, scheme)
-    if not (end.flows.banked or end.owed):
+    if not (outcome.flows.banked or outcome.owed):
         draft.delete(key)
         return
-    banked = end.flows.banked
+    banked = outcome.flows.banked
     flows = msgspec.structs.replace(NO_FLOWS, carried=banked, held=banked)
-    draft.put(key, AllowanceHolding(flows, 0, 0, msgspec.structs.replace(NO_DUTY, owed=end.owed)))
+    draft.put(
+        key, AllowanceHolding(flows, 0, 0, msgspec.structs.replace(NO_DUTY, owed=outcome.owed))
+    )
 
 
 def carbon_scores(holdings: Mapping[str, AllowanceHolding], unit_ug: int) -> dict[str, int | None]:
     """Return W_ce of each member that was allocated allowances, in millionths of a point.
 
-    Source: [XIONG23], eq. (21), (22), as `ledger.settlement.scores.after_cycle` reads them.
+    Source: [XIONG23], eq. (21), (22), as implemented by `ledger.settlement.scores.after_cycle`.
     """
     positions = {
         owner: CarbonPosition(

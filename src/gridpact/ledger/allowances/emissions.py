@@ -1,7 +1,7 @@
-"""Emissions of a cycle: stated by the authority, or added up from the members' statements.
+"""Emissions of a cycle, declared by the authority or summed from members' carbon statements.
 
-Carbon is on the ledger already, so every replica adds it up itself. Only days whose slots are all
-final count, since until then carbon may still come.
+The statements are on the ledger, so every replica computes the sums itself. Only days whose slots
+are all final count, because carbon can be allocated until then.
 """
 
 from __future__ import annotations
@@ -36,8 +36,9 @@ from gridpact.ledger.rules.keys import carbon_key, slot_key, tariff_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug
 
 EMITTED_MAX_UG = 2**62
-"""Most that counts of one member in a cycle, 4.6 million tonnes: no trace, however absurd, can keep
-a cycle from ending."""
+"""Cap on one member's emissions per cycle (4.6 million tonnes), so that an absurd trace cannot
+prevent a cycle from closing.
+"""
 DAY_S = 86_400
 EPOCH = date(1970, 1, 1)
 
@@ -45,9 +46,9 @@ EPOCH = date(1970, 1, 1)
 def apply_state_emissions(
     claimed: Claimed, body: StateEmissions, payload: EmissionsPayload
 ) -> Verdict:
-    """Keep a member's emissions, in place of an earlier number, until the cycle is verified.
+    """Store a member's emissions, replacing any earlier value, until the cycle is verified.
 
-    Refusals: as of `state_emissions`.
+    Rejections: those of `state_emissions`.
     """
     verdict = state_emissions(claimed, body, payload)
     if verdict == Verdict.ACCEPTED:
@@ -56,24 +57,24 @@ def apply_state_emissions(
 
 
 def state_emissions(call: Call | Claimed, body: StateEmissions, _: EmissionsPayload) -> Verdict:
-    """Ask to note what a member has emitted.
+    """Declare a member's emissions.
 
-    Refusals: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, SCHEME_WRONG.
+    Rejections: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, SCHEME_WRONG.
     """
     draft = call.draft
     if draft.get(account_key(body.participant), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    verdict = judge_cycle(draft, body.scheme, body.cycle, CycleState.OPEN)
+    verdict = validate_cycle(draft, body.scheme, body.cycle, CycleState.OPEN)
     if verdict != Verdict.ACCEPTED:
         return verdict
     rules = draft.require(scheme_key(body.scheme), Scheme).rules
     return Verdict.ACCEPTED if rules.emissions == Emissions.STATED else Verdict.SCHEME_WRONG
 
 
-def judge_cycle(draft: Draft, scheme: str, number: int, state: CycleState) -> Verdict:
-    """Tell whether a cycle of a scheme is in this state; all but the last one are closed.
+def validate_cycle(draft: Draft, scheme: str, number: int, state: CycleState) -> Verdict:
+    """Check that a cycle is in the given state; all cycles but the latest are closed.
 
-    Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG.
+    Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG.
     """
     if draft.get(scheme_key(scheme), Scheme) is None:
         return Verdict.UNKNOWN_GOOD
@@ -84,17 +85,17 @@ def judge_cycle(draft: Draft, scheme: str, number: int, state: CycleState) -> Ve
 
 
 def verify_cycle(call: Call, body: VerifyCycle, _: None) -> Verdict:
-    """Ask to end the open cycle. Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
-    return judge_cycle(call.draft, body.scheme, body.cycle, CycleState.OPEN)
+    """Request verification. Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG."""
+    return validate_cycle(call.draft, body.scheme, body.cycle, CycleState.OPEN)
 
 
 def apply_verify_cycle(claimed: Claimed, body: VerifyCycle, _: None) -> Verdict:
-    """Fix each member's emissions and the allowances due for them; members surrender after it.
+    """Fix each member's emissions and surrender obligation, which opens the surrender period.
 
-    Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, DAYS_NOT_FINAL, EMISSIONS_MISSING.
+    Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, DAYS_NOT_FINAL, EMISSIONS_MISSING.
     """
     draft, scheme = claimed.draft, body.scheme
-    verdict = judge_cycle(draft, scheme, body.cycle, CycleState.OPEN)
+    verdict = validate_cycle(draft, scheme, body.cycle, CycleState.OPEN)
     if verdict != Verdict.ACCEPTED:
         return verdict
     cycle = draft.require(cycle_key(scheme, body.cycle), Cycle)
@@ -105,7 +106,7 @@ def apply_verify_cycle(claimed: Claimed, body: VerifyCycle, _: None) -> Verdict:
     }
     obliged = [owner for owner, holding in holdings.items() if holding.duty.obliged]
     if rules.emissions == Emissions.STATED:
-        stated = _stated(draft, scheme)
+        stated = _declared_emissions(draft, scheme)
         if not stated.keys() >= set(obliged):
             return Verdict.EMISSIONS_MISSING
         emitted = stated
@@ -129,7 +130,7 @@ def apply_verify_cycle(claimed: Claimed, body: VerifyCycle, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _stated(draft: Draft, scheme: str) -> dict[str, int]:
+def _declared_emissions(draft: Draft, scheme: str) -> dict[str, int]:
     return {
         owner_of(key): draft.require(key, EmissionsPayload).emitted_ug
         for key in draft.group(f"emissions/{scheme}")
@@ -137,17 +138,19 @@ def _stated(draft: Draft, scheme: str) -> dict[str, int]:
 
 
 def emitted_on(draft: Draft, days: list[str], emissions: Emissions) -> dict[str, int]:
-    """Return what members emitted on these days, by member; only where it is not stated.
+    """Return each member's emissions on these days, for schemes without declared emissions.
 
-    Traced carbon is that of the carbon statements. Contractual carbon is that of the statements of
-    use where energy gets certificates, so that retiring some lowers it.
+    Flow-traced carbon comes from the carbon statements. If energy is certified, market-based carbon
+    comes from the usage statements, so retiring certificates lowers it.
     """
     if emissions == Emissions.USED:
         return add_up(draft, days, lambda statement: statement.load_ug)
     sums: dict[str, int] = {}
     for day in days:
         names = {
-            owner_of(key) for what in ("carbon", "use") for key in draft.group(f"{what}/{day}")
+            owner_of(key)
+            for namespace in ("carbon", "use")
+            for key in draft.group(f"{namespace}/{day}")
         }
         for name in sorted(names):
             statement = draft.get(carbon_key(name, day), CarbonStatement)
@@ -157,7 +160,7 @@ def emitted_on(draft: Draft, days: list[str], emissions: Emissions) -> dict[str,
 
 
 def add_up(draft: Draft, days: list[str], part: Callable[[CarbonStatement], int]) -> dict[str, int]:
-    """Return the sum of one number of all carbon statements of these days, by member."""
+    """Sum one field of the carbon statements of these days, by member."""
     sums: dict[str, int] = {}
     for day in days:
         for key in draft.group(f"carbon/{day}"):
@@ -167,7 +170,7 @@ def add_up(draft: Draft, days: list[str], part: Callable[[CarbonStatement], int]
 
 
 def is_day(text: str) -> bool:
-    """Tell whether a text of the form YYYY-MM-DD names a day."""
+    """Return whether a text of the form YYYY-MM-DD is a valid date."""
     try:
         date.fromisoformat(text)
     except ValueError:
@@ -176,13 +179,13 @@ def is_day(text: str) -> bool:
 
 
 def final_days(draft: Draft, rules: Rules, first_day: str, last_day: str) -> list[str] | None:
-    """Return the billing days of a range that the ledger has.
+    """Return the ledger's billing days within a range, provided that they are all final.
 
-    Only slots around these days are looked at. A billing day is local, so it may begin and end up
-    to a day earlier or later than the day in UTC.
+    Only nearby slots are scanned. Billing days are in local time, so they can be offset from UTC
+    days by up to a day in either direction.
 
     Returns:
-        None while a slot of one is not final, or before a slot of the last day or a later one is.
+        None if a slot in the range is not final, or if no slot on or after the last day is final.
     """
     begin_s = _utc_s(first_day) - DAY_S
     end_s = _utc_s(last_day) + 2 * DAY_S
@@ -204,9 +207,9 @@ def _utc_s(day: str) -> int:
 
 
 def _slots(draft: Draft, rules: Rules, since_s: int) -> Iterator[tuple[int, str, bool]]:
-    """Return start and billing day of every slot with prices, and whether it is final.
+    """Yield start, billing day and finality of every slot that has a tariff.
 
-    They are in order of time, from `since_s` on, over all markets.
+    Slots of all markets are merged in chronological order, beginning at `since_s`.
     """
     starts = (_starts(draft, market, since_s) for market in rules.markets.values())
     for start_s, market in heapq.merge(*starts):
@@ -220,12 +223,9 @@ def _slots(draft: Draft, rules: Rules, since_s: int) -> Iterator[tuple[int, str,
 
 
 def _starts(draft: Draft, market: Market, since_s: int) -> Iterator[tuple[int, str]]:
-    """Return the starts of a market's slots from a time on, with its id.
-
-    What is before costs nothing.
-    """
-    held = draft.get(calendar_key(market.market), Calendar)
-    for run in held.runs if held is not None else []:
+    """Yield (start, market id) of each slot from `since_s`, without scanning earlier ones."""
+    calendar = draft.get(calendar_key(market.market), Calendar)
+    for run in calendar.runs if calendar is not None else []:
         skipped = max(0, ceil_divide(since_s - run.first_start_s, market.slot_length_s))
         for number in range(skipped, run.slots):
             yield run.first_start_s + number * market.slot_length_s, market.market

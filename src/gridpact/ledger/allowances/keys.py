@@ -1,4 +1,4 @@
-"""Names of everything that the registry holds in the state."""
+"""State keys and namespaces of the allowance registry."""
 
 from __future__ import annotations
 
@@ -20,51 +20,51 @@ from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
 
 REGISTER = "allowances"
-"""As the order book names it."""
+"""Name of this registry on the order book."""
 NO_FLOWS = Flows(0, 0, 0, 0, 0, 0, 0, 0, 0)
 NO_DUTY = Duty(0, 0, 0, 0, 0, 0)
 NOTHING_HELD = AllowanceHolding(NO_FLOWS, 0, 0, NO_DUTY)
 
 
 def scheme_key(scheme: str) -> str:
-    """Name a scheme's policy and the number of its last cycle."""
+    """Return the key of a scheme's policy and latest cycle number."""
     return f"allowance-scheme/{scheme}"
 
 
 def cycle_key(scheme: str, cycle: int) -> str:
-    """Name a cycle's public sums."""
+    """Return the key of a cycle's public totals."""
     return f"allowance-cycle/{scheme}/{cycle}"
 
 
 def holding_key(owner: str, scheme: str) -> str:
-    """Name a member's allowances of one scheme."""
+    """Return the key of a member's allowances in one scheme."""
     return f"allowances/{owner}/{scheme}"
 
 
 def statement_key(owner: str, scheme: str, cycle: int) -> str:
-    """Name what a closed cycle came to for one member."""
+    """Return the key of a member's statement for a closed cycle."""
     return f"allowance-statement/{owner}/{scheme}/{cycle}"
 
 
 def allocation_key(owner: str, scheme: str) -> str:
-    """Name a member's part of the cycle that is to be opened."""
+    """Return the key of a member's pending allocation for the next cycle."""
     return f"allocation/{owner}/{scheme}"
 
 
 def emissions_key(owner: str, scheme: str) -> str:
-    """Name what was stated of a member's emissions in the open cycle."""
+    """Return the key of a member's declared emissions in the open cycle."""
     return f"emissions/{owner}/{scheme}"
 
 
 def is_bound(holding: AllowanceHolding) -> bool:
-    """Whether the member is in a cycle, owes allowances, or has used those that it carried."""
+    """Return whether a holding blocks account closure; untouched banked allowances do not."""
     flows = holding.flows
     carried_only = msgspec.structs.replace(NO_FLOWS, carried=flows.held, held=flows.held)
     return holding != AllowanceHolding(carried_only, 0, 0, NO_DUTY)
 
 
 def _lapse(draft: Draft, key: str) -> None:
-    """Let what a member banked lapse with its account, in the cycle that it was banked in."""
+    """Book a closing account's banked allowances as lapsed in the cycle that banked them."""
     _, _, scheme = key.split("/")
     left = draft.require(key, AllowanceHolding).flows.held
     if not left:
@@ -91,5 +91,5 @@ ALLOWANCE_LEAVES = (
 
 
 def holding_of(draft: Draft, owner: str, scheme: str) -> AllowanceHolding:
-    """Return a member's allowances, nothing where it has never had any."""
+    """Return a member's holding, or an empty one if it has none."""
     return draft.get(holding_key(owner, scheme), AllowanceHolding) or NOTHING_HELD

@@ -1,4 +1,4 @@
-"""Schemes and their cycles: a policy, a budget, and who gets how much of it."""
+"""Allowance schemes: setting the policy, opening cycles and allocating the budget."""
 
 from __future__ import annotations
 
@@ -39,56 +39,56 @@ from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
 
 RATED = {Basis.OUTPUT, Basis.USE, Basis.HISTORY}
-"""What has a rate and reference days."""
+"""Allocation bases that use a rate and reference days."""
 
 
 def apply_set_rules(claimed: Claimed, body: SetAllowanceRules, _: None) -> Verdict:
-    """Write the policy. Refusals: CYCLE_STATE_WRONG while a cycle runs, SCHEME_WRONG."""
+    """Write the policy. Rejections: CYCLE_STATE_WRONG while a cycle runs, SCHEME_WRONG."""
     verdict = set_rules(claimed, body, None)
     if verdict == Verdict.ACCEPTED:
-        held = claimed.draft.get(scheme_key(body.scheme), Scheme)
-        number = 0 if held is None else held.cycle
+        stored = claimed.draft.get(scheme_key(body.scheme), Scheme)
+        number = 0 if stored is None else stored.cycle
         claimed.draft.put(scheme_key(body.scheme), Scheme(body.rules, number))
     return verdict
 
 
 def set_rules(call: Call | Claimed, body: SetAllowanceRules, _: None) -> Verdict:
-    """Ask for a new scheme or another policy. Refusals: CYCLE_STATE_WRONG, SCHEME_WRONG."""
+    """Request a new scheme or a change of policy. Rejections: CYCLE_STATE_WRONG, SCHEME_WRONG."""
     rules, draft = call.rules, call.draft
-    held = draft.get(scheme_key(body.scheme), Scheme)
-    if held is not None and _runs(draft, body.scheme, held):
+    stored = draft.get(scheme_key(body.scheme), Scheme)
+    if stored is not None and _has_active_cycle(draft, body.scheme, stored):
         return Verdict.CYCLE_STATE_WRONG
     traces = any(market.carbon is not None for market in rules.markets.values())
     if body.rules.emissions != Emissions.STATED and not traces:
         return Verdict.SCHEME_WRONG
-    if held is None:
+    if stored is None:
         return Verdict.ACCEPTED
-    # Members hold units of the old size, also between cycles.
-    same = body.rules.unit_ug == held.rules.unit_ug
+    # The unit size cannot change, because members hold units between cycles too.
+    same = body.rules.unit_ug == stored.rules.unit_ug
     return Verdict.ACCEPTED if same else Verdict.SCHEME_WRONG
 
 
-def _runs(draft: Draft, scheme: str, held: Scheme) -> bool:
-    last = draft.get(cycle_key(scheme, held.cycle), Cycle)
+def _has_active_cycle(draft: Draft, scheme: str, stored: Scheme) -> bool:
+    last = draft.get(cycle_key(scheme, stored.cycle), Cycle)
     return last is not None and last.state != CycleState.CLOSED
 
 
 def allocate(call: Call | Claimed, body: AllocateAllowances, _: AllocationPayload) -> Verdict:
-    """Ask to note a member's part.
+    """Submit a member's allocation for the next cycle.
 
-    Refusals: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG.
+    Rejections: UNKNOWN_PARTY, UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG.
     """
     if call.draft.get(account_key(body.participant), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    return _judge_next(call.draft, body.scheme, body.cycle)
+    return _validate_next_cycle(call.draft, body.scheme, body.cycle)
 
 
 def apply_allocate(
     claimed: Claimed, body: AllocateAllowances, payload: AllocationPayload
 ) -> Verdict:
-    """Keep a member's part, in place of an earlier one, until the cycle opens.
+    """Store a member's allocation, replacing any earlier one, until the cycle opens.
 
-    Refusals: as of `allocate`.
+    Rejections: those of `allocate`.
     """
     verdict = allocate(claimed, body, payload)
     if verdict == Verdict.ACCEPTED:
@@ -96,22 +96,24 @@ def apply_allocate(
     return verdict
 
 
-def _judge_next(draft: Draft, scheme: str, number: int) -> Verdict:
-    """Whether the next cycle of a scheme has this number and may open."""
-    held = draft.get(scheme_key(scheme), Scheme)
-    if held is None:
+def _validate_next_cycle(draft: Draft, scheme: str, number: int) -> Verdict:
+    """Check that this is the scheme's next cycle and that the previous one has closed."""
+    stored = draft.get(scheme_key(scheme), Scheme)
+    if stored is None:
         return Verdict.UNKNOWN_GOOD
-    if number != held.cycle + 1:
+    if number != stored.cycle + 1:
         return Verdict.UNKNOWN_CYCLE
-    return Verdict.CYCLE_STATE_WRONG if _runs(draft, scheme, held) else Verdict.ACCEPTED
+    return (
+        Verdict.CYCLE_STATE_WRONG if _has_active_cycle(draft, scheme, stored) else Verdict.ACCEPTED
+    )
 
 
 def open_cycle(call: Call | Claimed, body: OpenCycle, _: None) -> Verdict:
-    """Ask for the next cycle; members' parts may still be on their way.
+    """Request the next cycle; members' allocations may arrive later in the same phase.
 
-    Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, CYCLE_DAYS_WRONG, ALLOCATION_WRONG.
+    Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG, CYCLE_DAYS_WRONG, ALLOCATION_WRONG.
     """
-    verdict = _judge_next(call.draft, body.scheme, body.cycle)
+    verdict = _validate_next_cycle(call.draft, body.scheme, body.cycle)
     if verdict != Verdict.ACCEPTED:
         return verdict
     before = call.draft.get(cycle_key(body.scheme, body.cycle - 1), Cycle)
@@ -120,13 +122,13 @@ def open_cycle(call: Call | Claimed, body: OpenCycle, _: None) -> Verdict:
         before and body.first_day <= before.last_day
     ):
         return Verdict.CYCLE_DAYS_WRONG
-    return Verdict.ACCEPTED if _is_sound(body.allocation) else Verdict.ALLOCATION_WRONG
+    return Verdict.ACCEPTED if _is_valid_allocation(body.allocation) else Verdict.ALLOCATION_WRONG
 
 
 def apply_open_cycle(claimed: Claimed, body: OpenCycle, _: None) -> Verdict:
-    """Give each member its allowances, and with them the duty to surrender for its emissions.
+    """Allocate allowances to members, which obliges them to surrender for their emissions.
 
-    Refusals: as of `open_cycle`, DAYS_NOT_FINAL of the reference days, OVERFLOW.
+    Rejections: those of `open_cycle`, DAYS_NOT_FINAL for the reference days, OVERFLOW.
     """
     draft, scheme = claimed.draft, body.scheme
     verdict = open_cycle(claimed, body, None)
@@ -143,9 +145,9 @@ def apply_open_cycle(claimed: Claimed, body: OpenCycle, _: None) -> Verdict:
     for key in draft.group(f"allocation/{scheme}"):
         draft.delete(key)
     for owner, quantity in shares.items():
-        _give(draft, scheme, body.cycle, owner, quantity)
-    held = draft.require(scheme_key(scheme), Scheme)
-    draft.put(scheme_key(scheme), msgspec.structs.replace(held, cycle=body.cycle))
+        _credit_allocation(draft, scheme, body.cycle, owner, quantity)
+    stored = draft.require(scheme_key(scheme), Scheme)
+    draft.put(scheme_key(scheme), msgspec.structs.replace(stored, cycle=body.cycle))
     flows = msgspec.structs.replace(
         NO_FLOWS, allocated=allocated, carried=carried, held=allocated + carried
     )
@@ -170,22 +172,24 @@ def apply_open_cycle(claimed: Claimed, body: OpenCycle, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _is_sound(allocation: Allocation) -> bool:
+def _is_valid_allocation(allocation: Allocation) -> bool:
     rated = allocation.basis in RATED
     days = allocation.since_day, allocation.until_day
     return rated == (allocation.rate > 0) and days[0] <= days[1] and all(map(is_day, days))
 
 
 def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
-    """Return each member's allowances by id, or why the allocation is refused."""
+    """Return each member's allowances by id, or the rejection code."""
     draft, allocation = claimed.draft, body.allocation
     if allocation.basis == Basis.STATED:
         shares = {
             owner_of(key): draft.require(key, AllocationPayload).quantity
             for key in draft.group(f"allocation/{body.scheme}")
         }
-        whole = sum(shares.values()) == allocation.budget
-        return dict(sorted(shares.items())) if shares and whole else Verdict.ALLOCATION_WRONG
+        matches_budget = sum(shares.values()) == allocation.budget
+        return (
+            dict(sorted(shares.items())) if shares and matches_budget else Verdict.ALLOCATION_WRONG
+        )
     if allocation.basis == Basis.EQUAL:
         names = sorted(
             owner_of(key) for key in draft.group("metering") if draft.require(key, Metering).meters
@@ -201,11 +205,11 @@ def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
 
 
 def _reference_ug(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
-    """Return the emissions that benchmark or history grant to each member."""
+    """Return each member's entitlement in micrograms, by benchmark or historical emissions."""
     draft, allocation = claimed.draft, body.allocation
     emissions = draft.require(scheme_key(body.scheme), Scheme).rules.emissions
     if allocation.basis == Basis.HISTORY and emissions == Emissions.STATED:
-        return _stated_before(draft, body)
+        return _previous_emissions_ug(draft, body)
     days = final_days(draft, claimed.rules, allocation.since_day, allocation.until_day)
     if days is None:
         return Verdict.DAYS_NOT_FINAL
@@ -224,8 +228,8 @@ def _used_wh(statement: CarbonStatement) -> int:
     return statement.load_wh
 
 
-def _stated_before(draft: Draft, body: OpenCycle) -> Mapping[str, int] | Verdict:
-    """Return the part of the last cycle's stated emissions; its days have to be the reference."""
+def _previous_emissions_ug(draft: Draft, body: OpenCycle) -> Mapping[str, int] | Verdict:
+    """Return the rated share of the previous cycle's emissions; its days must be the reference."""
     allocation = body.allocation
     before = draft.get(cycle_key(body.scheme, body.cycle - 1), Cycle)
     if before is None or (before.first_day, before.last_day) != (
@@ -233,15 +237,17 @@ def _stated_before(draft: Draft, body: OpenCycle) -> Mapping[str, int] | Verdict
         allocation.until_day,
     ):
         return Verdict.ALLOCATION_WRONG
-    found = {}
+    entitlements_ug = {}
     for key in draft.group(f"allowance-statement/{body.scheme}/{body.cycle - 1}"):
         duty = draft.require(key, AllowanceStatement).duty
         if duty.obliged:
-            found[owner_of(key)] = floor_divide(duty.emitted_ug * allocation.rate, PERMILLE)
-    return found
+            entitlements_ug[owner_of(key)] = floor_divide(
+                duty.emitted_ug * allocation.rate, PERMILLE
+            )
+    return entitlements_ug
 
 
-def _give(draft: Draft, scheme: str, number: int, owner: str, quantity: int) -> None:
+def _credit_allocation(draft: Draft, scheme: str, number: int, owner: str, quantity: int) -> None:
     holding = holding_of(draft, owner, scheme)
     last = draft.get(statement_key(owner, scheme, number - 1), AllowanceStatement)
     flows = plus(msgspec.structs.replace(holding.flows, allocated=quantity), held=quantity)

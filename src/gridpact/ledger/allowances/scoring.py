@@ -1,4 +1,4 @@
-"""The part of members' scores that carbon cycles give."""
+"""The carbon component of members' scores."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from gridpact.ledger.settlement.scores import Board
 
 
 def score_cycles(draft: Draft, _: Rules, board: Board) -> dict[str, ScoreParts]:
-    """Return the board with what the last closed carbon cycle came to for each member, as W_ce.
+    """Return the scores with W_ce taken from each scheme's last closed cycle.
 
-    Source: [XIONG23], eq. (21), (22). Ours: who is in several schemes has the mean.
+    Source: [XIONG23], eq. (21), (22). Ours: a member of several schemes gets the mean.
     """
-    found: dict[str, list[int]] = {}
+    by_owner: dict[str, list[int]] = {}
     for key in draft.group("allowance-scheme"):
         for owner, part_micro in _parts_of(draft, key.split("/")[1]).items():
-            found.setdefault(owner, []).append(part_micro)
-    means = {owner: floor_divide(sum(parts), len(parts)) for owner, parts in found.items()}
+            by_owner.setdefault(owner, []).append(part_micro)
+    means = {owner: floor_divide(sum(parts), len(parts)) for owner, parts in by_owner.items()}
     return {
         name: msgspec.structs.replace(parts, carbon_micro=means.get(name))
         for name, parts in board.items()
@@ -36,7 +36,7 @@ def score_cycles(draft: Draft, _: Rules, board: Board) -> dict[str, ScoreParts]:
 
 
 def _parts_of(draft: Draft, scheme: str) -> dict[str, int]:
-    """Return W_ce of everybody with a quota: 0 until its first cycle closes."""
+    """Return W_ce of every member with a quota; it is 0 until the member's first cycle closes."""
     number = draft.require(scheme_key(scheme), Scheme).cycle
     last = draft.get(cycle_key(scheme, number), Cycle)
     if last is None:

@@ -1,4 +1,4 @@
-"""All that the ledger has to know of the allowance registry: its transactions, by kind."""
+"""The transaction types of the allowance registry."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from gridpact.ledger.rules.transactions import Kind
 _AUTHORITY = Role.ALLOWANCE_AUTHORITY
 
 ALLOWANCE_KINDS: dict[int, KindRule] = {
-    # At a barrier a cycle closes before accounts do, and the next one opens after them, so that a
-    # member can leave between the two.
+    # At a barrier, cycles close before accounts do and open after them, so that a member can leave
+    # between two cycles.
     Kind.ALLOWANCE_RULES: KindRule(
         _AUTHORITY, schemes.set_rules, effect=schemes.apply_set_rules, rank=131, since=5
     ),

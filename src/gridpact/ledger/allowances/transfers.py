@@ -1,4 +1,4 @@
-"""What members do with their allowances: surrender, cancel, give away, sell on the order book."""
+"""Surrender, cancellation, transfer and sale of allowances by members."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import msgspec
 from gridpact.core.codec import plus
 from gridpact.core.model import Verdict
 from gridpact.ledger.allowances.calculation import NANO_PER_MICRO
-from gridpact.ledger.allowances.emissions import judge_cycle
+from gridpact.ledger.allowances.emissions import validate_cycle
 from gridpact.ledger.allowances.keys import REGISTER, cycle_key, holding_key, holding_of, scheme_key
 from gridpact.ledger.allowances.types import (
     AllowanceHolding,
@@ -25,17 +25,17 @@ from gridpact.ledger.kernel import Account, Draft, account_key
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 
 TURNOVER_MAX_NANO = 2**62
-"""Sales beyond this limit do not change the cycle's average price or what members paid."""
+"""Cap on recorded turnover; sales beyond it change neither the average price nor `paid_nano`."""
 
 
 def surrender(call: Call, body: SurrenderAllowances, payload: SurrenderPayload) -> Verdict:
-    """Use allowances up for the sender's verified emissions.
+    """Surrender allowances for the sender's verified emissions.
 
-    Refusals: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG: closed, EMISSIONS_UNVERIFIED,
+    Rejections: UNKNOWN_GOOD, UNKNOWN_CYCLE, CYCLE_STATE_WRONG: closed, EMISSIONS_UNVERIFIED,
     HOLDING_SHORT, SURRENDER_TOO_MUCH.
     """
     draft, quantity = call.draft, payload.quantity
-    verdict = judge_cycle(draft, body.scheme, body.cycle, CycleState.VERIFIED)
+    verdict = validate_cycle(draft, body.scheme, body.cycle, CycleState.VERIFIED)
     if verdict == Verdict.CYCLE_STATE_WRONG:
         cycle = draft.require(cycle_key(body.scheme, body.cycle), Cycle)
         return Verdict.EMISSIONS_UNVERIFIED if cycle.state == CycleState.OPEN else verdict
@@ -52,7 +52,7 @@ def surrender(call: Call, body: SurrenderAllowances, payload: SurrenderPayload) 
 
 
 def cancel(call: Call, body: CancelAllowances, payload: AllowancesPayload) -> Verdict:
-    """Take allowances out of use for good. Refusals: UNKNOWN_GOOD, HOLDING_SHORT."""
+    """Cancel allowances permanently. Rejections: UNKNOWN_GOOD, HOLDING_SHORT."""
     draft, quantity = call.draft, payload.quantity
     if not _exists(draft, body.scheme):
         return Verdict.UNKNOWN_GOOD
@@ -65,7 +65,7 @@ def cancel(call: Call, body: CancelAllowances, payload: AllowancesPayload) -> Ve
 
 
 def transfer(call: Call, body: TransferAllowances, payload: AllowancesPayload) -> Verdict:
-    """Set allowances aside for another member. Refusals: UNKNOWN_GOOD, HOLDING_SHORT."""
+    """Lock allowances for a transfer. Rejections: UNKNOWN_GOOD, HOLDING_SHORT."""
     if not _exists(call.draft, body.scheme):
         return Verdict.UNKNOWN_GOOD
     return lock(call.rules, call.draft, call.sender, body.scheme, payload.quantity)
@@ -74,7 +74,7 @@ def transfer(call: Call, body: TransferAllowances, payload: AllowancesPayload) -
 def apply_transfer(
     claimed: Claimed, body: TransferAllowances, payload: AllowancesPayload
 ) -> Verdict:
-    """Hand the allowances over, or give them back. Refusals: UNKNOWN_PARTY."""
+    """Deliver the allowances, or unlock them if rejected. Rejections: UNKNOWN_PARTY."""
     draft, sender, quantity = claimed.draft, claimed.sender, payload.quantity
     if draft.get(account_key(body.participant), Account) is None:
         unlock(claimed.rules, draft, sender, body.scheme, quantity)
@@ -88,7 +88,7 @@ def _exists(draft: Draft, scheme: str) -> bool:
 
 
 def _free(holding: AllowanceHolding) -> int:
-    """Return what its owner may use: held, and neither offered nor on its way."""
+    """Return the held units that are not locked for an offer or a transfer."""
     return holding.flows.held - holding.locked
 
 
@@ -96,16 +96,16 @@ def _put(draft: Draft, owner: str, scheme: str, holding: AllowanceHolding) -> No
     draft.put(holding_key(owner, scheme), holding)
 
 
-# What the order book asks
+# Order book callbacks
 
 
 def _unit_nano(_: Rules, draft: Draft, scheme: str) -> int | Verdict:
-    """Prices are micro-currency for one allowance. Refusals: UNKNOWN_GOOD."""
+    """Prices are micro-currency for one allowance. Rejections: UNKNOWN_GOOD."""
     return NANO_PER_MICRO if _exists(draft, scheme) else Verdict.UNKNOWN_GOOD
 
 
 def lock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> Verdict:
-    """Set allowances aside. Refusals: HOLDING_SHORT."""
+    """Lock allowances. Rejections: HOLDING_SHORT."""
     holding = holding_of(draft, owner, scheme)
     if quantity > _free(holding):
         return Verdict.HOLDING_SHORT
@@ -114,7 +114,7 @@ def lock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> Verd
 
 
 def unlock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> None:
-    """Give back what was set aside."""
+    """Release locked allowances."""
     holding = draft.require(holding_key(owner, scheme), AllowanceHolding)
     _put(draft, owner, scheme, plus(holding, locked=-quantity))
 
@@ -122,10 +122,10 @@ def unlock(_: Rules, draft: Draft, owner: str, scheme: str, quantity: int) -> No
 def _move(
     draft: Draft, sender: str, receiver: str, scheme: str, quantity: int, paid_nano: int = 0
 ) -> None:
-    """Hand over what the sender has set aside; both may be the same member."""
+    """Move locked allowances to the receiver, which may be the sender itself."""
     holding = draft.require(holding_key(sender, scheme), AllowanceHolding)
     flows = plus(holding.flows, held=-quantity, sent=quantity)
-    paid = _within(holding.paid_nano - paid_nano)
+    paid = _clamp(holding.paid_nano - paid_nano)
     _put(
         draft,
         sender,
@@ -134,19 +134,19 @@ def _move(
     )
     holding = holding_of(draft, receiver, scheme)
     flows = plus(holding.flows, held=quantity, received=quantity)
-    paid = _within(holding.paid_nano + paid_nano)
+    paid = _clamp(holding.paid_nano + paid_nano)
     _put(draft, receiver, scheme, AllowanceHolding(flows, holding.locked, paid, holding.duty))
 
 
-def _within(paid_nano: int) -> int:
-    """Return the sum as far as it is counted, so that no trade can fail for it."""
+def _clamp(paid_nano: int) -> int:
+    """Clamp a running total, so that its overflow cannot fail a trade."""
     return max(-TURNOVER_MAX_NANO, min(TURNOVER_MAX_NANO, paid_nano))
 
 
 def _deliver(
     _: Rules, draft: Draft, seller: str, buyer: str, scheme: str, quantity: int, paid_nano: int
 ) -> None:
-    """Hand over what was sold, and count it for the average price of the cycle."""
+    """Deliver sold allowances and add the sale to the cycle's turnover."""
     _move(draft, seller, buyer, scheme, quantity, paid_nano)
     key = cycle_key(scheme, draft.require(scheme_key(scheme), Scheme).cycle)
     cycle = draft.get(key, Cycle)

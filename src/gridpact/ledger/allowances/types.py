@@ -1,7 +1,7 @@
-"""Shapes of the allowance registry's transactions and state entries.
+"""Transactions and state entries of the allowance registry.
 
-They are on the ledger, so they never change once released. Policies are numbers in `SchemeRules`:
-an emissions trading system and personal carbon accounts differ in nothing else.
+They are stored on the ledger, so their schemas never change once released. `SchemeRules` expresses
+a policy as parameters, which cover both emissions trading systems and personal carbon accounts.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from msgspec import Meta
 from gridpact.core.codec import Int64, Name, Natural, PositiveQuantity, Quantity, Text, Wire
 
 UNITS_MAX = 2**40
-"""Most units of one scheme in one cycle, over all members: sums then stay far below 64 bits."""
+"""Maximum total units of a scheme in one cycle, which keeps sums far below 64 bits."""
 Units = Annotated[int, Meta(ge=0, le=UNITS_MAX)]
 """Allowances, in whole units of their scheme."""
 SomeUnits = Annotated[int, Meta(ge=1, le=UNITS_MAX)]
@@ -26,69 +26,69 @@ Day = Annotated[str, Meta(pattern=r"^\d{4}-\d{2}-\d{2}\Z")]
 
 
 class Emissions(IntEnum):
-    """Which emissions of a member a scheme counts."""
+    """The source of the emissions that a scheme counts."""
 
     STATED = 1
-    """what the authority states of each member."""
+    """Emissions that the authority declares for each member."""
     USED = 2
-    """carbon of the energy that it used, as traced through the power flow."""
+    """Flow-traced emissions of the member's consumption."""
     SUPPLIED = 3
-    """contractual carbon of the energy that it bought, of members and from outside."""
+    """Market-based emissions of the energy bought from members and externally."""
 
 
 class Basis(IntEnum):
     """How a cycle's allowances are allocated."""
 
     STATED = 1
-    """each member's number comes in a transaction of its own, `allocation`."""
+    """Each member's amount is set by its own `allocation` transaction."""
     EQUAL = 2
-    """each metered member gets the same number."""
+    """Every metered member receives the same amount."""
     OUTPUT = 3
-    """a benchmark, mg/kWh, times the energy that a member generated in the reference days."""
+    """A benchmark in mg/kWh times the member's generation on the reference days."""
     USE = 4
-    """a benchmark, mg/kWh, times the energy that a member used in the reference days."""
+    """A benchmark in mg/kWh times the member's consumption on the reference days."""
     HISTORY = 5
-    """so many thousandths of a member's emissions in the reference days."""
+    """A share, in permille, of the member's emissions on the reference days."""
 
 
 class CycleState(IntEnum):
-    """Where a carbon cycle is. Only forward."""
+    """The state of a carbon cycle, which only moves forward."""
 
     OPEN = 1
-    """its emissions are not known yet."""
+    """Emissions are not yet verified."""
     VERIFIED = 2
-    """members surrender."""
+    """Emissions are fixed and members can surrender."""
     CLOSED = 3
 
 
 class SchemeRules(Wire, frozen=True):
-    """The policy of a scheme; in force from one cycle to the next."""
+    """The policy of a scheme, which can change only between cycles."""
 
     unit_ug: Annotated[int, Meta(ge=10**6, le=2**62)]
-    """What one allowance permits to emit: a gram at least; 10^12 is a tonne. Fixed for the life of
-    the scheme."""
+    """Emissions permitted by one allowance: at least a gram (10^12 is a tonne). It is fixed for
+    the life of the scheme.
+    """
     emissions: Emissions
     threshold: Units
-    """Whose emissions of a cycle are below it has nothing to surrender for them."""
+    """Emissions per cycle, in units, below which a member need not surrender for them."""
     fine_micro: Quantity
-    """For each unit that is missing at the end, in micro-currency; the least of it where the next
-    number is not 0."""
+    """Fine per missing unit in micro-currency; a minimum if `fine_price_permille` is set."""
     fine_price_permille: Quantity
-    """The same as thousandths of the cycle's average price."""
+    """Fine per missing unit, in permille of the cycle's average price."""
     owed_permille: Permille
-    """How much of a shortfall must also be surrendered in the next cycle, on top of the fine."""
+    """Share of a shortfall that must be surrendered in the next cycle, in addition to the fine."""
     banked_permille: Permille
-    """Part of a member's unused allowances that it keeps for the next cycle."""
+    """Share of a member's unused allowances that is banked for the next cycle."""
     banked_max: Units
-    """Most that one member keeps."""
+    """Maximum number of units that one member can bank."""
     automatic: Flag
-    """1: when a cycle closes, allowances that a member still owes are taken from its holding."""
+    """1 if outstanding units are surrendered from the holding automatically at the close."""
     shared: Flag
-    """1: fines go to those whose unused allowances lapse, in proportion; 0: to the market fund."""
+    """1 if fines are distributed pro rata to lapsed allowances; 0 if they go to the market fund."""
 
 
 class SetAllowanceRules(Wire, frozen=True):
-    """Begins a scheme, or changes its policy between two cycles."""
+    """Creates a scheme or changes its policy between cycles."""
 
     scheme: Name
     rules: SchemeRules
@@ -96,7 +96,7 @@ class SetAllowanceRules(Wire, frozen=True):
 
 
 class AllocateAllowances(Wire, frozen=True):
-    """A member's allowances of the next cycle; they wait for the cycle to be opened."""
+    """Sets a member's allocation, which takes effect when the next cycle opens."""
 
     scheme: Name
     cycle: PositiveQuantity
@@ -105,7 +105,7 @@ class AllocateAllowances(Wire, frozen=True):
 
 
 class AllocationPayload(Wire, frozen=True):
-    """How many."""
+    """The number of allowances allocated to a member."""
 
     quantity: Units
 
@@ -115,12 +115,13 @@ class Allocation(Wire, frozen=True):
 
     basis: Basis
     budget: Units
-    """All of them together where the basis is `stated` or `equal`. Elsewhere the most: when the
-    sum is larger, all are cut in proportion."""
+    """Exact total for the bases `stated` and `equal`. For the others it is a cap, above which all
+    allocations are scaled down pro rata.
+    """
     rate: Quantity
-    """Benchmark in mg/kWh, or thousandths of the emissions; 0 where the basis has none."""
+    """Benchmark in mg/kWh or share of emissions in permille; 0 if the basis has no rate."""
     since_day: Day
-    """First of the reference days, and below the last; the cycle's own where there are none."""
+    """First reference day, up to `until_day`; the cycle's own days if the basis needs none."""
     until_day: Day
 
 
@@ -129,7 +130,7 @@ class OpenCycle(Wire, frozen=True):
 
     scheme: Name
     cycle: PositiveQuantity
-    """One above the last."""
+    """Previous cycle number plus one."""
     first_day: Day
     last_day: Day
     allocation: Allocation
@@ -137,7 +138,7 @@ class OpenCycle(Wire, frozen=True):
 
 
 class StateEmissions(Wire, frozen=True):
-    """A member's emissions in the open cycle, where the scheme has them stated."""
+    """Declares a member's emissions in the open cycle of a scheme with declared emissions."""
 
     scheme: Name
     cycle: PositiveQuantity
@@ -146,13 +147,13 @@ class StateEmissions(Wire, frozen=True):
 
 
 class EmissionsPayload(Wire, frozen=True):
-    """How much."""
+    """A member's declared emissions."""
 
     emitted_ug: Micrograms
 
 
 class VerifyCycle(Wire, frozen=True):
-    """Ends the open cycle: fixes what each member has emitted and has to surrender."""
+    """Ends the open cycle and fixes each member's emissions and surrender obligation."""
 
     scheme: Name
     cycle: PositiveQuantity
@@ -160,26 +161,26 @@ class VerifyCycle(Wire, frozen=True):
 
 
 class SurrenderAllowances(Wire, frozen=True):
-    """Uses some of the sender's allowances up for its verified emissions."""
+    """Surrenders some of the sender's allowances for its verified emissions."""
 
     scheme: Name
     cycle: PositiveQuantity
 
 
 class SurrenderPayload(Wire, frozen=True):
-    """How many."""
+    """The number of allowances to surrender."""
 
     quantity: SomeUnits
 
 
 class CancelAllowances(Wire, frozen=True):
-    """Takes some of the sender's allowances out of use for good; covers none of its emissions."""
+    """Cancels some of the sender's allowances permanently, without covering any emissions."""
 
     scheme: Name
 
 
 class TransferAllowances(Wire, frozen=True):
-    """Gives allowances to another member; set aside at once, received at the next barrier."""
+    """Transfers allowances to a member: locked immediately and delivered at the next barrier."""
 
     scheme: Name
     participant: Name
@@ -187,74 +188,74 @@ class TransferAllowances(Wire, frozen=True):
 
 
 class AllowancesPayload(Wire, frozen=True):
-    """How many, and what for."""
+    """The quantity and reference text of a transfer or cancellation."""
 
     quantity: SomeUnits
     reference: Text
 
 
 class CloseCycle(Wire, frozen=True):
-    """Closes a verified cycle: fines, carries over, publishes its sums."""
+    """Closes a verified cycle: charges fines, banks surpluses and publishes the totals."""
 
     scheme: Name
     cycle: PositiveQuantity
     submitted_ms: Natural
 
 
-# In the state
+# State entries
 
 
 class Scheme(Wire, frozen=True):
-    """A scheme, public."""
+    """The public state of a scheme."""
 
     rules: SchemeRules
     cycle: Natural
-    """The last one that was opened; 0 before the first."""
+    """Number of the last cycle that was opened; 0 before the first."""
 
 
 class Flows(Wire, frozen=True):
-    """Where allowances of one cycle came from and went, of one member or of all.
+    """Sources and uses of allowances in one cycle, for one member or in total.
 
-    allocated + carried + received = sent + held + surrendered + cancelled + lapsed + banked, where
-    only one of `held`, before the cycle closes, and `lapsed` and `banked`, after it, is above 0.
+    allocated + carried + received = sent + held + surrendered + cancelled + lapsed + banked.
+    `lapsed` and `banked` are 0 before the cycle closes, and `held` is 0 afterwards.
     """
 
     allocated: Natural
     carried: Natural
-    """Banked in the cycle before."""
+    """Units banked in the previous cycle."""
     received: Natural
-    """Bought or given."""
+    """Units bought or received by transfer."""
     sent: Natural
-    """Sold or given."""
+    """Units sold or transferred away."""
     held: Natural
     surrendered: Natural
     cancelled: Natural
-    """By their owners' will."""
+    """Units cancelled voluntarily by their owners."""
     lapsed: Natural
-    """Unused at the end and not banked."""
+    """Units that were neither used nor banked at the close."""
     banked: Natural
 
     @property
     def residual(self) -> int:
-        """What came less what went: 0."""
-        gone = self.sent + self.held + self.surrendered + self.cancelled
-        return self.allocated + self.carried + self.received - gone - self.lapsed - self.banked
+        """Sources minus uses, which must be 0."""
+        used = self.sent + self.held + self.surrendered + self.cancelled
+        return self.allocated + self.carried + self.received - used - self.lapsed - self.banked
 
 
 class Duty(Wire, frozen=True):
-    """What a member has to surrender in a cycle."""
+    """A member's surrender obligation in a cycle."""
 
     obliged: Flag
-    """0: it holds allowances and was allocated none, so its emissions are not counted."""
+    """0 if the member holds allowances without an allocation, so its emissions are not counted."""
     known: Flag
-    """Whether its emissions are there."""
+    """1 once the emissions have been verified."""
     emitted_ug: Natural
     rest_ug: Natural
-    """Less than one unit, left over in the cycle before and counted with this one's."""
+    """Emissions of less than one unit, carried over from the previous cycle."""
     owed: Natural
-    """From the cycle before."""
+    """Units still owed from the previous cycle."""
     due: Natural
-    """Units in all; 0 before emissions are verified."""
+    """Total units to surrender; 0 until emissions are verified."""
 
 
 class AllowanceHolding(Wire, frozen=True):
@@ -264,40 +265,42 @@ class AllowanceHolding(Wire, frozen=True):
     locked: Natural
     """Units of the holding that are on offer or being transferred."""
     paid_nano: Int64
-    """Purchases on the order book less sales; below 0 where it sold for more."""
+    """Net payments on the order book: purchases minus sales."""
     duty: Duty
 
 
 class AllowanceStatement(Wire, frozen=True):
-    """What a closed cycle came to for one member."""
+    """One member's results in a closed cycle."""
 
     flows: Flows
     paid_nano: Int64
-    """As of a holding."""
+    """Net payments on the order book: purchases minus sales."""
     duty: Duty
     missing: Natural
     """Units that were due and not surrendered."""
     owed: Natural
-    """Part of them that is due in the next cycle."""
+    """Part of the missing units that is due in the next cycle."""
     rest_ug: Natural
-    """Emissions that made no whole unit; counted in the next cycle."""
+    """Emissions of less than one unit, carried over to the next cycle."""
     fine_nano: Natural
     share_nano: Natural
-    """Of the fines of others."""
+    """The member's share of the distributed fines."""
     score_micro: Natural | None
-    """W_ce in millionths of a point; None for who was allocated nothing and so has no such part.
-    Source: [XIONG23], eq. (21), (22)."""
+    """W_ce in millionths of a point; None for a member without an allocation.
+
+    Source: [XIONG23], eq. (21), (22).
+    """
 
 
 class Cycle(Wire, frozen=True):
-    """A carbon cycle over all members, public. Sums of what members did come when it closes."""
+    """The public totals of a carbon cycle. Members' activity is summed when it closes."""
 
     state: CycleState
     first_day: Day
     last_day: Day
     allocation: Allocation
     members: Natural
-    """Those to whom allowances were allocated."""
+    """Number of members that received an allocation."""
     flows: Flows
     """Sums over all members: `allocated` and `carried` from the start, the others at the close."""
     traded: Natural
@@ -306,7 +309,7 @@ class Cycle(Wire, frozen=True):
     due: Natural
     missing: Natural
     fine_micro: Natural
-    """For each missing unit."""
+    """Fine per missing unit."""
     fines_nano: Natural
     shared_nano: Natural
     """Part of the fines that went to members."""

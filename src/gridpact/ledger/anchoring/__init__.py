@@ -1,1 +1,1 @@
-"""Blocks of other chains, anchored on this one: a master chain keeps what slave chains decided."""
+"""Anchoring of child chains, whose block hashes are recorded on a master chain."""

@@ -1,4 +1,4 @@
-"""Check what a slave chain's validators, or its anchorer, have signed."""
+"""Verification of signatures by a child chain's validators or by its anchoring party."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ class _Verifier:
 
     keys: dict[str, bytes]
     signed: Callable[[bytes, bytes, bytes], bool]
-    """See `Call.signed`."""
+    """Signature verifier, called with a public key, the signed data and the signature."""
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """See `Verifier.verify`."""
+        """Return whether `sender` is a registered validator that signed `data`."""
         key = self.keys.get(sender)
         return key is not None and len(signature) == 64 and self.signed(key, data, signature)
 
 
 def can_prove(engine: str, validators: list[ChainValidator]) -> bool:
-    """Tell whether decisions of these validators can be checked, or there are none to check."""
+    """Return whether commit proofs of these validators are verifiable, or none are required."""
     if not validators:
         return engine in ENGINES
     if engine not in ENGINES or not ENGINES[engine].protocol:
@@ -46,16 +46,16 @@ def can_prove(engine: str, validators: list[ChainValidator]) -> bool:
     )
 
 
-def named_by(held: SlaveChain, signed: bytes) -> tuple[int, bytes] | None:
-    """Return height and record that a statement names, without checking its signatures.
+def attested_block(child: SlaveChain, signed: bytes) -> tuple[int, bytes] | None:
+    """Return the height and block hash that a statement attests, without verifying signatures.
 
     Args:
-        held: the chain.
-        signed: header of a block, which names the record before it; of a chain without validators
-            the envelope of an anchor.
+        child: the registered child chain.
+        signed: a block header, which attests the previous record, or an anchor envelope if the
+            chain has no registered validators.
     """
     try:
-        if held.validators:
+        if child.validators:
             header = decode(Header, signed)
             return header.height - 1, header.parent
         body = decode(AnchorBlocks, decode(Envelope, signed).public)
@@ -64,20 +64,23 @@ def named_by(held: SlaveChain, signed: bytes) -> tuple[int, bytes] | None:
     return body.height, body.record
 
 
-def are_decided(call: Call, chain: bytes, held: SlaveChain, header: bytes, proof: bytes) -> bool:
-    """Tell whether a chain's validators have decided on the block with this header."""
-    keys = {validator.name: validator.public_key for validator in held.validators}
-    members, verifier = configuration_of(0, _weights(held.validators)), _Verifier(keys, call.signed)
+def verify_commit(call: Call, chain: bytes, child: SlaveChain, header: bytes, proof: bytes) -> bool:
+    """Return whether the child chain's validators committed the block with this header."""
+    keys = {validator.name: validator.public_key for validator in child.validators}
+    members, verifier = (
+        configuration_of(0, _weights(child.validators)),
+        _Verifier(keys, call.signed),
+    )
     subject = header_hash(decode(Header, header))
-    return protocol_of(held.engine).proves(proof, subject, chain, members, verifier)
+    return protocol_of(child.engine).proves(proof, subject, chain, members, verifier)
 
 
-def is_anchorers(call: Call, chain: bytes, held: SlaveChain, raw: bytes) -> bool:
-    """Tell whether a chain's anchorer has signed this envelope, which need not be in a block."""
+def verify_anchor_envelope(call: Call, chain: bytes, child: SlaveChain, raw: bytes) -> bool:
+    """Return whether the anchoring party signed this anchor envelope, committed or not."""
     envelope = decode(Envelope, raw)
-    key = call.draft.require(party_key(held.party), Party).public_key
+    key = call.draft.require(party_key(child.party), Party).public_key
     return (
-        (envelope.kind, envelope.sender) == (Kind.ANCHOR, held.party)
+        (envelope.kind, envelope.sender) == (Kind.ANCHOR, child.party)
         and decode(AnchorBlocks, envelope.public).chain == chain
         and call.signed(key, signing_digest(call.chain, raw), envelope.signature)
     )

@@ -1,8 +1,9 @@
-"""Index instructions: a slave chain packages its own data for a trace that its master asks for.
+"""Index instructions, by which a child chain packages its data for a master chain's trace.
 
-Functional nodes note the hash of what each knows, and once all have, a security node that of the
-encrypted package which leaves the chain; in the end the substation notes that of its share of the
-result. What was noted counts for others from the next barrier on, so that order does not matter.
+Each functional node records the hash of its data. When all have done so, a security node records
+the hash of the encrypted package that leaves the chain. Finally the substation records the hash of
+its share of the result. Each record is visible to others only from the next barrier, so the order
+within a phase does not matter.
 
 Source: [SUN23], 3.1.
 """
@@ -25,18 +26,18 @@ NODES_MAX = 64
 
 
 class InstructNodes(Wire, frozen=True):
-    """The sender, a substation, passes on what the master chain asks for."""
+    """Forwards a master chain's trace request from a substation to its nodes."""
 
     master: Hash
     """Genesis hash of the master chain."""
     grid_company: Name
-    """The party whose job it is there."""
+    """Party that requested the job on the master chain."""
     job: Natural
     """Nonce of its request."""
     nodes: Annotated[list[Name], Meta(min_length=1, max_length=NODES_MAX)]
     """Functional nodes, which package loads, power and lines of their own part."""
     security: Name
-    """The security node, which encrypts and signs what leaves the chain."""
+    """Security node, which encrypts and signs outgoing data."""
 
 
 class NotePackage(Wire, frozen=True):
@@ -46,7 +47,7 @@ class NotePackage(Wire, frozen=True):
     instruction: Natural
     """Nonce of the instruction."""
     package: Hash
-    """Of the encrypted bytes."""
+    """Hash of the encrypted bytes."""
 
 
 class NoteShare(Wire, frozen=True):
@@ -57,10 +58,10 @@ class NoteShare(Wire, frozen=True):
 
 
 class Noted(Wire, frozen=True):
-    """A hash, and the number of the phase in which it was noted."""
+    """A hash with the number of the phase in which it was recorded."""
 
     data: Annotated[bytes, Meta(max_length=32)]
-    """Empty: nothing yet."""
+    """The hash; empty until it is recorded."""
     phase: Natural
 
 
@@ -68,7 +69,7 @@ NOTHING = Noted(b"", 0)
 
 
 class Instruction(Wire, frozen=True):
-    """The part of a slave chain in a trace: its packages, and its share of the result."""
+    """A child chain's contribution to a trace: its packages and its share of the result."""
 
     master: Hash
     grid_company: Name
@@ -76,92 +77,96 @@ class Instruction(Wire, frozen=True):
     nodes: list[Name]
     security: Name
     phase: Natural
-    """In which it was given."""
+    """Number of the phase in which the instruction was issued."""
     parts: list[Noted]
-    """By functional node."""
+    """One entry per functional node, in the order of `nodes`."""
     package: Noted
     share: Annotated[bytes, Meta(max_length=32)]
 
 
 def instruction_key(substation: str, nonce: int) -> str:
-    """Name an instruction by who gave it and the nonce of its transaction."""
+    """Return the key of an instruction, given its substation and transaction nonce."""
     return f"instruction/{substation}/{nonce}"
 
 
 def instruct_nodes(call: Call, body: InstructNodes, _: None) -> Verdict:
-    """Begin an instruction. Refusals: UNKNOWN_PARTY, TRACE_TERMS_WRONG: a node twice."""
+    """Create an instruction. Rejections: UNKNOWN_PARTY, TRACE_TERMS_WRONG for a duplicate node."""
     names = (*body.nodes, body.security)
     if any(call.draft.entry(party_key(name)) is None for name in names):
         return Verdict.UNKNOWN_PARTY
     if len(set(body.nodes)) < len(body.nodes):
         return Verdict.TRACE_TERMS_WRONG
-    asked = (body.master, body.grid_company, body.job, body.nodes, body.security)
-    begun = Instruction(*asked, call.draft.phase, [NOTHING] * len(body.nodes), NOTHING, b"")
-    call.draft.put(instruction_key(call.sender, call.envelope.nonce), begun)
+    request = (body.master, body.grid_company, body.job, body.nodes, body.security)
+    instruction = Instruction(*request, call.draft.phase, [NOTHING] * len(body.nodes), NOTHING, b"")
+    call.draft.put(instruction_key(call.sender, call.envelope.nonce), instruction)
     return Verdict.ACCEPTED
 
 
 def note_part(call: Call, body: NotePackage, _: None) -> Verdict:
-    """Note what a functional node has packaged.
+    """Record the hash of a functional node's part.
 
-    Refusals: UNKNOWN_TRACE_JOB, NOT_ASKED, ALREADY_SENT.
+    Rejections: UNKNOWN_TRACE_JOB, NOT_ASKED, ALREADY_SENT.
     """
-    held = _given(call.draft, body.substation, body.instruction)
-    if held is None:
+    instruction = _visible_instruction(call.draft, body.substation, body.instruction)
+    if instruction is None:
         return Verdict.UNKNOWN_TRACE_JOB
-    if call.sender not in held.nodes:
+    if call.sender not in instruction.nodes:
         return Verdict.NOT_ASKED
-    place = held.nodes.index(call.sender)
-    if held.parts[place].data:
+    index = instruction.nodes.index(call.sender)
+    if instruction.parts[index].data:
         return Verdict.ALREADY_SENT
     noted = Noted(body.package, call.draft.phase)
-    parts = [*held.parts[:place], noted, *held.parts[place + 1 :]]
-    call.draft.put(instruction_key(body.substation, body.instruction), replace(held, parts=parts))
+    parts = [*instruction.parts[:index], noted, *instruction.parts[index + 1 :]]
+    call.draft.put(
+        instruction_key(body.substation, body.instruction), replace(instruction, parts=parts)
+    )
     return Verdict.ACCEPTED
 
 
 def note_package(call: Call, body: NotePackage, _: None) -> Verdict:
-    """Note what leaves the chain.
+    """Record the hash of the security node's outgoing package.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG: parts are missing; NOT_ASKED, ALREADY_SENT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG: parts are missing; NOT_ASKED, ALREADY_SENT.
     """
-    held = _given(call.draft, body.substation, body.instruction)
-    if held is None:
+    instruction = _visible_instruction(call.draft, body.substation, body.instruction)
+    if instruction is None:
         return Verdict.UNKNOWN_TRACE_JOB
-    if not all(_counts(call.draft, part) for part in held.parts):
+    if not all(_is_visible(call.draft, part) for part in instruction.parts):
         return Verdict.TRACE_STATE_WRONG
-    if call.sender != held.security:
+    if call.sender != instruction.security:
         return Verdict.NOT_ASKED
-    if held.package.data:
+    if instruction.package.data:
         return Verdict.ALREADY_SENT
-    noted = replace(held, package=Noted(body.package, call.draft.phase))
-    call.draft.put(instruction_key(body.substation, body.instruction), noted)
+    updated = replace(instruction, package=Noted(body.package, call.draft.phase))
+    call.draft.put(instruction_key(body.substation, body.instruction), updated)
     return Verdict.ACCEPTED
 
 
 def note_share(call: Call, body: NoteShare, _: None) -> Verdict:
-    """Note what came back.
+    """Record the hash of the substation's share of the result.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG: nothing has left the chain; ALREADY_SENT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG if no package has been sent, ALREADY_SENT.
     """
-    held = _given(call.draft, call.sender, body.instruction)
-    if held is None:
+    instruction = _visible_instruction(call.draft, call.sender, body.instruction)
+    if instruction is None:
         return Verdict.UNKNOWN_TRACE_JOB
-    if not _counts(call.draft, held.package):
+    if not _is_visible(call.draft, instruction.package):
         return Verdict.TRACE_STATE_WRONG
-    if held.share:
+    if instruction.share:
         return Verdict.ALREADY_SENT
-    call.draft.put(instruction_key(call.sender, body.instruction), replace(held, share=body.share))
+    call.draft.put(
+        instruction_key(call.sender, body.instruction), replace(instruction, share=body.share)
+    )
     return Verdict.ACCEPTED
 
 
-def _given(draft: Draft, substation: str, nonce: int) -> Instruction | None:
-    """Return an instruction that others have been able to see since the last barrier."""
-    held = draft.get(instruction_key(substation, nonce), Instruction)
-    return held if held is not None and held.phase < draft.phase else None
+def _visible_instruction(draft: Draft, substation: str, nonce: int) -> Instruction | None:
+    """Return an instruction only if it was issued before the last barrier."""
+    instruction = draft.get(instruction_key(substation, nonce), Instruction)
+    return instruction if instruction is not None and instruction.phase < draft.phase else None
 
 
-def _counts(draft: Draft, noted: Noted) -> bool:
+def _is_visible(draft: Draft, noted: Noted) -> bool:
     return bool(noted.data) and noted.phase < draft.phase
 
 

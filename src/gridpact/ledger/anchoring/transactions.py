@@ -1,9 +1,10 @@
-"""Register chains, anchor their blocks, show where one has forked.
+"""Registration of child chains, anchoring of their blocks, and fork reports.
 
-At most one record is anchored at each height, and none is left out. Only a chain's anchorer writes
-its anchors, so they count at once; registrations and forks wait for a barrier.
+Anchored ranges have no gaps, and at most one record is anchored per height. Only a chain's
+anchoring party writes its anchors, so they apply immediately; registrations and fork reports are
+deferred to a barrier.
 
-Source: [SUN23], 3.1. Ours: blocks come in ranges, with the proof that their validators decided.
+Source: [SUN23], 3.1. Ours: blocks are anchored in ranges, with a proof of their commit.
 """
 
 from __future__ import annotations
@@ -11,7 +12,12 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from gridpact.core.model import Clock, Phase, Role, Verdict
-from gridpact.ledger.anchoring.evidence import are_decided, can_prove, is_anchorers, named_by
+from gridpact.ledger.anchoring.evidence import (
+    attested_block,
+    can_prove,
+    verify_anchor_envelope,
+    verify_commit,
+)
 from gridpact.ledger.anchoring.types import (
     Anchor,
     AnchorBlocks,
@@ -30,19 +36,19 @@ from gridpact.ledger.rules.transactions import Kind
 
 
 def chain_key(chain: bytes) -> str:
-    """Name a registered chain by its genesis hash."""
+    """Return the key of a registered chain, given its genesis hash."""
     return f"chain/{chain.hex()}"
 
 
 def anchor_key(chain: bytes, height: int) -> str:
-    """Name the anchor whose last block has this height."""
+    """Return the key of the anchor whose last block has this height."""
     return f"anchor/{chain.hex()}/{height}"
 
 
 def register_chain(call: Call, body: RegisterChain, _: None) -> Verdict:
-    """Ask to anchor a chain.
+    """Request the registration of a child chain.
 
-    Refusals: INSUFFICIENT_FUNDS, CHAIN_KNOWN, CHAIN_VALIDATORS_WRONG.
+    Rejections: INSUFFICIENT_FUNDS, CHAIN_KNOWN, CHAIN_VALIDATORS_WRONG.
     """
     verdict = _may_register(call.draft, call.sender, body)
     if verdict == Verdict.ACCEPTED and body.chain == call.chain:
@@ -53,15 +59,15 @@ def register_chain(call: Call, body: RegisterChain, _: None) -> Verdict:
 
 
 def apply_register_chain(claimed: Claimed, body: RegisterChain, _: None) -> Verdict:
-    """Hold the deposit. Refusals: INSUFFICIENT_FUNDS, CHAIN_KNOWN."""
+    """Register the chain and escrow the deposit. Rejections: INSUFFICIENT_FUNDS, CHAIN_KNOWN."""
     draft, sender = claimed.draft, claimed.sender
     verdict = _may_register(draft, sender, body)
     if verdict != Verdict.ACCEPTED:
         return verdict
     if body.deposit_nano:
         draft.post(Leg(account_key(sender), -body.deposit_nano, body.deposit_nano))
-    named = (body.name, sender, body.engine, body.validators, body.deposit_nano)
-    draft.put(chain_key(body.chain), SlaveChain(*named, 0, 0, body.chain, 0, b""))
+    terms = (body.name, sender, body.engine, body.validators, body.deposit_nano)
+    draft.put(chain_key(body.chain), SlaveChain(*terms, 0, 0, body.chain, 0, b""))
     return Verdict.ACCEPTED
 
 
@@ -77,108 +83,109 @@ def _may_register(draft: Draft, sender: str, body: RegisterChain) -> Verdict:
 def anchor_blocks(call: Call, body: AnchorBlocks, payload: AnchorPayload) -> Verdict:
     """Anchor the next blocks of a chain.
 
-    Refusals: UNKNOWN_CHAIN, ANCHORER_FOREIGN, CHAIN_FORKED, ANCHOR_KNOWN, ANCHOR_CONFLICTS,
+    Rejections: UNKNOWN_CHAIN, ANCHORER_FOREIGN, CHAIN_FORKED, ANCHOR_KNOWN, ANCHOR_CONFLICTS,
     ANCHOR_OUT_OF_ORDER, ANCHOR_INCOMPLETE, DECISION_UNPROVED.
     """
     draft = call.draft
-    held = draft.get(chain_key(body.chain), SlaveChain)
-    if held is None:
+    child = draft.get(chain_key(body.chain), SlaveChain)
+    if child is None:
         return Verdict.UNKNOWN_CHAIN
-    if held.party != call.sender:
+    if child.party != call.sender:
         return Verdict.ANCHORER_FOREIGN
-    if held.fork_height:
+    if child.fork_height:
         return Verdict.CHAIN_FORKED
-    if _contradicts(draft, held, body):
+    if _contradicts(draft, child, body):
         return Verdict.ANCHOR_CONFLICTS
-    if body.height <= held.height:
+    if body.height <= child.height:
         return Verdict.ANCHOR_KNOWN
-    if body.after != held.height:
+    if body.after != child.height:
         return Verdict.ANCHOR_OUT_OF_ORDER
     if len(payload.records) != body.height - body.after or payload.records[-1] != body.record:
         return Verdict.ANCHOR_INCOMPLETE
-    if held.validators:
-        named = named_by(held, payload.header)
-        if named != (body.height, body.record) or not are_decided(
-            call, body.chain, held, payload.header, payload.proof
+    if child.validators:
+        attested = attested_block(child, payload.header)
+        if attested != (body.height, body.record) or not verify_commit(
+            call, body.chain, child, payload.header, payload.proof
         ):
             return Verdict.DECISION_UNPROVED
     draft.put(anchor_key(body.chain, body.height), Anchor(body.after, body.record))
-    draft.put(chain_key(body.chain), replace(held, height=body.height, record=body.record))
+    draft.put(chain_key(body.chain), replace(child, height=body.height, record=body.record))
     return Verdict.ACCEPTED
 
 
-def _contradicts(draft: Draft, held: SlaveChain, body: AnchorBlocks) -> bool:
-    """Tell whether these blocks name another record at an anchored height."""
-    return _is_other(draft, body.chain, body.height, body.record) or (
-        body.after == held.height and body.parent != held.record
+def _contradicts(draft: Draft, child: SlaveChain, body: AnchorBlocks) -> bool:
+    """Return whether these blocks conflict with a record that is already anchored."""
+    return _has_other_anchor(draft, body.chain, body.height, body.record) or (
+        body.after == child.height and body.parent != child.record
     )
 
 
-def _is_other(draft: Draft, chain: bytes, height: int, record: bytes) -> bool:
+def _has_other_anchor(draft: Draft, chain: bytes, height: int, record: bytes) -> bool:
     anchored = draft.get(anchor_key(chain, height), Anchor)
     return anchored is not None and anchored.record != record
 
 
 def report_fork(call: Call, body: ReportFork, payload: ForkPayload) -> Verdict:
-    """Show that a chain has two records at an anchored height.
+    """Submit evidence that a chain has two different records at an anchored height.
 
-    Refusals: UNKNOWN_CHAIN, CHAIN_FORKED, DECISION_UNPROVED, FORK_MISSING.
+    Rejections: UNKNOWN_CHAIN, CHAIN_FORKED, DECISION_UNPROVED, FORK_MISSING.
     """
-    held = call.draft.get(chain_key(body.chain), SlaveChain)
-    if held is None:
+    child = call.draft.get(chain_key(body.chain), SlaveChain)
+    if child is None:
         return Verdict.UNKNOWN_CHAIN
-    if held.fork_height:
+    if child.fork_height:
         return Verdict.CHAIN_FORKED
-    named = named_by(held, payload.signed)
-    if named is None or not (
-        are_decided(call, body.chain, held, payload.signed, payload.proof)
-        if held.validators
-        else is_anchorers(call, body.chain, held, payload.signed)
+    attested = attested_block(child, payload.signed)
+    if attested is None or not (
+        verify_commit(call, body.chain, child, payload.signed, payload.proof)
+        if child.validators
+        else verify_anchor_envelope(call, body.chain, child, payload.signed)
     ):
         return Verdict.DECISION_UNPROVED
-    if not _is_other(call.draft, body.chain, *named):
+    if not _has_other_anchor(call.draft, body.chain, *attested):
         return Verdict.FORK_MISSING
     return Verdict.ACCEPTED
 
 
 def apply_report_fork(claimed: Claimed, body: ReportFork, payload: ForkPayload) -> Verdict:
-    """End the anchoring of a chain; its anchorer's deposit goes to the market fund.
+    """Mark the chain as forked and forfeit its deposit to the market fund.
 
-    Refusals: CHAIN_FORKED, when several show it; OVERFLOW of the fund.
+    Rejections: CHAIN_FORKED if an earlier report was applied; OVERFLOW of the fund.
     """
     draft = claimed.draft
-    held = draft.require(chain_key(body.chain), SlaveChain)
-    named = named_by(held, payload.signed)
-    if held.fork_height or named is None:
+    child = draft.require(chain_key(body.chain), SlaveChain)
+    attested = attested_block(child, payload.signed)
+    if child.fork_height or attested is None:
         return Verdict.CHAIN_FORKED
-    if held.deposit_nano:
-        lost = Leg(account_key(held.party), 0, -held.deposit_nano)
-        draft.post(lost, Leg(system_key("fund"), held.deposit_nano, 0))
-    height, record = named
-    forked = replace(held, deposit_nano=0, fork_height=height, fork_record=record)
+    if child.deposit_nano:
+        forfeit = Leg(account_key(child.party), 0, -child.deposit_nano)
+        draft.post(forfeit, Leg(system_key("fund"), child.deposit_nano, 0))
+    height, record = attested
+    forked = replace(child, deposit_nano=0, fork_height=height, fork_record=record)
     draft.put(chain_key(body.chain), forked)
     return Verdict.ACCEPTED
 
 
 def return_deposit(call: Call, body: ReturnDeposit, _: None) -> Verdict:
-    """Note that the deposit is asked back, or free it after a whole day.
+    """Start the notice period for the deposit, or release it once that has passed.
 
-    Refusals: UNKNOWN_CHAIN, ANCHORER_FOREIGN, DEPOSIT_BOUND.
+    Rejections: UNKNOWN_CHAIN, ANCHORER_FOREIGN, DEPOSIT_BOUND.
     """
     draft, key = call.draft, chain_key(body.chain)
-    held = draft.get(key, SlaveChain)
-    if held is None:
+    child = draft.get(key, SlaveChain)
+    if child is None:
         return Verdict.UNKNOWN_CHAIN
-    if held.party != call.sender:
+    if child.party != call.sender:
         return Verdict.ANCHORER_FOREIGN
     today = cycle_of(draft.require(CLOCK, Clock))
-    if not held.deposit_nano or today < held.free_on_day:
+    if not child.deposit_nano or today < child.free_on_day:
         return Verdict.DEPOSIT_BOUND
-    if not held.free_on_day:
-        draft.put(key, replace(held, free_on_day=today + 2))
+    if not child.free_on_day:
+        draft.put(key, replace(child, free_on_day=today + 2))
+        # Adding two days guarantees one whole day for fork reports, however late today it is.
         return Verdict.ACCEPTED
-    draft.post(Leg(account_key(call.sender), held.deposit_nano, -held.deposit_nano))
-    draft.put(key, replace(held, deposit_nano=0, free_on_day=0))
+    draft.post(Leg(account_key(call.sender), child.deposit_nano, -child.deposit_nano))
+    draft.put(key, replace(child, deposit_nano=0, free_on_day=0))
     return Verdict.ACCEPTED
 
 

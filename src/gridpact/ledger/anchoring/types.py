@@ -1,4 +1,4 @@
-"""Transactions and state of anchoring. A chain is named by the hash of its genesis file."""
+"""Transactions and state entries of anchoring. A chain is identified by its genesis hash."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Deposit = Annotated[int, Meta(ge=0, le=2**62)]
 
 
 class ChainValidator(Wire, frozen=True):
-    """A validator of a slave chain, as its decisions are checked."""
+    """A child chain's validator, as needed to verify its commit proofs."""
 
     name: Name
     weight: PositiveQuantity
@@ -24,42 +24,42 @@ class RegisterChain(Wire, frozen=True):
 
     chain: Hash
     name: Name
-    """For people."""
+    """Human-readable name of the chain."""
     engine: Name
-    """The engine whose proofs of decisions count."""
+    """Consensus engine whose commit proofs are accepted."""
     validators: list[ChainValidator]
-    """Of the chain's genesis, by name. None: the sender's word is all there is."""
+    """Genesis validators of the chain, sorted by name. If empty, anchors need no commit proof."""
     deposit_nano: Deposit
-    """Set aside from the sender's account, lost to the market fund when the chain forks."""
+    """Deposit escrowed from the sender's account and forfeited to the market fund on a fork."""
     submitted_ms: Natural
 
 
 class AnchorBlocks(Wire, frozen=True):
-    """Consecutive blocks of a slave chain, from the one after the last anchored."""
+    """Anchors consecutive blocks of a child chain, starting after the last anchored one."""
 
     chain: Hash
     after: Natural
     """Height of the last anchored block; 0 when there is none."""
     parent: Hash
-    """Hash of its record, or of the genesis."""
+    """Hash of the last anchored record, or the genesis hash."""
     height: Natural
-    """Of the last of these blocks."""
+    """Height of the last block of the range."""
     record: Hash
-    """Of that block. It names the record before it, and so on: it vouches for all of them."""
+    """Hash of that block's record, which commits to all earlier records through `parent`."""
 
 
 class AnchorPayload(Wire, frozen=True):
     """The evidence of an anchor."""
 
     records: list[Hash]
-    """Hashes of all records, in order, by which an audit names a block that was rewritten."""
+    """All record hashes of the range in order, so that an audit can locate a rewritten block."""
     header: bytes
-    """Of the block after the last one, whose decision proves its record; empty without proofs."""
+    """Header of the next block, whose commit certifies the last record; empty without proofs."""
     proof: bytes
 
 
 class ReportFork(Wire, frozen=True):
-    """The sender shows a second record at an anchored height."""
+    """Reports a second record at an anchored height."""
 
     chain: Hash
     submitted_ms: Natural
@@ -69,22 +69,22 @@ class ForkPayload(Wire, frozen=True):
     """The evidence of a fork."""
 
     signed: bytes
-    """Header of the block after it; of a chain without validators an envelope of its anchorer."""
+    """Header of the following block or, for a chain without validators, an anchor envelope."""
     proof: bytes
-    """Of the header's decision; empty for an envelope."""
+    """Commit proof of the header; empty for an envelope."""
 
 
 class ReturnDeposit(Wire, frozen=True):
-    """The sender asks its deposit back, and once more when a whole day has passed.
+    """Requests the deposit back; a second request after a whole day releases it.
 
-    Until then forks can be reported that cost it. The chain stays anchored.
+    Until then a fork report can still forfeit it. The chain remains anchored.
     """
 
     chain: Hash
 
 
 class SlaveChain(Wire, frozen=True):
-    """A chain whose blocks are anchored here."""
+    """A registered child chain."""
 
     name: Name
     party: Name
@@ -93,20 +93,20 @@ class SlaveChain(Wire, frozen=True):
     validators: list[ChainValidator]
     deposit_nano: Natural
     free_on_day: Natural
-    """Days since 1970, UTC, in market time; 0 while the deposit was not asked back."""
+    """Day on which the deposit can be released, in UTC days since 1970; 0 unless requested."""
     height: Natural
-    """Of the last anchored block; 0 before the first."""
+    """Height of the last anchored block; 0 before the first anchor."""
     record: Hash
-    """Of it; the genesis hash before the first."""
+    """Hash of the last anchored record; the genesis hash before the first anchor."""
     fork_height: Natural
-    """Height of its fork; 0: none."""
+    """Height of a reported fork; 0 if there is none."""
     fork_record: Annotated[bytes, Meta(max_length=32)]
-    """The second record there."""
+    """Hash of the conflicting record at that height."""
 
 
 class Anchor(Wire, frozen=True):
-    """The last block of an anchored range; the state key names its height."""
+    """The last block of an anchored range; its height is part of the state key."""
 
     after: Natural
-    """Height of the last one anchored before."""
+    """Height of the previous anchor."""
     record: Hash

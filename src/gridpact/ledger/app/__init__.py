@@ -1,1 +1,1 @@
-"""One deterministic application for any engine: core and mechanisms joined on the kernel."""
+"""The deterministic application that joins kernel, rules and mechanisms for any engine."""

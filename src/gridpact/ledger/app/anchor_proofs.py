@@ -1,6 +1,6 @@
-"""Offline proofs over two chains: an entry, its slave block, the anchor, the master's block.
+"""Offline proofs across two chains: from a child chain entry via its anchor to the master chain.
 
-Whoever knows one record of the master chain needs neither ledger.
+A verifier needs one trusted block hash of the master chain and neither ledger.
 """
 
 from __future__ import annotations
@@ -19,37 +19,37 @@ from gridpact.ledger.kernel.proofs import ProofError, ProofFile, Proved, check_p
 
 
 class AnchoredFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What `prove --anchored` writes; JSON with bytes in base64."""
+    """The file that `prove --anchored` writes: JSON with bytes in base64."""
 
     format: Literal["gridpact-anchored"]
     version: Literal[1]
     claim: ProofFile
-    """Under a record of the slave chain."""
+    """Proof of the entry under a block record of the child chain."""
     later: list[bytes]
-    """Records after that one, up to the anchored one: each names the one before it."""
+    """Subsequent records up to the anchored one, linked by their parent hashes."""
     anchor: ProofFile
-    """Of the anchor, under a record of the master chain."""
+    """Proof of the anchor under a block record of the master chain."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProvedOverAnchor:
-    """What such a proof has shown."""
+    """The verified content of an anchored proof."""
 
     proved: Proved
-    """On the slave chain."""
+    """Verified claim on the child chain."""
     height: int
-    """Of the anchored block."""
+    """Height of the anchored child chain block."""
     master_height: int
-    """Of the master's block whose record is known."""
+    """Height of the trusted master chain block."""
 
 
 def anchored_bytes(file: AnchoredFile) -> bytes:
-    """Return the file's bytes."""
+    """Serialize an anchored proof as a JSON file."""
     return msgspec.json.format(msgspec.json.encode(file), indent=1) + b"\n"
 
 
 def read_anchored(data: bytes) -> AnchoredFile:
-    """Read a proof over two chains; ProofError when it is none."""
+    """Parse an anchored proof, or raise ProofError."""
     try:
         return msgspec.json.decode(data, type=AnchoredFile)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
@@ -57,13 +57,14 @@ def read_anchored(data: bytes) -> AnchoredFile:
 
 
 def check_anchored(file: AnchoredFile, root: bytes) -> ProvedOverAnchor:
-    """Follow every hash from a record of the master chain down to the entry.
+    """Verify every hash from a master chain block down to the child chain entry.
 
     Args:
-        file: untrusted.
-        root: hash of the master's record, from a source that the reader trusts.
+        file: untrusted proof.
+        root: block hash of the master chain, obtained from a trusted source.
+
     Raises:
-        ProofError: a hash does not fit, and which.
+        ProofError: a hash does not match; the message says which.
     """
     master = check_proof(file.anchor, root)
     if master.state is None or master.state.value is None:

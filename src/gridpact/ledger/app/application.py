@@ -1,6 +1,6 @@
-"""One deterministic application for any engine, in the shape of ABCI 2.0.
+"""The deterministic ledger application, with an ABCI 2.0-style interface for any engine.
 
-It joins the ledger kernel with the handlers. No verdict and no state depends on height, header
+It connects the kernel to the handlers. Verdicts and market state never depend on height, header
 time, position in a block or engine: the same transactions per phase give the same market root.
 
 A replica starts from genesis or, with `restore`, from a snapshot (`ledger.kernel.snapshots`).
@@ -62,12 +62,12 @@ from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, Votin
 from gridpact.ledger.rules.transactions import Kind, MovePhase, RaiseRules
 
 _ACCEPTED = Verdict.ACCEPTED
-"""Python looks members of an enumeration up anew each time, and each transaction asks often."""
+"""Alias that avoids the slow enum attribute lookup on the hot path."""
 
 
 @dataclass(frozen=True, slots=True)
 class Info:
-    """Where the application is; an engine asks before it replays."""
+    """The application's last committed block, from which an engine starts its replay."""
 
     app_version: int
     height: int
@@ -75,20 +75,20 @@ class Info:
 
 
 class Candidate(msgspec.Struct, frozen=True, gc=False):
-    """A transaction on its way into a block."""
+    """A decoded transaction with its payload and the cached result of its signature check."""
 
     transaction: Transaction
     sealed: bytes
-    """salt || payload, or empty."""
+    """Sealed payload (salt || payload); empty if there is none."""
     checked_key: bytes
     """Public key that the signature was checked against; empty when it was not."""
     signature_good: bool
-    """What that check said."""
+    """Result of the check against `checked_key`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unreadable:
-    """Bytes in a decided block that are no transaction; only a faulty proposer includes them."""
+    """Undecodable bytes in a committed block; only a faulty proposer includes them."""
 
     transaction_id: bytes
     verdict: Verdict
@@ -96,7 +96,7 @@ class Unreadable:
 
 @dataclass(frozen=True, slots=True)
 class BlockResult:
-    """What executing a block came to, ready to be stored in one go."""
+    """The result of executing a block, to be stored atomically."""
 
     record: Record
     receipts: list[Receipt]
@@ -108,10 +108,10 @@ class BlockResult:
 
 
 class SignatureCheck(Protocol):
-    """Verifies one signature now; used only when a key changed after a transaction was checked."""
+    """Synchronous verifier for countersignatures and for transactions whose sender changed key."""
 
     def __call__(self, public_key: bytes, digest: bytes, signature: bytes) -> bool:
-        """Whether the signature is good."""
+        """Return whether the signature is valid."""
 
 
 class Application:
@@ -167,11 +167,11 @@ class Application:
 
     @property
     def engine_state(self) -> EngineState:
-        """Who decides the next block, with which weights: every engine asks here."""
-        held = self.state.entries.get(VOTING)
-        if held is None or not ENGINES[self.engine.engine].weighted:
+        """Return the validator set and weights for the next block; all engines read them here."""
+        entry = self.state.entries.get(VOTING)
+        if entry is None or not ENGINES[self.engine.engine].weighted:
             return self.engine
-        stored = cast(VotingWeights, held.value)
+        stored = cast(VotingWeights, entry.value)
         return msgspec.structs.replace(self.engine, epoch=stored.epoch, validators=stored.weights)
 
     def party(self, party: str) -> Party | None:
@@ -180,13 +180,13 @@ class Application:
         return entry.value if entry is not None and isinstance(entry.value, Party) else None
 
     def check_tx(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
-        """Judge an envelope against the state, as for a mempool.
+        """Validate an envelope against the state, as for admission to a mempool.
 
         Args:
-            candidate: decoded, with the check of its signature.
-            last_nonce: the sender's last nonce among those already waiting; the state's if None.
+            candidate: decoded transaction with its signature check.
+            last_nonce: the sender's last pending nonce, or None to use the one in the state.
 
-        Refusals: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED, UNKNOWN_VERSION,
+        Rejections: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED, UNKNOWN_VERSION,
         PATHS_WRONG.
         """
         verdict = self._check_envelope(candidate, last_nonce)
@@ -195,11 +195,11 @@ class Application:
         if self._is_contradicted(candidate):
             return Verdict.PATHS_WRONG
         if self._asks_for_newer_rules(candidate.transaction):
-            return Verdict.UNKNOWN_VERSION  # not voted for: this release could not go on with them
+            return Verdict.UNKNOWN_VERSION  # do not vote for rules that this release cannot run
         return _ACCEPTED
 
     def _check_envelope(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
-        """Judge sender, signature, nonce and expiry, as every release does."""
+        """Validate sender, signature, nonce and expiry, which all releases must do identically."""
         envelope = candidate.transaction.envelope
         party = self.party(envelope.sender)
         if party is None:
@@ -216,10 +216,10 @@ class Application:
         return Verdict.EXPIRED if envelope.expiry_s < closed_s else _ACCEPTED
 
     def _asks_for_newer_rules(self, transaction: Transaction) -> bool:
-        """Whether an operator raises the rules to a version that this release does not know.
+        """Return whether an operator requests a rules version that this release does not support.
 
-        From others it is an ordinary transaction without the role; were it not voted for, any
-        member could hold up blocks while validators are being updated.
+        From other senders this is an ordinary transaction that fails the role check. If replicas
+        withheld their votes for it, any member could stall the chain during a rolling upgrade.
         """
         body = transaction.body
         if not isinstance(body, RaiseRules) or body.version <= RULES_VERSION:
@@ -228,7 +228,7 @@ class Application:
         return party is not None and bool(KINDS[Kind.RAISE_RULES].roles & party.roles)
 
     def _is_contradicted(self, candidate: Candidate) -> bool:
-        """See `KindRule.contradicts`; what cannot be read is refused when it is executed."""
+        """Evaluate `KindRule.contradicts`; an undecodable payload is rejected at execution."""
         transaction = candidate.transaction
         rule = KINDS[transaction.envelope.kind]
         if rule.contradicts is None or rule.payload is None:
@@ -241,19 +241,19 @@ class Application:
             Draft(self.state, self.phase), self.rules, transaction.body, payload
         )
 
-    def _judge(self, candidate: Candidate, last_nonce: int | None) -> Verdict:
-        """Whether a candidate may be in the next block: its payload, then as `check_tx`."""
+    def _validate_candidate(self, candidate: Candidate, last_nonce: int | None) -> Verdict:
+        """Validate a candidate for the next block: first its payload, then `check_tx`."""
         verdict = judge_payload(candidate.transaction, candidate.sealed, self.rules)
         return verdict if verdict != _ACCEPTED else self.check_tx(candidate, last_nonce)
 
     def prepare_proposal(
         self, candidates: Sequence[Candidate], time_s: int
     ) -> tuple[Proposal, list[Candidate]]:
-        """Choose the transactions of the next block from those that wait, in the order given.
+        """Select the next block's transactions from the pending ones, preserving their order.
 
-        Left out: what lacks its payload, what `check_tx` refuses, phases whose time has not come,
-        and what is over the block's cap. Of a sender's transactions those after a left-out one are
-        left out too.
+        A transaction is skipped if its payload is missing, `check_tx` rejects it, its
+        `not_before_s` is in the future, or the block is full. Its sender's later transactions are
+        then skipped too, because of the nonce gap.
         """
         chosen: list[Candidate] = []
         nonces: dict[str, int] = {}
@@ -263,7 +263,7 @@ class Application:
             envelope = candidate.transaction.envelope
             if is_early(candidate.transaction, time_s):
                 continue
-            if self._judge(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
+            if self._validate_candidate(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
                 continue
             nonces[envelope.sender] = envelope.nonce
             chosen.append(candidate)
@@ -273,12 +273,12 @@ class Application:
     def process_proposal(
         self, proposal: Proposal, candidates: Sequence[Candidate | Unreadable]
     ) -> bool:
-        """Whether an honest replica may vote for the proposal; depends on it and the state only."""
+        """Return whether an honest replica may vote for the proposal in the current state."""
         if (
             proposal.version != FORMAT_VERSION
             or proposal.height != self.height + 1
             or proposal.parent != self.last_hash
-            or not _are_of(candidates, proposal)
+            or not _match_proposal(candidates, proposal)
             or len(candidates) > self.genesis.limits.block_transactions
         ):
             return False
@@ -289,7 +289,7 @@ class Application:
             ):
                 return False
             envelope = candidate.transaction.envelope
-            if self._judge(candidate, nonces.get(envelope.sender)) != Verdict.ACCEPTED:
+            if self._validate_candidate(candidate, nonces.get(envelope.sender)) != Verdict.ACCEPTED:
                 return False
             nonces[envelope.sender] = envelope.nonce
         return True
@@ -297,17 +297,19 @@ class Application:
     def finalize_block(
         self, proposal: Proposal, candidates: Sequence[Candidate | Unreadable]
     ) -> BlockResult:
-        """Execute a decided block. The working state moves on; `commit` makes it official.
+        """Execute a committed block on the working state; `commit` then advances the chain.
 
-        A decided block is executed whatever is in it: what should not be there gets a verdict.
-        A payload that is not here is another matter, since every replica must execute the same.
+        Invalid transactions in a committed block receive a verdict instead of raising. A missing
+        payload does raise, because skipping it would diverge from replicas that have it.
 
         Raises:
-            InvariantError: not the next height, or a candidate without the payload it names.
+            InvariantError: the height is not the next one, or a candidate lacks its payload.
         """
         invariant(proposal.height == self.height + 1, f"height {proposal.height} out of turn")
-        invariant(_are_of(candidates, proposal), "these are not the proposal's transactions")
-        decided_by = self.engine_state  # before the block changes who decides the next one
+        invariant(
+            _match_proposal(candidates, proposal), "these are not the proposal's transactions"
+        )
+        decided_by = self.engine_state  # read before the block can change the validator set
         receipts: list[Receipt] = []
         changes: dict[str, Entry | None] = {}
         documents: list[Document] = []
@@ -356,11 +358,11 @@ class Application:
         return self.state.entries.get(key), self.state_map.prove(key.encode())
 
     def readable(self, raw: bytes) -> Transaction | Verdict:
-        """Read a transaction of this chain from its bytes, or say why it is none."""
+        """Decode a transaction of this chain, or return the rejection code."""
         return read_envelope(raw, self.rules, self._rules_version(), self.genesis_hash)
 
     def _rules_version(self) -> int:
-        """As `rules_version` has it, without the cost of a draft for each transaction."""
+        """Return the same as `rules_version` without creating a draft per transaction."""
         raised = self.state.entries.get(RULES)
         if raised is not None and isinstance(raised.value, RulesInForce):
             return raised.value.version
@@ -374,7 +376,7 @@ class Application:
         return self.verify_signature(public_key, transaction.digest, transaction.envelope.signature)
 
     def execute(self, candidate: Candidate) -> tuple[Verdict, Draft, bytes]:
-        """Run one transaction: its verdict, what it wrote (already in the state), its postings."""
+        """Execute a transaction and return its verdict, committed draft and postings hash."""
         transaction = candidate.transaction
         envelope = transaction.envelope
         phase = self.phase
@@ -386,23 +388,24 @@ class Application:
             roles = _use_nonce(draft, envelope.sender, envelope.nonce)
             verdict = self._handle(candidate, draft, _role(roles))
         if verdict != _ACCEPTED:
+            # Discard all staged writes, but consume the nonce so that there can be no replay.
             draft = self.state.draft(phase)
             _use_nonce(draft, envelope.sender, envelope.nonce)
         elif isinstance(transaction.body, RaiseRules):
-            # Only when accepted: a forged or refused one must not stop a replica.
+            # Check only if accepted: a forged or rejected upgrade must not stop a replica.
             self._require_known(transaction.body.version)
         if RULES in draft.writes:
-            # A newer gridpact may have let the claim wait that this barrier decides.
+            # This barrier may apply an upgrade that a newer release accepted and deferred.
             self._require_known(rules_version(self.rules, draft))
         postings = draft.postings_hash(transaction.id)
         draft.commit()
         return verdict, draft, postings
 
     def _require_known(self, rules: int) -> None:
-        """Stop before a block under rules that this gridpact does not know.
+        """Stop the replica before it executes under unsupported rules.
 
         Raises:
-            StoreError: with the gridpact to install.
+            StoreError: the version is too new; the message names the release to install.
         """
         if rules > RULES_VERSION:
             problem = version_problem("rules version", rules, KNOWN_RULES)
@@ -448,12 +451,12 @@ class Application:
 
 @cache
 def _role(roles: int) -> Role:
-    """Return what a party holds; each transaction asks, and Python makes flags anew each time."""
+    """Convert a bit mask to `Role`; cached because constructing a flag is slow."""
     return Role(roles)
 
 
-def _are_of(candidates: Sequence[Candidate | Unreadable], proposal: Proposal) -> bool:
-    """Whether the candidates are the proposal's bytes, one for one."""
+def _match_proposal(candidates: Sequence[Candidate | Unreadable], proposal: Proposal) -> bool:
+    """Return whether the candidates correspond one-to-one to the proposal's transactions."""
     return len(candidates) == len(proposal.transactions) and all(
         candidate.transaction.raw == raw
         if isinstance(candidate, Candidate)
@@ -469,7 +472,7 @@ def is_early(transaction: Transaction, time_s: int) -> bool:
 
 
 def _use_nonce(draft: Draft, sender: str, nonce: int) -> int:
-    """Note the sender's last nonce; return its roles."""
+    """Store the sender's last nonce and return its roles."""
     key = party_key(sender)
     party = draft.require(key, Party)
     draft.replace(key, Party(party.public_key, party.roles, nonce, party.since_phase))

@@ -1,6 +1,6 @@
-"""What must balance at every barrier, computed from the state alone.
+"""Conservation invariants, checked from the state alone at every barrier.
 
-The handlers keep these sums by construction; an auditor does not take their word for it.
+The handlers preserve these sums by construction; auditors verify them independently.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ def money_residual_nano(state: State) -> int:
 
 
 def escrow_residual_nano(state: State) -> int:
-    """Compare the escrow of all accounts with what orders, contracts and others hold of it."""
-    held = sum(
+    """Return total account escrow minus the escrow that orders, contracts and others reserve."""
+    residual = sum(
         account.escrow_nano
         for key in state.group("account")
         if isinstance(account := state.entries[key].value, Account)
@@ -36,8 +36,8 @@ def escrow_residual_nano(state: State) -> int:
         leaf = LEAVES[key.partition("/")[0]]
         if leaf.held_nano is not None:
             phase = _slot_of(state, key).phase if leaf.of_a_slot else Phase.OPEN
-            held -= leaf.held_nano(entry.value, phase)
-    return held
+            residual -= leaf.held_nano(entry.value, phase)
+    return residual
 
 
 def _slot_of(state: State, key: str) -> SlotState:
@@ -51,10 +51,10 @@ def _slot_of(state: State, key: str) -> SlotState:
 def energy_residual_wh(
     rules: Rules, state: State, market: str, start_s: int, slot: SlotState
 ) -> int:
-    """Tell how far a slot's energy is from balancing; 0 when every Wh has two sides.
+    """Return a slot's energy imbalance; 0 if every Wh has a source and a destination.
 
-    From clearing on, what was sold is what was bought. From settlement to `final`, what members fed
-    in net equals what the grid took in settlement minus what it gave.
+    From clearing on, sales equal purchases. From settlement until `final`, the members' net
+    injection equals the settled grid export minus the grid import.
     """
     mechanism, draft = rules.mechanism(market), Draft(state, 0)
     residual = 0
@@ -72,11 +72,11 @@ def energy_residual_wh(
 
 
 def unbalanced(state: State) -> list[str]:
-    """Return every balance that does not hold, in words; empty when all do."""
-    found = []
+    """Return a message for each violated money, escrow or allowance balance."""
+    problems = []
     if residual := money_residual_nano(state):
-        found.append(f"money: accounts sum to {residual} nano, not 0")
+        problems.append(f"money: accounts sum to {residual} nano, not 0")
     if residual := escrow_residual_nano(state):
-        found.append(f"escrow: accounts hold {residual} nano more than orders and contracts ask")
-    found += allowance_residuals(state)
-    return found
+        problems.append(f"escrow: accounts hold {residual} nano more than orders and contracts ask")
+    problems += allowance_residuals(state)
+    return problems

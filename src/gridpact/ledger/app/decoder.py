@@ -1,4 +1,4 @@
-"""Reading a transaction from bytes: everything that can be refused without knowing the state."""
+"""Transaction decoding and stateless validation."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from gridpact.ledger.rules.interfaces import Rules
 def read_envelope(
     raw: bytes, rules: Rules, version: int, genesis_hash: bytes
 ) -> Transaction | Verdict:
-    """Read a transaction without its payload, or return the first reason why it is none.
+    """Decode a transaction without its payload, or return the first rejection code.
 
     Args:
-        version: of the rules in force; what came later does not exist yet.
+        version: version of the rules in force; types introduced later are unknown.
 
-    Refusals: OVERSIZED, MALFORMED_ENVELOPE, UNKNOWN_VERSION, UNKNOWN_KIND, MALFORMED_BODY,
-    PAYLOAD_MISMATCH when the envelope names a payload for a kind without one or the reverse.
+    Rejections: OVERSIZED, MALFORMED_ENVELOPE, UNKNOWN_VERSION, UNKNOWN_KIND, MALFORMED_BODY, and
+    PAYLOAD_MISMATCH if the presence of a payload hash does not match the transaction type.
     """
     if len(raw) > rules.genesis.limits.envelope_bytes:
         return Verdict.OVERSIZED
@@ -41,9 +41,9 @@ def read_envelope(
 
 
 def judge_payload(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:
-    """Whether `sealed` is the payload that the envelope names.
+    """Check that `sealed` matches the envelope's payload hash; execution checks its content.
 
-    Refusals: OVERSIZED, PAYLOAD_MISMATCH. What is inside is judged at execution.
+    Rejections: OVERSIZED, PAYLOAD_MISMATCH.
     """
     if len(sealed) > rules.genesis.limits.payload_bytes:
         return Verdict.OVERSIZED

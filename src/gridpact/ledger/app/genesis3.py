@@ -1,7 +1,7 @@
-"""Genesis files of version 3, as released: these shapes never change.
+"""The frozen schema of version 3 genesis files.
 
-A market is an auction or, with rules of bargains, one of microgrids. Chains with such a file keep
-the rules of version 4 for ever.
+A market is an auction or, if it has bargaining rules, a microgrid market. Chains with such a file
+keep version 4 of the rules permanently.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from gridpact.ledger.rules.genesis import (
 
 
 class BargainWeight(Wire, frozen=True):
-    """What share of the common gain a microgrid gets."""
+    """A microgrid's relative share of the joint surplus."""
 
     party: Name
     weight: Quantity
@@ -55,7 +55,7 @@ class Market(Wire, frozen=True):
 
 
 class Genesis(Wire, frozen=True):
-    """The file."""
+    """A version 3 genesis file."""
 
     version: Natural
     app_version: Natural
@@ -71,7 +71,7 @@ class Genesis(Wire, frozen=True):
 
 
 def read(file: Genesis) -> now.Genesis:
-    """Return the file's content in the form that everything works with."""
+    """Convert the file to the in-memory genesis."""
     markets = [_read_market(market) for market in file.markets]
     return now.Genesis(**asdict(file) | {"markets": markets, "released": file})
 
@@ -91,19 +91,19 @@ def _read_market(market: Market) -> now.Market:
         bargain.gap_ppb,
         bargain.price_max_micro_per_kwh,
         bargain.end_micro_per_kwh,
-        [bargain_rules.BargainWeight(one.party, one.weight) for one in bargain.weights],
+        [bargain_rules.BargainWeight(entry.party, entry.weight) for entry in bargain.weights],
     )
     return now.Market(name, length_s, "microgrid", rules, market.carbon)
 
 
 def problems(file: Genesis) -> list[str]:
-    """Return what such a market could not have."""
-    found = []
+    """Return validation errors for options that microgrid markets do not support."""
+    errors = []
     for market in file.markets:
         if market.bargain is not None and market.sealed_deposit_nano:
             fact = f"sealed_deposit_nano is {market.sealed_deposit_nano} where microgrids bargain"
-            found.append(f"market {market.market}: {fact}; set it to 0")
+            errors.append(f"market {market.market}: {fact}; set it to 0")
         if market.bargain is not None and market.carbon is not None:
             fact = "carbon rules where microgrids bargain, whose plants have no meters"
-            found.append(f"market {market.market}: {fact}; set carbon to null")
-    return found
+            errors.append(f"market {market.market}: {fact}; set carbon to null")
+    return errors

@@ -1,6 +1,7 @@
-"""Genesis files of version 4: a market names its mechanism and nests that mechanism's rules.
+"""The schema of version 4 genesis files.
 
-So a new mechanism or register never changes these shapes.
+A market names its mechanism and embeds that mechanism's encoded rules, so adding a mechanism or
+registry never changes this schema.
 """
 
 from __future__ import annotations
@@ -36,11 +37,11 @@ RULES: dict[str, type[Wire]] = {
     "scores": now.Scoring,
     **{mechanism.name: mechanism.rules for mechanism in MECHANISMS.values()},
 }
-"""Shape of the rules of each register and mechanism."""
+"""Type of the rules of each registry and mechanism, by name."""
 
 
 class Named(Wire, frozen=True):
-    """Rules of a mechanism or register, in the canonical bytes of their own shape."""
+    """The name of a mechanism or registry with its canonically encoded rules."""
 
     name: Name
     rules: bytes
@@ -53,11 +54,11 @@ class Market(Wire, frozen=True):
     slot_length_s: PositiveQuantity
     mechanism: Named
     registers: list[Named]
-    """By name."""
+    """Registries of the market, sorted by name."""
 
 
 class Genesis(Wire, frozen=True):
-    """The file."""
+    """A version 4 genesis file."""
 
     version: Natural
     app_version: Natural
@@ -74,56 +75,56 @@ class Genesis(Wire, frozen=True):
 
 
 def read(file: Genesis) -> now.Genesis:
-    """Return the file's content in the form that everything works with.
+    """Convert the file to the in-memory genesis.
 
     Raises:
-        CodecError: rules that are not those of their mechanism.
+        CodecError: embedded rules do not decode as those of their mechanism.
     """
     markets = [_read_market(market) for market in file.markets]
     return now.Genesis(**asdict(file) | {"markets": markets})
 
 
 def write(genesis: now.Genesis) -> Genesis:
-    """Return the file of a genesis."""
+    """Convert an in-memory genesis to its file form."""
     same = {name: getattr(genesis, name) for name in Genesis.__struct_fields__}
     return Genesis(**same | {"markets": [_write_market(market) for market in genesis.markets]})
 
 
 def problems(genesis: now.Genesis) -> list[str]:
-    """Return why validators could not decide, or members not elect them."""
-    found = []
+    """Return the validation errors of the validator set and the voting policy."""
+    errors = []
     roles = {party.party: Role(party.roles) for party in genesis.parties}
     for validator in genesis.validators:
         name, weight = validator.party, validator.weight
         if name not in roles:
             text = f"{name!r} is not among parties; add it there with the role {Role.VALIDATOR:d}"
-            found.append(f"validators: {text}")
+            errors.append(f"validators: {text}")
         elif Role.VALIDATOR not in roles[name]:
             text = f"roles of {name!r} are {roles[name]:d}, without validator"
-            found.append(f"parties: {text}; add {Role.VALIDATOR:d}")
+            errors.append(f"parties: {text}; add {Role.VALIDATOR:d}")
         if weight > WEIGHT_MAX:
             text = f"weight of {name!r} is {weight}, allowed are 1 to {WEIGHT_MAX}; lower it"
-            found.append(f"validators: {text}")
+            errors.append(f"validators: {text}")
     weights = first_weights(genesis)
     if weights and not are_safe(weights):
         text = f"with the weights {weights} a minority that fails could stop the others"
-        found.append(f"validators: {text}; bring them closer together, or make all 1")
+        errors.append(f"validators: {text}; bring them closer together, or make all 1")
     if genesis.voting not in POLICIES:
-        found.append(f"voting is {genesis.voting!r}; known are {', '.join(POLICIES)}")
+        errors.append(f"voting is {genesis.voting!r}; known are {', '.join(POLICIES)}")
     if genesis.voting in ELECTIONS and len(weights) <= ELECTED_MIN:
         text = (
             f"voting is {genesis.voting!r}, and of {len(weights)} validators at least {ELECTED_MIN}"
         )
-        found.append(f"{text} decide: members have no choice; add validators, or take {FIXED!r}")
+        errors.append(f"{text} decide: members have no choice; add validators, or take {FIXED!r}")
     by_score = genesis.voting in {BY_SCORE, DELEGATED}
     if by_score and not any(market.scores for market in genesis.markets):
         text = f"voting is {genesis.voting!r}, and no market keeps scores"
-        found.append(f"{text}; add the register scores to one, or take {FIXED!r}")
-    return found
+        errors.append(f"{text}; add the register scores to one, or take {FIXED!r}")
+    return errors
 
 
 def _read_market(market: Market) -> now.Market:
-    registers = {one.name: decode(RULES[one.name], one.rules) for one in market.registers}
+    registers = {entry.name: decode(RULES[entry.name], entry.rules) for entry in market.registers}
     carbon, scores = registers.get("carbon"), registers.get("scores")
     return now.Market(
         market.market,

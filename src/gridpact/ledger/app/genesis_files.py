@@ -1,4 +1,4 @@
-"""Genesis files: JSON for people, canonical bytes for the hash that names a chain.
+"""Genesis files: JSON for editing, and canonical bytes for the hash that identifies a chain.
 
 The table of keys is `docs/ledger-folder.md`. What is hashed is the canonical encoding of the same
 values, so spaces and key order in the file do not matter.
@@ -20,38 +20,38 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KNOWN_RULES, RELEASED_RULES, RULES_VERSION
 
 GENESIS_VERSION = 4
-"""Of new files."""
-_SHAPES: dict[Any, type[Wire]] = {3: genesis3.Genesis, 4: genesis4.Genesis}
-_WRONG = (msgspec.MsgspecError, CodecError, ValueError, TypeError, KeyError)
+"""Format version of newly written files."""
+_SCHEMAS: dict[Any, type[Wire]] = {3: genesis3.Genesis, 4: genesis4.Genesis}
+_PARSE_ERRORS = (msgspec.MsgspecError, CodecError, ValueError, TypeError, KeyError)
 
 
 def genesis_hash(genesis: Genesis) -> bytes:
-    """Name the chain: every signature is bound to this hash."""
+    """Return the chain id, to which every signature is bound."""
     return tagged_hash(b"gridpact/genesis/v1", genesis_to_bytes(genesis))
 
 
 def genesis_to_json(genesis: Genesis) -> bytes:
     """Write the genesis file, with keys named and bytes in hexadecimal."""
-    return json.dumps(_named(_file_of(genesis)), indent=2).encode() + b"\n"
+    return json.dumps(_to_json_value(_file_of(genesis)), indent=2).encode() + b"\n"
 
 
 def genesis_to_bytes(genesis: Genesis) -> bytes:
-    """Return the canonical bytes, as snapshots have them."""
+    """Return the canonical bytes, as stored in snapshots."""
     return encode(_file_of(genesis))
 
 
 def genesis_from_bytes(data: bytes) -> Genesis:
-    """Read the canonical bytes.
+    """Decode a genesis from its canonical bytes.
 
     Raises:
-        CodecError: they are none of a genesis that this gridpact reads.
+        CodecError: the bytes are not a genesis of a supported version.
     """
     try:
         head = msgspec.msgpack.decode(data)
         version, rules = head[:2] if isinstance(head, list) and len(head) > 1 else (None, None)
         if problem := _version_problem(version, rules):
             raise CodecError(problem)
-        return _read(decode(_SHAPES.get(version, genesis4.Genesis), data))
+        return _read(decode(_SCHEMAS.get(version, genesis4.Genesis), data))
     except (msgspec.MsgspecError, KeyError, TypeError) as error:
         raise CodecError(f"not a genesis: {error}") from error
 
@@ -61,14 +61,14 @@ def _file_of(genesis: Genesis) -> Wire:
 
 
 def genesis_from_json(data: bytes, where: str, writer: str = "") -> Genesis:
-    """Read a genesis file of any version.
+    """Parse and validate a genesis file of any supported version.
 
     Args:
-        writer: gridpact that wrote the ledger beside it, where that is known.
+        writer: gridpact version that wrote the ledger, if known.
 
     Raises:
-        InputError: not JSON, a key missing, unknown or of the wrong type, a version that this
-            gridpact does not read, or what does not fit together.
+        InputError: the file is not JSON, a key is missing, unknown or of the wrong type, the
+            version is unsupported, or values are inconsistent.
     """
     try:
         document = msgspec.json.decode(data)
@@ -76,11 +76,11 @@ def genesis_from_json(data: bytes, where: str, writer: str = "") -> Genesis:
         version = named.get("version")
         if problem := _version_problem(version, named.get("app_version"), writer):
             raise InputError([Problem(where, problem)])
-        shape = _SHAPES.get(version, genesis4.Genesis)
+        shape = _SCHEMAS.get(version, genesis4.Genesis)
         file = msgspec.convert(_fields(document, shape), shape)
         encode(file)
         genesis = _read(file)
-    except (*_WRONG, RecursionError) as error:
+    except (*_PARSE_ERRORS, RecursionError) as error:
         raise InputError([Problem(where, f"not a genesis file: {error}")]) from error
     problems = [Problem(where, text) for text in _problems(genesis)]
     if problems:
@@ -97,20 +97,20 @@ def _read(file: Wire) -> Genesis:
 
 
 def _version_problem(version: object, rules: object, writer: str = "") -> str:
-    """Return why a file of these versions cannot be read; empty when they are no obstacle."""
-    return version_problem("genesis version", version, [*_SHAPES], writer) or version_problem(
+    """Return an error message if the file or rules version is unsupported, else ""."""
+    return version_problem("genesis version", version, [*_SCHEMAS], writer) or version_problem(
         "app_version", rules, KNOWN_RULES, writer
     )
 
 
 def _problems(genesis: Genesis) -> list[str]:
-    """Return what is wrong with a file whose shape is right."""
-    found = []
+    """Return the semantic errors of a genesis that matches its schema."""
+    errors = []
     released = genesis.released is not None
     oldest, newest = (RELEASED_RULES,) * 2 if released else (RELEASED_RULES + 1, RULES_VERSION)
     if not oldest <= genesis.app_version <= newest:
         allowed = f"{oldest}" if oldest == newest else f"{oldest} to {newest}"
-        found.append(
+        errors.append(
             f"app_version is {genesis.app_version}; a file of version {genesis.version} "
             f"may have {allowed}"
         )
@@ -120,28 +120,31 @@ def _problems(genesis: Genesis) -> list[str]:
         ("validators", [validator.party for validator in genesis.validators]),
     ):
         if len(set(ids)) != len(ids) or not ids:
-            found.append(f"{field}: at least one, each id once; found {ids}")
+            errors.append(f"{field}: at least one, each id once; found {ids}")
     for market in genesis.markets:
-        found.extend(MECHANISMS[market.mechanism].problems(market))
+        errors.extend(MECHANISMS[market.mechanism].problems(market))
     if isinstance(genesis.released, genesis3.Genesis):
-        found.extend(genesis3.problems(genesis.released))
+        errors.extend(genesis3.problems(genesis.released))
     else:
-        found.extend(genesis4.problems(genesis))
-    return found
+        errors.extend(genesis4.problems(genesis))
+    return errors
 
 
-# Between structs and JSON objects
+# Conversion between structs and JSON objects
 
 
-def _named(value: object) -> object:
+def _to_json_value(value: object) -> object:
     """Turn structs into objects with field names, bytes into hexadecimal."""
     if isinstance(value, genesis4.Named):
-        return {"name": value.name, "rules": _named(decode(_rules(value.name), value.rules))}
+        return {
+            "name": value.name,
+            "rules": _to_json_value(decode(_rules(value.name), value.rules)),
+        }
     if isinstance(value, Wire):
         fields = type(value).__struct_fields__
-        return {field: _named(getattr(value, field)) for field in fields}
+        return {field: _to_json_value(getattr(value, field)) for field in fields}
     if isinstance(value, list):
-        return [_named(item) for item in value]
+        return [_to_json_value(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value
 
 
@@ -150,8 +153,8 @@ def _fields(value: object, struct: type[Wire]) -> list[object]:
     fields = msgspec.structs.fields(struct)
     names = {field.name for field in fields}
     if not isinstance(value, dict) or set(value) != names:
-        found = sorted(value) if isinstance(value, dict) else type(value).__name__
-        raise ValueError(f"{struct.__name__} has the keys {sorted(names)}, found {found}")
+        actual = sorted(value) if isinstance(value, dict) else type(value).__name__
+        raise ValueError(f"{struct.__name__} has the keys {sorted(names)}, found {actual}")
     if struct is genesis4.Named:
         shape = _rules(value["name"])
         rules = msgspec.convert(_fields(value["rules"], shape), shape)
@@ -167,10 +170,10 @@ def _rules(name: object) -> type[Wire]:
 
 
 def _item(value: object, kind: Any) -> object:
-    """Turn what JSON has under a key into what the struct's field takes."""
+    """Convert a JSON value to the representation that a struct field expects."""
     if value is None:
         return None
-    structs = [each for each in (kind, *get_args(kind)) if _is_struct(each)]
+    structs = [candidate for candidate in (kind, *get_args(kind)) if _is_struct(candidate)]
     if get_origin(kind) is list and structs and isinstance(value, list):
         return [_fields(item, structs[0]) for item in value]
     if structs:

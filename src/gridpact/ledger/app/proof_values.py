@@ -1,4 +1,4 @@
-"""Opening proved values: from bytes back to bills, accounts and slots."""
+"""Decoding of proved state values into bills, accounts and slots."""
 
 from __future__ import annotations
 
@@ -23,26 +23,25 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Statement:
-    """What a proved state entry says; lines that came with the proof were each checked."""
+    """A proved state entry with the verified lines that accompanied it."""
 
     key: str
     value: Wire | None
     lines: tuple[BillLine, ...] = ()
-    """Of a bill or credit note."""
+    """Lines of a bill or credit note."""
     carbon: tuple[CarbonLine, ...] = ()
-    """Of a carbon statement."""
+    """Lines of a carbon statement."""
     use: tuple[UseLine, ...] = ()
-    """Of a statement of use."""
+    """Lines of a certificate usage statement."""
 
 
 def open_claim(claim: StateClaim) -> Statement:
-    """Return the value of a state claim whose path has been checked.
+    """Decode the value of a state claim whose Merkle path has been verified.
 
-    A paper's lines are checked against the tree in it: none missing, none added, in order, and
-    they sum to what it says.
+    Accompanying lines are verified against the value's Merkle frontier and must sum to its totals.
 
     Raises:
-        ProofError: the value is not what the key's kind holds, or lines do not belong to it.
+        ProofError: the value has the wrong type for its key, or the lines do not match it.
     """
     if claim.value is None:
         return Statement(claim.key, None)
@@ -53,30 +52,31 @@ def open_claim(claim: StateClaim) -> Statement:
         value = decode(leaf.wire_type, claim.value)
         if not claim.documents:
             return Statement(claim.key, value)
-        paper = value.change if isinstance(value, CreditNote) else value
-        if isinstance(paper, CarbonStatement):
-            return Statement(claim.key, value, carbon=_carbon_lines(claim, paper))
-        if isinstance(paper, DailyUse):
-            return Statement(claim.key, value, use=_use_lines(claim, paper))
-        if isinstance(paper, Bill):
-            return Statement(claim.key, value, _bill_lines(claim, paper))
+        summary = value.change if isinstance(value, CreditNote) else value
+        if isinstance(summary, CarbonStatement):
+            return Statement(claim.key, value, carbon=_carbon_lines(claim, summary))
+        if isinstance(summary, DailyUse):
+            return Statement(claim.key, value, use=_use_lines(claim, summary))
+        if isinstance(summary, Bill):
+            return Statement(claim.key, value, _bill_lines(claim, summary))
     except CodecError as error:
         raise ProofError(f"{claim.key!r}: {error}") from error
     raise ProofError(f"{claim.key!r} is no bill or statement, but lines came with it")
 
 
 def with_genesis(proof: ProofFile, genesis: Genesis) -> ProofFile:
-    """Add the chain's genesis to a proof, so that who checks it knows the currency."""
+    """Add the chain's genesis to a proof, so that the verifier knows the currency."""
     return msgspec.structs.replace(proof, version=2, genesis=genesis_to_bytes(genesis))
 
 
 def currency_of(proof: ProofFile, record: Record) -> str:
-    """Return the currency of the chain; empty when the proof came without its genesis.
+    """Return the chain's currency, or "" if the proof has no genesis.
 
     Args:
-        record: the block's, whose hash has been checked.
+        record: block record whose hash has been verified.
+
     Raises:
-        ProofError: the genesis is not the one that the record names.
+        ProofError: the genesis does not match the record's genesis hash.
     """
     if not proof.genesis:
         return ""
@@ -111,8 +111,8 @@ def _use_lines(claim: StateClaim, statement: DailyUse) -> tuple[UseLine, ...]:
     retired_wh = [0] * len(statement.starts_s)
     for line in lines:
         if line.retired is not None and line.retired.storage is None:
-            for place, energy_wh in enumerate(line.retired.energy_wh[: len(retired_wh)]):
-                retired_wh[place] += energy_wh
+            for index, energy_wh in enumerate(line.retired.energy_wh[: len(retired_wh)]):
+                retired_wh[index] += energy_wh
     if retired_wh != statement.retired_wh:
         raise ProofError("the lines do not sum to what the statement says was retired")
     return lines

@@ -1,4 +1,4 @@
-"""The table of all kinds: tag -> shapes, roles, handler, effect. All else looks it up here."""
+"""The central table of transaction types and state namespaces."""
 
 from __future__ import annotations
 
@@ -151,11 +151,13 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.TRACE_JUDGEMENT: KindRule(Role.GRID_COMPANY, tracing_jobs.judge_results),
     Kind.TRACE_RATES: KindRule(Role.GRID_COMPANY, tracing_jobs.publish_rates),
 }
-"""Of every chain, whatever its markets."""
+"""Transaction types of every chain, regardless of its markets."""
 
 
-GOODS: dict[str, Register] = {one.name: one for one in (ALLOWANCE_GOODS, CERTIFICATE_GOODS)}
-"""Registers whose goods are sold on the order book of goods, by name."""
+GOODS: dict[str, Register] = {
+    registry_entry.name: registry_entry for registry_entry in (ALLOWANCE_GOODS, CERTIFICATE_GOODS)
+}
+"""Registries whose instruments trade on the shared order book, by name."""
 
 REGISTER_KINDS = (
     CERTIFICATE_KINDS,
@@ -164,7 +166,7 @@ REGISTER_KINDS = (
     ANCHORING_KINDS,
     INSTRUCTION_KINDS,
 )
-"""Of registers that go with any market."""
+"""Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
     paths.LEAVES,
     CERTIFICATE_LEAVES,
@@ -174,30 +176,31 @@ REGISTER_LEAVES = (
     INSTRUCTION_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)
-"""What registers keep of a slot before its readings leave the state."""
+"""Registry hooks that read a slot before its readings are archived."""
 
 SCORE_PARTS = (score_certificates, score_cycles)
-"""What registers give to members' scores."""
+"""Registry hooks that contribute to members' scores."""
 
 
 def _all_kinds() -> dict[int, KindRule]:
-    """Join the kinds of core and mechanisms; markets of one family share theirs."""
-    found: dict[int, KindRule] = {}
+    """Merge all transaction types; related mechanisms may register the same rule object."""
+    merged: dict[int, KindRule] = {}
     for kinds in (
         CORE_KINDS,
         *REGISTER_KINDS,
         *(mechanism.kinds for mechanism in MECHANISMS.values()),
     ):
         for kind, rule in kinds.items():
-            invariant(found.get(kind, rule) is rule, f"kind {kind} is registered twice")
-            found[int(kind)] = rule
-    ranks = [rule.rank for rule in found.values() if rule.effect is not None]
+            invariant(merged.get(kind, rule) is rule, f"kind {kind} is registered twice")
+            merged[int(kind)] = rule
+    # Distinct ranks make the order of transaction types at a barrier unambiguous.
+    ranks = [rule.rank for rule in merged.values() if rule.effect is not None]
     invariant(len(set(ranks)) == len(ranks), "two kinds have the same rank at a barrier")
-    return found
+    return merged
 
 
 def _all_leaves() -> dict[str, Leaf]:
-    found: dict[str, Leaf] = {}
+    merged: dict[str, Leaf] = {}
     calendar = Leaf("calendar", Calendar, Privacy.PUBLIC)
     for leaves in (
         (*CORE_LEAVES, calendar),
@@ -205,14 +208,14 @@ def _all_leaves() -> dict[str, Leaf]:
         *(mechanism.leaves for mechanism in MECHANISMS.values()),
     ):
         for leaf in leaves:
-            invariant(found.get(leaf.name, leaf) is leaf, f"leaf {leaf.name} is registered twice")
-            found[leaf.name] = leaf
-    return found
+            invariant(merged.get(leaf.name, leaf) is leaf, f"leaf {leaf.name} is registered twice")
+            merged[leaf.name] = leaf
+    return merged
 
 
 KINDS = _all_kinds()
 LEAVES = _all_leaves()
-"""Every kind of state entry, by the first part of its key."""
+"""All state namespaces, by the first segment of their keys."""
 
 
 def rules_of(genesis: Genesis) -> Rules:

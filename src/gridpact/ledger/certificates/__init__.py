@@ -1,1 +1,1 @@
-"""Certificates for generated energy: issued from final readings, transferred, retired for use."""
+"""Registry of energy certificates: issuance from final readings, transfer and retirement."""

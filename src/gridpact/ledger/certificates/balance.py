@@ -1,4 +1,4 @@
-"""Whether every certified Wh is in one place: what auditors check beside money and energy."""
+"""Audit checks that every certified Wh is accounted for exactly once."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ def days_of(keys: Iterable[str]) -> list[str]:
 
 
 def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
-    """Return everything about the certificates of these days that does not add up, in words.
+    """Return a message for each inconsistency in the certificates of these days.
 
-    Each was issued once and is held, retired, expired or withdrawn; none is held twice; none stands
-    for energy that no meter saw; none names a trade in which its producer sold less. Members who
-    left took what they held with them.
+    Every certificate must be issued once and then be held, retired, expired or withdrawn. None may
+    be held twice, exceed the metered energy, or exceed its producer's sale in the trade that it
+    names. Holdings of closed accounts are deleted, so after a closure the held total may be lower.
     """
-    found = []
-    left = any(key.startswith("closure/") for key in state.entries)
+    problems = []
+    any_closure = any(key.startswith("closure/") for key in state.entries)
     for day in days:
         held: dict[tuple[str, str], int] = defaultdict(int)
         numbers: dict[tuple[str, int], list[tuple[int, int]]] = defaultdict(list)
@@ -46,112 +46,112 @@ def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
             holding = state.entries[key].value
             for bundle in holding.bundles if isinstance(holding, Holding) else ():
                 held[bundle.origin.zone, bundle.origin.technology] += sum(bundle.counts)
-                for place, (first, count) in enumerate(
+                for index, (first, count) in enumerate(
                     zip(bundle.firsts, bundle.counts, strict=True)
                 ):
                     if count:
-                        numbers[bundle.origin.device, place].append((first, first + count))
-                for place, (trade, count) in enumerate(
+                        numbers[bundle.origin.device, index].append((first, first + count))
+                for index, (trade, count) in enumerate(
                     zip(bundle.trades, bundle.counts, strict=False)
                 ):
                     if trade != NO_TRADE:
-                        traded[bundle.origin.device, place, trade] += count
-        for (device, place), runs in numbers.items():
+                        traded[bundle.origin.device, index, trade] += count
+        for (device, index), runs in numbers.items():
             runs.sort()
             if any(end > first for (_, end), (first, _) in pairwise(runs)):
-                found.append(f"certificates of {device}, {day}, slot {place}: two hold the same")
-        found += _sums_that_differ(state, day, held, left=left)
-        found += _beyond_metered(state, day)
-        found += _beyond_sold(state, day, traded)
-    return found
+                problems.append(f"certificates of {device}, {day}, slot {index}: two hold the same")
+        problems += _sums_that_differ(state, day, held, left=any_closure)
+        problems += _beyond_metered(state, day)
+        problems += _beyond_sold(state, day, traded)
+    return problems
 
 
 def _sums_that_differ(
     state: State, day: str, held: dict[tuple[str, str], int], *, left: bool
 ) -> list[str]:
-    found = []
+    problems = []
     for key in state.group(f"zone-day/{day}"):
         sums, zone = state.entries[key].value, key.split("/")[1]
-        for one in sums.sources if isinstance(sums, ZoneDay) else ():
-            there = one.issued - one.retired - one.expired - one.withdrawn
-            here = held.pop((zone, one.technology), 0)
-            if here != there and not (left and here < there):
-                text = f"{here} certificates held, {there} issued and not used up"
-                found.append(f"{key}, {one.technology}: {text}")
-    return found + [f"certificates of {source}, {day}: never issued" for source in sorted(held)]
+        for totals in sums.sources if isinstance(sums, ZoneDay) else ():
+            outstanding = totals.issued - totals.retired - totals.expired - totals.withdrawn
+            in_holdings = held.pop((zone, totals.technology), 0)
+            if in_holdings != outstanding and not (left and in_holdings < outstanding):
+                text = f"{in_holdings} certificates held, {outstanding} issued and not used up"
+                problems.append(f"{key}, {totals.technology}: {text}")
+    return problems + [f"certificates of {source}, {day}: never issued" for source in sorted(held)]
 
 
 def _beyond_metered(state: State, day: str) -> list[str]:
     return [
-        f"{measured_key(owner_of(key), day)}, {seen.register}: more is certified than it saw"
+        f"{measured_key(owner_of(key), day)}, {register.register}: more is certified than it saw"
         for key in state.group(f"measured/{day}")
         if isinstance(measured := state.entries[key].value, MeasuredDay)
-        for seen in measured.registers
+        for register in measured.registers
         if any(
             certified_wh + elsewhere_wh > given_wh
             for certified_wh, elsewhere_wh, given_wh in zip(
-                seen.certified_wh, seen.elsewhere_wh, seen.given_wh, strict=True
+                register.certified_wh, register.elsewhere_wh, register.given_wh, strict=True
             )
         )
     ]
 
 
 def beyond_capacity(rules: Rules, state: State, days: Iterable[str]) -> list[str]:
-    """Name registers of which more is certified than their devices can give, in words.
+    """Return a message for each device with more certified energy than its capacity allows.
 
-    Nothing can be said of devices whose owners have left.
+    Devices of closed accounts cannot be checked.
     """
     draft = Draft(state, 0)
     market = certified_market(rules, draft)
     devices = devices_by_owner(draft) if market is not None else {}
-    found = []
+    problems = []
     for day in days if devices else ():
         final = draft.get(final_slots_key(day), FinalSlots)
         if final is None or market is None:
             continue
         lengths_s = lengths_of(rules, draft, market, final.starts_s)
-        for owner, mine in devices.items():
+        for owner, owned in devices.items():
             measured = draft.get(measured_key(owner, day), MeasuredDay)
-            registers = {one.register: one for one in measured.registers} if measured else {}
-            for name, device in mine.items():
-                seen = registers.get(register_of(name, device))
-                if device.terms.technology == LOAD or seen is None:
+            registers = {entry.register: entry for entry in measured.registers} if measured else {}
+            for name, device in owned.items():
+                register = registers.get(register_of(name, device))
+                if device.terms.technology == LOAD or register is None:
                     continue
-                pairs = zip(seen.certified_wh, lengths_s, strict=False)
+                pairs = zip(register.certified_wh, lengths_s, strict=False)
                 if any(wh > output_max_wh(device.terms, length_s) for wh, length_s in pairs):
-                    found.append(f"certificates of {name}, {day}: more than its capacity allows")
-    return found
+                    problems.append(f"certificates of {name}, {day}: more than its capacity allows")
+    return problems
 
 
 def _beyond_sold(state: State, day: str, traded: Counter[tuple[str, int, int]]) -> list[str]:
-    """Compare certificates that went with trades with what their producers sold in these.
+    """Check that certificates delivered with a trade do not exceed the producer's sale in it.
 
-    Nothing can be said of producers who have left.
+    Producers with closed accounts cannot be checked.
     """
     if not traded:
         return []
     owners = {key.split("/")[2]: owner_of(key) for key in state.group("device")}
     certified: Counter[tuple[str, int, int]] = Counter()
-    for (device, place, trade), count in traded.items():
+    for (device, index, trade), count in traded.items():
         if device in owners:
-            certified[owners[device], place, trade] += count
+            certified[owners[device], index, trade] += count
     sold_wh: Counter[tuple[str, int, int]] = Counter()
     for key in state.group(f"measured/{day}"):
         measured = state.entries[key].value
         for part in measured.sold if isinstance(measured, MeasuredDay) else ():
             sold_wh[owner_of(key), part.place, part.trade] += part.energy_wh
     return [
-        f"certificates of {owner}, {day}, slot {place}: more went with trade {trade} than was sold"
-        for (owner, place, trade), count in sorted(certified.items())
-        if count > sold_wh[owner, place, trade]
+        f"certificates of {owner}, {day}, slot {index}: more went with trade {trade} than was sold"
+        for (owner, index, trade), count in sorted(certified.items())
+        if count > sold_wh[owner, index, trade]
     ]
 
 
 def zone_residuals(state: State) -> list[str]:
-    """Compare what meters bear out with what was issued, over all days; in words.
+    """Return a message for each zone whose issuance does not match its certified metered energy.
 
-    Certified energy is that of the certificates that were not withdrawn, and what devices carry on,
-    less their deficits. Nothing can be said of zones in which a device's owner has left.
+    Over all days, certified energy must equal the certificates not withdrawn, plus the devices'
+    carried remainders, minus their deficits. The check is skipped once any account has been closed.
     """
     if any(key.startswith("closure/") for key in state.entries):
         return []
@@ -170,12 +170,12 @@ def zone_residuals(state: State) -> list[str]:
     for key, entry in state.entries.items():
         if isinstance(entry.value, ZoneDay):
             zone = key.split("/")[1]
-            for one in entry.value.sources:
-                energy_wh[zone] += (one.issued - one.withdrawn) * unit_wh[zone]
+            for source in entry.value.sources:
+                energy_wh[zone] += (source.issued - source.withdrawn) * unit_wh[zone]
         elif isinstance(entry.value, MeasuredDay):
-            for seen in entry.value.registers:
-                if any(seen.certified_wh):
-                    energy_wh[zones[owner_of(key), seen.register]] -= sum(seen.certified_wh)
+            for register in entry.value.registers:
+                if any(register.certified_wh):
+                    energy_wh[zones[owner_of(key), register.register]] -= sum(register.certified_wh)
     return [
         f"zone {zone}: certificates and remainders stand for {wh} Wh more than meters saw"
         for zone, wh in sorted(energy_wh.items())

@@ -1,4 +1,4 @@
-"""Split and merge bundles of certificates. Pure arithmetic on runs of numbers."""
+"""Splitting and merging of certificate bundles, as pure arithmetic on serial number ranges."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ _TAG = b"gridpact/certificates/v1"
 
 
 class _Identity(Wire, frozen=True):
-    """What the lineage of a bundle covers."""
+    """The fields that a bundle's lineage hash covers."""
 
     parents: list[Hash]
-    """Empty where the certificates were issued; two where bundles were merged."""
+    """Lineage hashes of the parents: none after issuance, one after a split, two after a merge."""
     device: Name
     firsts: list[Natural]
     counts: list[Natural]
@@ -31,45 +31,48 @@ def bundle_of(
     transfers: int = 0,
     locked_by: int = FREE,
 ) -> Bundle:
-    """Return a bundle with these numbers, whose lineage chains that of its parents.
+    """Create a bundle whose lineage hash chains those of its parents.
 
-    Trades of slots without certificates are left out, so that equal bundles have equal bytes.
+    Trades of slots without certificates are dropped, so that equal bundles have equal bytes.
     """
-    known = [trade if count else NO_TRADE for trade, count in zip(trades, counts, strict=False)]
-    if all(trade == NO_TRADE for trade in known):
-        known = []
+    slot_trades = [
+        trade if count else NO_TRADE for trade, count in zip(trades, counts, strict=False)
+    ]
+    if all(trade == NO_TRADE for trade in slot_trades):
+        slot_trades = []
     identity = _Identity(list(parents), origin.device, firsts, counts)
     lineage = tagged_hash(_TAG, encode(identity))
-    return Bundle(origin, firsts, counts, known, transfers, locked_by, lineage)
+    return Bundle(origin, firsts, counts, slot_trades, transfers, locked_by, lineage)
 
 
-def fitted(numbers: Sequence[int], slots: int) -> list[int]:
-    """Return one number for each of so many slots: those that are missing are 0."""
+def pad_to_slots(numbers: Sequence[int], slots: int) -> list[int]:
+    """Truncate or zero-pad a list to the given number of slots."""
     return [*numbers[:slots], *[0] * (slots - len(numbers))]
 
 
-def first_come(most: int, numbers: Sequence[int]) -> list[int]:
-    """Return the numbers cut from the end on, so that their sum is at most `most`.
+def first_come(limit: int, numbers: Sequence[int]) -> list[int]:
+    """Reduce the numbers, starting from the end, so that their sum is at most `limit`.
 
     >>> first_come(5, [3, 1, 4])
     [3, 1, 1]
     """
-    found = []
+    capped = []
     for number in numbers:
-        found.append(min(number, most))
-        most -= found[-1]
-    return found
+        capped.append(min(number, limit))
+        limit -= capped[-1]
+    return capped
 
 
 def split(bundle: Bundle, counts: Sequence[int]) -> tuple[Bundle | None, Bundle | None]:
-    """Take the first certificates of each slot out of a bundle.
+    """Split the lowest serial numbers of each slot off a bundle.
 
     Args:
-        counts: how many in each slot, at most what is there.
+        counts: number of certificates per slot, at most the number in the bundle.
+
     Returns:
-        What was taken and what is left; None for a part without certificates.
+        The taken part and the remainder; None for an empty part.
     """
-    taken = fitted(counts, len(bundle.counts))
+    taken = pad_to_slots(counts, len(bundle.counts))
     if taken == bundle.counts:
         return bundle, None
     if not any(taken):
@@ -94,13 +97,14 @@ def _child(bundle: Bundle, firsts: list[int], counts: list[int]) -> Bundle:
 def take(
     bundles: Sequence[Bundle], device: str | None, counts: Sequence[int]
 ) -> tuple[list[Bundle], list[Bundle]]:
-    """Take free certificates out of what a member holds, first come first.
+    """Take unlocked certificates from a member's bundles, in order.
 
     Args:
-        device: of which; None for any.
-        counts: how many in each slot; empty for all.
+        device: device that the certificates must come from; None for any.
+        counts: number of certificates per slot; empty for all.
+
     Returns:
-        Bundles taken, fewer than asked for where there are not enough, and bundles left.
+        The taken bundles, which may hold fewer certificates than requested, and the remaining ones.
     """
     wanted = list(counts)
     taken, left = [], []
@@ -113,26 +117,28 @@ def take(
             wanted = [want - got for want, got in zip_longest(wanted, part, fillvalue=0)]
         else:
             part = bundle.counts
-        mine, rest = split(bundle, part)
-        taken += [mine] if mine is not None else []
-        left += [rest] if rest is not None else []
+        part_taken, rest = split(bundle, part)
+        if part_taken is not None:
+            taken.append(part_taken)
+        if rest is not None:
+            left.append(rest)
     return taken, left
 
 
-def merged(bundles: Sequence[Bundle]) -> list[Bundle]:
-    """Return the bundles with those joined whose numbers follow each other in every slot."""
-    found: list[Bundle] = []
-    for bundle in sorted(bundles, key=lambda each: (each.origin.device, each.firsts)):
-        joined = _joined(found[-1], bundle) if found else None
+def merge_bundles(bundles: Sequence[Bundle]) -> list[Bundle]:
+    """Merge bundles whose serial numbers are contiguous in every slot."""
+    result: list[Bundle] = []
+    for bundle in sorted(bundles, key=lambda item: (item.origin.device, item.firsts)):
+        joined = _merge_pair(result[-1], bundle) if result else None
         if joined is None:
-            found.append(bundle)
+            result.append(bundle)
         else:
-            found[-1] = joined
-    return found
+            result[-1] = joined
+    return result
 
 
-def _joined(before: Bundle, after: Bundle) -> Bundle | None:
-    """Return two bundles as one; None where anything but their numbers differs, or a gap is."""
+def _merge_pair(before: Bundle, after: Bundle) -> Bundle | None:
+    """Merge two bundles, or return None if their attributes differ or their ranges have a gap."""
     same = (
         before.origin == after.origin
         and before.transfers == after.transfers
@@ -141,7 +147,7 @@ def _joined(before: Bundle, after: Bundle) -> Bundle | None:
     )
     if not same:
         return None
-    trades = _joined_trades(before, after)
+    trades = _merge_trades(before, after)
     if trades is None:
         return None
     firsts, counts = [], []
@@ -163,13 +169,13 @@ def _joined(before: Bundle, after: Bundle) -> Bundle | None:
     )
 
 
-def _joined_trades(before: Bundle, after: Bundle) -> list[int] | None:
-    """Return the trades of two bundles in one list; None where a slot has two."""
+def _merge_trades(before: Bundle, after: Bundle) -> list[int] | None:
+    """Merge the trade lists of two bundles, or return None if they conflict in a slot."""
     if not before.trades and not after.trades:
         return []
     none = [NO_TRADE] * len(before.counts)
     pairs = list(zip(before.trades or none, after.trades or none, strict=True))
-    for (one, other), count, more in zip(pairs, before.counts, after.counts, strict=True):
-        if count and more and one != other:
+    for (trade, next_trade), count, more in zip(pairs, before.counts, after.counts, strict=True):
+        if count and more and trade != next_trade:
             return None
     return [max(pair) for pair in pairs]

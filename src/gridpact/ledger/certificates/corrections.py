@@ -1,7 +1,7 @@
-"""Correct readings after `final`, with compensating entries for money, certificates and carbon.
+"""Correction of readings after `final`, with adjustments to money, certificates and carbon.
 
-What members settled with each other stays. The difference is between the owner and the grid, at the
-tariff of the slot, on a credit note.
+Settlements between members are unchanged. The difference is settled between the meter's owner and
+the grid at the slot's tariff, on a credit note.
 """
 
 from __future__ import annotations
@@ -51,32 +51,32 @@ from gridpact.ledger.rules.readings import may_report
 from gridpact.ledger.settlement.sharing import with_grid
 
 
-class _Place(NamedTuple):
-    """Where a reading of a final slot stands."""
+class _ReadingLocation(NamedTuple):
+    """The position of a final slot's reading in the state."""
 
     market: str
     day: str
-    place: int
+    slot_index: int
     register: str
 
 
 def correct_reading(call: Call, body: CorrectReading, payload: CorrectionPayload) -> Verdict:
-    """Ask for a correction.
+    """Request a correction.
 
-    Refusals: UNKNOWN_SLOT, METER_FOREIGN, then as of `apply_correction`.
+    Rejections: UNKNOWN_SLOT, METER_FOREIGN, then those of `apply_correction`.
     """
     if call.draft.get(slot_key(body.market, body.slot_start_s), SlotState) is None:
         return Verdict.UNKNOWN_SLOT
     if not may_report(call, body.owner, payload.meter):
         return Verdict.METER_FOREIGN
-    found = _find(call.rules, call.draft, body, payload)
-    return found if isinstance(found, Verdict) else Verdict.ACCEPTED
+    location = _find(call.rules, call.draft, body, payload)
+    return location if isinstance(location, Verdict) else Verdict.ACCEPTED
 
 
 def _find(
     rules: Rules, draft: Draft, body: CorrectReading, payload: CorrectionPayload
-) -> _Place | Verdict:
-    """Return where the reading is, or why it cannot be corrected."""
+) -> _ReadingLocation | Verdict:
+    """Locate the reading to correct, or return the rejection code."""
     register = payload.meter
     if payload.device is not None:
         device = devices_of(draft, body.owner).get(payload.device)
@@ -91,120 +91,137 @@ def _find(
         or measured is None
         or body.market not in zones
         or body.slot_start_s not in final.starts_s
-        or all(one.register != register for one in measured.registers)
+        or all(entry.register != register for entry in measured.registers)
     ):
         return Verdict.DAY_NOT_FINAL
     days = max(zone.scheme.correctable_days for zone in zones[body.market])
     closed_s = draft.require(CLOCK, Clock).closed_s[rules.places[body.market]]
     if closed_s > body.slot_start_s + days * DAY_S:
         return Verdict.CORRECTION_LATE
-    return _Place(body.market, day, final.starts_s.index(body.slot_start_s), register)
+    return _ReadingLocation(body.market, day, final.starts_s.index(body.slot_start_s), register)
 
 
 def apply_correction(claimed: Claimed, body: CorrectReading, payload: CorrectionPayload) -> Verdict:
-    """Write the reading, and what follows for the bill, for certificates and for use.
+    """Write the corrected reading and adjust the bill, certificates and usage statement.
 
-    Refusals: UNKNOWN_DEVICE, DAY_NOT_FINAL, CORRECTION_LATE, OVERFLOW.
+    Rejections: UNKNOWN_DEVICE, DAY_NOT_FINAL, CORRECTION_LATE, OVERFLOW.
     """
-    found = _find(claimed.rules, claimed.draft, body, payload)
-    if isinstance(found, Verdict):
-        return found
-    # A balance may be too large for the difference. That shows after lines were written, so try.
-    _correct(claimed.rules, claimed.draft.fork(), body, payload, found)
-    _correct(claimed.rules, claimed.draft, body, payload, found)
+    location = _find(claimed.rules, claimed.draft, body, payload)
+    if isinstance(location, Verdict):
+        return location
+    # An overflow would surface only after lines have been written, and a barrier does not roll back
+    # a failed effect, so do a dry run on a fork first.
+    _correct(claimed.rules, claimed.draft.fork(), body, payload, location)
+    _correct(claimed.rules, claimed.draft, body, payload, location)
     return Verdict.ACCEPTED
 
 
 def _correct(
-    rules: Rules, draft: Draft, body: CorrectReading, payload: CorrectionPayload, found: _Place
+    rules: Rules,
+    draft: Draft,
+    body: CorrectReading,
+    payload: CorrectionPayload,
+    location: _ReadingLocation,
 ) -> None:
-    measured = draft.require(measured_key(body.owner, found.day), MeasuredDay)
-    (before,) = (one for one in measured.registers if one.register == found.register)
+    measured = draft.require(measured_key(body.owner, location.day), MeasuredDay)
+    (before,) = (entry for entry in measured.registers if entry.register == location.register)
     after = msgspec.structs.replace(
         before,
-        taken_wh=_with(before.taken_wh, found.place, payload.import_wh),
-        given_wh=_with(before.given_wh, found.place, payload.export_wh),
+        taken_wh=_replace_at(before.taken_wh, location.slot_index, payload.import_wh),
+        given_wh=_replace_at(before.given_wh, location.slot_index, payload.export_wh),
     )
     if payload.device is None:
-        _settle(draft, body, measured, before, after, found.place)
+        _settle(draft, body, measured, before, after, location.slot_index)
     devices = devices_of(draft, body.owner)
     for name, device in devices.items():
-        if register_of(name, device) == found.register and device.terms.technology != LOAD:
-            _generate(draft, device, found, after.given_wh, before.given_wh)
-            # A slot in which nothing was generated is official when others of its day are.
-            known_wh = before.given_wh[found.place]
-            others_wh = before.elsewhere_wh[found.place] if known_wh else sum(before.elsewhere_wh)
+        if register_of(name, device) == location.register and device.terms.technology != LOAD:
+            _update_generation_total(draft, device, location, after.given_wh, before.given_wh)
+            # A slot with no earlier output counts as officially certified if another slot of its
+            # day is.
+            known_wh = before.given_wh[location.slot_index]
+            others_wh = (
+                before.elsewhere_wh[location.slot_index] if known_wh else sum(before.elsewhere_wh)
+            )
             if device.terms.official_go or others_wh:
-                slots = [found.place]
+                slots = [location.slot_index]
                 after = msgspec.structs.replace(after, elsewhere_wh=elsewhere_wh(after, slots))
-            after = _certify_less(rules, draft, body.owner, name, found.day, after)
-            _count_official(draft, found.market, found.day, device, before, after)
-    put_register(draft, body.owner, found.day, after)
-    _use_again(rules.markets[body.market], draft, body, found, devices)
+            after = _withdraw_excess(rules, draft, body.owner, name, location.day, after)
+            _count_official(draft, location.market, location.day, device, before, after)
+    put_register(draft, body.owner, location.day, after)
+    _restate_usage(rules.markets[body.market], draft, body, location, devices)
 
 
-def _generate(
-    draft: Draft, device: Device, found: _Place, after_wh: Sequence[int], before_wh: Sequence[int]
+def _update_generation_total(
+    draft: Draft,
+    device: Device,
+    location: _ReadingLocation,
+    after_wh: Sequence[int],
+    before_wh: Sequence[int],
 ) -> None:
-    start_s = draft.require(final_slots_key(found.day), FinalSlots).starts_s[found.place]
-    (opened,) = openings(draft, found.market, [start_s])
+    start_s = draft.require(final_slots_key(location.day), FinalSlots).starts_s[location.slot_index]
+    (opened,) = openings(draft, location.market, [start_s])
     if device.since_phase <= opened:
-        change = Change(generated_wh=after_wh[found.place] - before_wh[found.place])
-        add_to_sums(draft, device.terms.zone, found.day, device.terms.technology, change)
+        change = Change(generated_wh=after_wh[location.slot_index] - before_wh[location.slot_index])
+        add_to_sums(draft, device.terms.zone, location.day, device.terms.technology, change)
 
 
 def _count_official(
     draft: Draft, market: str, day: str, device: Device, before: Registers, after: Registers
 ) -> None:
-    """Change the public sum of what has official certificates."""
+    """Update the zone's public total of officially certified energy."""
     opened = openings(draft, market, draft.require(final_slots_key(day), FinalSlots).starts_s)
-    known_wh, there_wh = (
-        sum(active_wh(device, seen.elsewhere_wh, opened)) for seen in (before, after)
+    before_wh, after_wh = (
+        sum(active_wh(device, register.elsewhere_wh, opened)) for register in (before, after)
     )
-    if known_wh != there_wh:
-        change = Change(elsewhere_wh=there_wh - known_wh)
+    if before_wh != after_wh:
+        change = Change(elsewhere_wh=after_wh - before_wh)
         add_to_sums(draft, device.terms.zone, day, device.terms.technology, change)
 
 
-def _with(numbers: Sequence[int], place: int, number: int) -> list[int]:
-    return [*numbers[:place], number, *numbers[place + 1 :]]
+def _replace_at(numbers: Sequence[int], index: int, number: int) -> list[int]:
+    return [*numbers[:index], number, *numbers[index + 1 :]]
 
 
-def _certify_less(
-    rules: Rules, draft: Draft, owner: str, name: str, day: str, seen: Registers
+def _withdraw_excess(
+    rules: Rules, draft: Draft, owner: str, name: str, day: str, register: Registers
 ) -> Registers:
-    """Return the register without certificates for more than it saw."""
-    there_wh = [min(pair) for pair in zip(seen.elsewhere_wh, seen.given_wh, strict=True)]
-    seen = msgspec.structs.replace(seen, elsewhere_wh=there_wh)
-    most_wh = [given - there for given, there in zip(seen.given_wh, there_wh, strict=True)]
+    """Withdraw certificates that exceed the certifiable output, and return the updated register."""
+    official_wh = [min(pair) for pair in zip(register.elsewhere_wh, register.given_wh, strict=True)]
+    register = msgspec.structs.replace(register, elsewhere_wh=official_wh)
+    certifiable_wh = [
+        given - official for given, official in zip(register.given_wh, official_wh, strict=True)
+    ]
     zone = require_zone(rules, draft, devices_of(draft, owner)[name].terms.zone)
-    changed = withdraw(draft, owner, name, day, seen, most_wh, zone.scheme.certificate_wh)
+    changed = withdraw(
+        draft, owner, name, day, register, certifiable_wh, zone.scheme.certificate_wh
+    )
     cut_to_holding(rules, draft, owner, devices_of(draft, owner)[name].terms.zone, day)
     return changed
 
 
-def _use_again(
-    market: Market, draft: Draft, body: CorrectReading, found: _Place, devices: dict[str, Device]
+def _restate_usage(
+    market: Market,
+    draft: Draft,
+    body: CorrectReading,
+    location: _ReadingLocation,
+    devices: dict[str, Device],
 ) -> None:
-    """State what the member used in the slot by the new reading, with its carbon.
-
-    What was retired stays.
-    """
-    use = draft.require(use_key(body.owner, found.day), DailyUse)
-    measured = draft.require(measured_key(body.owner, found.day), MeasuredDay)
-    opened = openings(draft, body.market, use.starts_s[: found.place + 1])
-    registers = {one.register: one for one in measured.registers}
-    (energy_wh,) = used_wh(registers, devices, opened, found.place)
-    before_wh = use.used_wh[found.place]
+    """Restate the member's consumption and carbon in the slot; retirements are unchanged."""
+    use = draft.require(use_key(body.owner, location.day), DailyUse)
+    measured = draft.require(measured_key(body.owner, location.day), MeasuredDay)
+    opened = openings(draft, body.market, use.starts_s[: location.slot_index + 1])
+    registers = {entry.register: entry for entry in measured.registers}
+    (energy_wh,) = used_wh(registers, devices, opened, location.slot_index)
+    before_wh = use.used_wh[location.slot_index]
     if energy_wh != before_wh:
         corrected = CorrectedUse(body.slot_start_s, before_wh, energy_wh)
         write_use(
             draft,
             market,
             body.owner,
-            found.day,
+            location.day,
             starts_s=use.starts_s,
-            used_wh=_with(use.used_wh, found.place, energy_wh),
+            used_wh=_replace_at(use.used_wh, location.slot_index, energy_wh),
             retired_wh=use.retired_wh,
             line=UseLine(None, corrected),
         )
@@ -216,16 +233,20 @@ def _settle(
     measured: MeasuredDay,
     before: Registers,
     after: Registers,
-    place: int,
+    index: int,
 ) -> None:
     """Book the difference with the grid on the credit note of the slot's bill."""
     key = slot_key(body.market, body.slot_start_s)
     slot = draft.require(key, SlotState)
     reference = f"{after.register}/final"
-    others = [one for one in measured.registers if one is not before and "/" not in one.register]
+    others = [
+        register
+        for register in measured.registers
+        if register is not before and "/" not in register.register
+    ]
     lines = [
-        _with_grid(body.slot_start_s, [*others, one], measured, place, slot.tariff, reference)
-        for one in (before, after)
+        _with_grid(body.slot_start_s, [*others, register], measured, index, slot.tariff, reference)
+        for register in (before, after)
     ]
     postings = SlotPostings(draft, slot.tariff)
     postings.replace(body.owner, *lines)
@@ -244,51 +265,51 @@ def _with_grid(
     start_s: int,
     registers: Sequence[Registers],
     measured: MeasuredDay,
-    place: int,
+    index: int,
     tariff: SlotTariff,
     reference: str,
 ) -> list[BillLine]:
-    """Return what a member exchanged with the grid, by its registers and its trades.
+    """Return a member's grid lines, given its registers and its trades.
 
-    Who fed in less than it sold took the rest from the grid, who used less than it bought gave the
-    rest to it.
+    A member that exported less than it sold imports the shortfall from the grid, and one that
+    imported less than it bought exports the surplus.
     """
-    import_wh = sum(one.taken_wh[place] for one in registers) - measured.bought_wh[place]
-    export_wh = sum(one.given_wh[place] for one in registers) - measured.sold_wh[place]
+    import_wh = sum(register.taken_wh[index] for register in registers) - measured.bought_wh[index]
+    export_wh = sum(register.given_wh[index] for register in registers) - measured.sold_wh[index]
     taken_wh = max(0, import_wh) + max(0, -export_wh)
     given_wh = max(0, export_wh) + max(0, -import_wh)
     return with_grid(start_s, reference, taken_wh, given_wh, tariff)
 
 
 def report_official(call: Call, body: ReportOfficial, payload: OfficialPayload) -> Verdict:
-    """Ask to withdraw certificates. Refusals: as of `apply_official`."""
-    found = _official(call.rules, call.draft, call.sender, body, payload)
-    return found if isinstance(found, Verdict) else Verdict.ACCEPTED
+    """Report official certificates for a day. Rejections: those of `apply_official`."""
+    result = _validate_official(call.rules, call.draft, call.sender, body, payload)
+    return result if isinstance(result, Verdict) else Verdict.ACCEPTED
 
 
 def apply_official(claimed: Claimed, body: ReportOfficial, payload: OfficialPayload) -> Verdict:
-    """Note the official certificates and withdraw those for the same energy.
+    """Record the official certificates and withdraw local ones for the same energy.
 
-    Refusals: UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE, DAY_NOT_FINAL, OFFICIAL_CERTIFICATE.
+    Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE, DAY_NOT_FINAL, OFFICIAL_CERTIFICATE.
     """
-    found = _official(claimed.rules, claimed.draft, claimed.sender, body, payload)
-    if isinstance(found, Verdict):
-        return found
-    owner, seen = found
+    result = _validate_official(claimed.rules, claimed.draft, claimed.sender, body, payload)
+    if isinstance(result, Verdict):
+        return result
+    owner, register = result
     draft, rules = claimed.draft, claimed.rules
     measured = draft.require(measured_key(owner, body.day), MeasuredDay)
-    (before,) = (one for one in measured.registers if one.register == seen.register)
-    changed = _certify_less(rules, draft, owner, payload.device, body.day, seen)
+    (before,) = (entry for entry in measured.registers if entry.register == register.register)
+    changed = _withdraw_excess(rules, draft, owner, payload.device, body.day, register)
     put_register(draft, owner, body.day, changed)
     device, market = devices_of(draft, owner)[payload.device], certified_market(rules, draft) or ""
     _count_official(draft, market, body.day, device, before, changed)
     return Verdict.ACCEPTED
 
 
-def _official(
+def _validate_official(
     rules: Rules, draft: Draft, sender: str, body: ReportOfficial, payload: OfficialPayload
 ) -> tuple[str, Registers] | Verdict:
-    """Return the owner, and its register with the energy that is certified elsewhere."""
+    """Validate a report; return the owner and its register with the official energy marked."""
     zone = zone_of(rules, draft, body.zone)
     if zone is None:
         return Verdict.UNKNOWN_ZONE
@@ -299,24 +320,24 @@ def _official(
         device = draft.require(key, Device)
         if name == payload.device and device.terms.zone == body.zone:
             measured = draft.get(measured_key(owner, body.day), MeasuredDay)
-            for seen in measured.registers if measured is not None else ():
-                if seen.register == register_of(name, device):
-                    if max(payload.slots, default=0) >= len(seen.given_wh):
+            for register in measured.registers if measured is not None else ():
+                if register.register == register_of(name, device):
+                    if max(payload.slots, default=0) >= len(register.given_wh):
                         return Verdict.DAY_NOT_FINAL
-                    there_wh = elsewhere_wh(seen, payload.slots)
-                    if there_wh == seen.elsewhere_wh:
+                    official_wh = elsewhere_wh(register, payload.slots)
+                    if official_wh == register.elsewhere_wh:
                         return Verdict.OFFICIAL_CERTIFICATE
-                    return owner, msgspec.structs.replace(seen, elsewhere_wh=there_wh)
+                    return owner, msgspec.structs.replace(register, elsewhere_wh=official_wh)
             return Verdict.DAY_NOT_FINAL
     return Verdict.UNKNOWN_DEVICE
 
 
-def elsewhere_wh(seen: Registers, slots: Sequence[int]) -> list[int]:
-    """Return what has official certificates once all output of these slots has; none for all."""
-    official = set(slots or range(len(seen.given_wh)))
+def elsewhere_wh(register: Registers, slots: Sequence[int]) -> list[int]:
+    """Return the officially certified energy after marking these slots, or all slots if empty."""
+    official = set(slots or range(len(register.given_wh)))
     return [
-        given_wh if place in official else there_wh
-        for place, (given_wh, there_wh) in enumerate(
-            zip(seen.given_wh, seen.elsewhere_wh, strict=True)
+        given_wh if index in official else official_wh
+        for index, (given_wh, official_wh) in enumerate(
+            zip(register.given_wh, register.elsewhere_wh, strict=True)
         )
     ]

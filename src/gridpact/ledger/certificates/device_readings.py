@@ -1,7 +1,7 @@
-"""Readings of devices that have registers of their own behind a member's meter.
+"""Readings of submetered devices behind a member's meter.
 
-They say what was generated, stored and given back at home. Settlement does not use them: money
-follows the meter at the connection.
+They measure local generation, charging and discharging. Settlement ignores them and uses only the
+meter at the grid connection.
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ from gridpact.ledger.rules.transactions import BatchPayload
 
 
 def report_device(call: Call, body: ReportDevice, payload: BatchPayload) -> Verdict:
-    """Keep one version of a device's readings for a run of slots, all of them or none.
+    """Store one version of a device's readings for consecutive slots, atomically.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, RANGE_WRONG, NOT_DELIVERED, METER_FOREIGN,
-    VERSION_STALE, READING_CLOSED, UNKNOWN_DEVICE; of several the one with the smallest number.
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, RANGE_WRONG, NOT_DELIVERED, METER_FOREIGN,
+    VERSION_STALE, READING_CLOSED, UNKNOWN_DEVICE. If several slots fail, the lowest code is
+    returned.
     """
     market = call.rules.markets.get(body.market)
     if market is None:
@@ -30,31 +31,35 @@ def report_device(call: Call, body: ReportDevice, payload: BatchPayload) -> Verd
     if starts is None:
         return Verdict.RANGE_WRONG
     device = call.draft.get(device_key(body.owner, body.device), Device)
-    refused = [
+    rejections = [
         verdict
         for start_s in starts
-        if (verdict := _judge(call, body, device, start_s, payload.version)) != Verdict.ACCEPTED
+        if (verdict := _validate(call, body, device, start_s, payload.version)) != Verdict.ACCEPTED
     ]
-    if refused:
-        return min(refused)
-    for start_s, seen in zip(starts, payload.readings, strict=True):
+    if rejections:
+        return min(rejections)
+    for start_s, measured in zip(starts, payload.readings, strict=True):
         reading = Reading(
             body.device,
             call.sender,
             payload.version,
-            seen.quality,
-            seen.import_wh,
-            seen.export_wh,
+            measured.quality,
+            measured.import_wh,
+            measured.export_wh,
         )
         key = position_key(DEVICE_READINGS, body.owner, body.market, start_s)
-        mine = (body.device, call.sender)
-        others = [one for one in _held(call.draft, key) if (one.meter, one.sender) != mine]
-        readings = sorted([*others, reading], key=lambda one: (one.meter, one.sender))
+        source = (body.device, call.sender)
+        others = [
+            stored
+            for stored in _stored_readings(call.draft, key)
+            if (stored.meter, stored.sender) != source
+        ]
+        readings = sorted([*others, reading], key=lambda stored: (stored.meter, stored.sender))
         call.draft.put(key, SlotReadings(readings, []))
     return Verdict.ACCEPTED
 
 
-def _judge(
+def _validate(
     call: Call, body: ReportDevice, device: Device | None, start_s: int, version: int
 ) -> Verdict:
     slot = call.draft.get(slot_key(body.market, start_s), SlotState)
@@ -64,16 +69,19 @@ def _judge(
         return Verdict.NOT_DELIVERED
     if device is None or not device.terms.submetered:
         return Verdict.UNKNOWN_DEVICE
-    known = device.since_phase <= slot.opened_phase
-    if not (known and may_report(call, body.owner, device.terms.meter)):
+    is_registered = device.since_phase <= slot.opened_phase
+    if not (is_registered and may_report(call, body.owner, device.terms.meter)):
         return Verdict.METER_FOREIGN
     key = position_key(DEVICE_READINGS, body.owner, body.market, start_s)
-    for one in _held(call.draft, key):
-        if (one.meter, one.sender) == (body.device, call.sender) and one.version >= version:
+    for stored in _stored_readings(call.draft, key):
+        if (stored.meter, stored.sender) == (
+            body.device,
+            call.sender,
+        ) and stored.version >= version:
             return Verdict.VERSION_STALE
     return Verdict.READING_CLOSED if slot.phase >= Phase.FINAL else Verdict.ACCEPTED
 
 
-def _held(draft: Draft, key: str) -> list[Reading]:
-    held = draft.get(key, SlotReadings)
-    return held.readings if held is not None else []
+def _stored_readings(draft: Draft, key: str) -> list[Reading]:
+    stored = draft.get(key, SlotReadings)
+    return stored.readings if stored is not None else []

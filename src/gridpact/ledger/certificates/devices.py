@@ -1,4 +1,4 @@
-"""Register devices, so that every register of a meter counts for one device at most."""
+"""Device registration, which ensures that each meter register counts for at most one device."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ STORAGE, LOAD = "storage", "load"
 """Technologies that generate nothing."""
 PERMILLE = 1000
 OVERRUN_PERMILLE = 100
-"""Above its capacity, what a device may give: inverters exceed it for a while, and meters err."""
+"""Tolerated output above capacity, to allow for brief inverter overload and meter error."""
 SECONDS_PER_HOUR = 3600
 
 
 def apply_register_device(
     claimed: Claimed, body: RegisterDevice, payload: DevicePayload
 ) -> Verdict:
-    """Write the device with its owner's salt, and its id for everybody.
+    """Store the device as private data of its owner, and list its id publicly.
 
-    Refusals: UNKNOWN_PARTY, ALREADY_REGISTERED, UNKNOWN_ZONE, ISSUER_FOREIGN, DEVICE_WRONG.
+    Rejections: UNKNOWN_PARTY, ALREADY_REGISTERED, UNKNOWN_ZONE, ISSUER_FOREIGN, DEVICE_WRONG.
     """
     draft, terms = claimed.draft, payload.terms
     metering = draft.get(metering_key(body.owner), Metering)
@@ -40,15 +40,15 @@ def apply_register_device(
     if verdict == Verdict.ACCEPTED:
         draft.put(listed_key(body.device), ListedDevice(terms.zone, draft.phase))
         draft.put(device_key(body.owner, body.device), Device(terms, draft.phase, 0, 0, 0, ""))
-        mine = [device.terms for device in devices_of(draft, body.owner).values()]
-        draft.put(power_key(body.owner), power_limits(mine))
+        owned = [device.terms for device in devices_of(draft, body.owner).values()]
+        draft.put(power_key(body.owner), power_limits(owned))
     return verdict
 
 
 def register_device(call: Call | Claimed, body: RegisterDevice, payload: DevicePayload) -> Verdict:
-    """Ask for a new device. Its owner, meter and zone may still wait for the same barrier.
+    """Request a device's registration; its owner, meter and zone may be pending too.
 
-    Refusals: ALREADY_REGISTERED, ISSUER_FOREIGN, DEVICE_WRONG.
+    Rejections: ALREADY_REGISTERED, ISSUER_FOREIGN, DEVICE_WRONG.
     """
     draft, terms = call.draft, payload.terms
     if draft.entry(listed_key(body.device)) is not None:
@@ -61,13 +61,15 @@ def register_device(call: Call | Claimed, body: RegisterDevice, payload: DeviceP
         for device in devices_of(draft, body.owner).values()
         if device.terms.meter == terms.meter
     ]
-    if (zone is not None and not _is_sound(terms, zone.scheme)) or not _is_apart(terms, behind):
+    if (zone is not None and not _are_valid_terms(terms, zone.scheme)) or not _is_measured_once(
+        terms, behind
+    ):
         return Verdict.DEVICE_WRONG
     return Verdict.ACCEPTED
 
 
-def _is_sound(terms: DeviceTerms, scheme: Scheme) -> bool:
-    """Tell whether the technology gets certificates here and the numbers belong to it."""
+def _are_valid_terms(terms: DeviceTerms, scheme: Scheme) -> bool:
+    """Return whether the scheme admits the technology and the parameters are consistent with it."""
     if terms.technology == LOAD:
         return not terms.efficiency_ppm
     if terms.technology not in scheme.technologies:
@@ -77,11 +79,11 @@ def _is_sound(terms: DeviceTerms, scheme: Scheme) -> bool:
     return not terms.efficiency_ppm
 
 
-def _is_apart(terms: DeviceTerms, behind: list[DeviceTerms]) -> bool:
-    """Tell whether no Wh would be seen by two registers that get certificates.
+def _is_measured_once(terms: DeviceTerms, behind: list[DeviceTerms]) -> bool:
+    """Return whether no Wh would be measured by two registers that earn certificates.
 
-    What a submetered plant generates passes the meter's export register too. So behind one meter
-    there is one plant that the meter itself measures, or any number with registers of their own.
+    A submetered plant's output also passes the meter's export register. A meter may therefore have
+    either one plant that it measures itself or any number of submetered plants.
     """
     if terms.technology == LOAD:
         return True
@@ -90,22 +92,22 @@ def _is_apart(terms: DeviceTerms, behind: list[DeviceTerms]) -> bool:
 
 
 def power_limits(devices: Collection[DeviceTerms]) -> PowerLimits:
-    """Return what devices can give and take together, each within its own limits of P and Q.
+    """Return the devices' combined export and import limits, each within its P and Q limits.
 
     Source: [XIONG23], (4)-(5).
     """
     gives_w = takes_w = 0
-    for one in devices:
-        gives_w += _active_w(one.p_max_w, one.q_max_var, one.power_factor_permille)
-        takes_w += _active_w(-one.p_min_w, -one.q_min_var, one.power_factor_permille)
-    loads = sum(one.technology == LOAD for one in devices)
+    for terms in devices:
+        gives_w += _active_w(terms.p_max_w, terms.q_max_var, terms.power_factor_permille)
+        takes_w += _active_w(-terms.p_min_w, -terms.q_min_var, terms.power_factor_permille)
+    loads = sum(terms.technology == LOAD for terms in devices)
     return PowerLimits(gives_w if len(devices) > loads else None, takes_w if loads else None)
 
 
 def output_max_wh(terms: DeviceTerms, length_s: int) -> int:
-    """Return the most that can be certified of a device's output in a slot, begun Wh included.
+    """Return the maximum certifiable output of a device in a slot, rounded up to whole Wh.
 
-    A roof of 9 kW in a quarter of an hour:
+    For a 9 kW rooftop plant in a quarter of an hour:
 
     >>> from gridpact.core.model.certificates import Support
     >>> terms = DeviceTerms(
@@ -115,20 +117,21 @@ def output_max_wh(terms: DeviceTerms, length_s: int) -> int:
     >>> output_max_wh(terms, 900)
     2475
     """
-    most = terms.capacity_w * (PERMILLE + OVERRUN_PERMILLE) * length_s
-    return ceil_divide(most, PERMILLE * SECONDS_PER_HOUR)
+    scaled_energy = terms.capacity_w * (PERMILLE + OVERRUN_PERMILLE) * length_s
+    return ceil_divide(scaled_energy, PERMILLE * SECONDS_PER_HOUR)
 
 
-def _active_w(most_w: int, most_var: int, factor_permille: int) -> int:
-    """Return the most active power at which reactive power is within its limit too.
+def _active_w(p_max_w: int, q_max_var: int, factor_permille: int) -> int:
+    """Return the maximum active power at which reactive power also stays within its limit.
 
     >>> _active_w(9_000, 3_000, 800)
     4000
     """
-    rest = PERMILLE**2 - factor_permille**2
-    if not rest:
-        return most_w
-    return min(most_w, isqrt(floor_divide((most_var * factor_permille) ** 2, rest)))
+    sine_squared = PERMILLE**2 - factor_permille**2
+    if not sine_squared:
+        return p_max_w
+    # P = Q cos(phi) / sin(phi), computed on squares so that it stays in integers; rounds down.
+    return min(p_max_w, isqrt(floor_divide((q_max_var * factor_permille) ** 2, sine_squared)))
 
 
 def devices_of(draft: Draft, owner: str) -> dict[str, Device]:
@@ -139,8 +142,8 @@ def devices_of(draft: Draft, owner: str) -> dict[str, Device]:
 
 def devices_by_owner(draft: Draft) -> dict[str, dict[str, Device]]:
     """Return all devices by owner and id, in the order of ids."""
-    found: dict[str, dict[str, Device]] = {}
+    by_owner: dict[str, dict[str, Device]] = {}
     for key in draft.group("device"):
         _, owner, device = key.split("/")
-        found.setdefault(owner, {})[device] = draft.require(key, Device)
-    return found
+        by_owner.setdefault(owner, {})[device] = draft.require(key, Device)
+    return by_owner

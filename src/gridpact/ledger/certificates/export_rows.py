@@ -1,4 +1,4 @@
-"""Write out what a member holds and has retired, one row for each device and slot."""
+"""Export of a member's held and retired certificates, one row per device and slot."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from gridpact.ledger.settlement import trade_id
 def rows_of(
     rules: Rules, draft: Draft, owner: str, lines: Iterable[UseLine]
 ) -> Iterator[CertificateRow]:
-    """Return all certificates of a member by day of production, given all its lines of use."""
+    """Yield a member's held certificates, then those retired in the given usage lines."""
     for key in sorted(draft.state.entries):
         value = draft.state.entries[key].value
         if isinstance(value, Holding) and owner_of(key) == owner:
@@ -35,10 +35,18 @@ def rows_of(
                 status = Status.ACTIVE if bundle.locked_by == FREE else Status.LOCKED
                 yield from _rows(rules, draft, key.split("/")[2], bundle, status)
     for line in lines:
-        one = line.retired
-        if one is not None:
-            bundle = Bundle(one.origin, one.firsts, one.counts, one.trades, 0, FREE, one.lineage)
-            yield from _rows(rules, draft, one.produced, bundle, Status.RETIRED)
+        retired = line.retired
+        if retired is not None:
+            bundle = Bundle(
+                retired.origin,
+                retired.firsts,
+                retired.counts,
+                retired.trades,
+                0,
+                FREE,
+                retired.lineage,
+            )
+            yield from _rows(rules, draft, retired.produced, bundle, Status.RETIRED)
 
 
 def _rows(

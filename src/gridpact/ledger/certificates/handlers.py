@@ -1,4 +1,4 @@
-"""The table of transactions about certificates."""
+"""The transaction types of the certificate registry."""
 
 from __future__ import annotations
 
@@ -63,5 +63,6 @@ CERTIFICATE_KINDS: dict[int, KindRule] = {
         Role.ISSUER, locks.expire_certificates, effect=locks.apply_expiry, rank=107, since=5
     ),
 }
-"""Effects come after those of parties and money and before accounts close: a transfer first, then
-corrections, then what they leave to issue."""
+"""Certificate types. At a barrier, transfers precede corrections, which precede issuance; all of
+these follow registrations and money movements and precede account closures.
+"""

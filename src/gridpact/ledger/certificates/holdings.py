@@ -1,4 +1,4 @@
-"""What a member holds: which of it may be used, and how it passes to another member."""
+"""Certificate holdings: locking, expiry checks and transfers between members."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import msgspec
 
 from gridpact.core.model import Clock, Verdict
 from gridpact.core.model.certificates import FREE, Bundle, FinalSlots, Holding, Zone
-from gridpact.ledger.certificates.bundles import merged, take
+from gridpact.ledger.certificates.bundles import merge_bundles, take
 from gridpact.ledger.certificates.keys import final_slots_key, holding_key
 from gridpact.ledger.certificates.own_generation import count_own
 from gridpact.ledger.certificates.transactions import Pick, TransferCertificates, TransferPayload
@@ -21,9 +21,9 @@ from gridpact.ledger.rules.keys import CLOCK
 def transfer_certificates(
     call: Call, body: TransferCertificates, payload: TransferPayload
 ) -> Verdict:
-    """Lock certificates and ask to deliver them.
+    """Lock certificates for delivery at the next barrier.
 
-    Refusals: UNKNOWN_PARTY, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    Rejections: UNKNOWN_PARTY, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
     TRANSFERS_EXHAUSTED.
     """
     if call.draft.get(account_key(payload.receiver), Account) is None:
@@ -32,13 +32,13 @@ def transfer_certificates(
 
 
 def lock_picks(call: Call, picks: Sequence[Pick]) -> Verdict:
-    """Lock certificates of the sender under the nonce of the transaction, all or none.
+    """Lock the sender's certificates under the transaction's nonce, atomically.
 
-    Refusals: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
-    TRANSFERS_EXHAUSTED; of several the one with the smallest number.
+    Rejections: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED, TRANSFERS_EXHAUSTED.
+    If several picks fail, the lowest code is returned.
     """
-    refused = [verdict for pick in picks if (verdict := _lock(call, pick)) != Verdict.ACCEPTED]
-    return min(refused, default=Verdict.ACCEPTED)
+    rejections = [verdict for pick in picks if (verdict := _lock(call, pick)) != Verdict.ACCEPTED]
+    return min(rejections, default=Verdict.ACCEPTED)
 
 
 def _lock(call: Call, pick: Pick) -> Verdict:
@@ -59,9 +59,9 @@ def _lock(call: Call, pick: Pick) -> Verdict:
 
 
 def apply_transfer(claimed: Claimed, _: TransferCertificates, payload: TransferPayload) -> Verdict:
-    """Deliver what the transaction locked, or free it. Refusals: UNKNOWN_PARTY.
+    """Deliver the locked certificates, or unlock them if rejected. Rejections: UNKNOWN_PARTY.
 
-    A correction at the same barrier comes later: what was sold before is the buyer's.
+    Corrections at the same barrier apply later, so the receiver keeps the certificates.
     """
     draft, receiver = claimed.draft, payload.receiver
     is_known = draft.get(account_key(receiver), Account) is not None
@@ -83,34 +83,34 @@ def apply_transfer(claimed: Claimed, _: TransferCertificates, payload: TransferP
 
 
 def bundles_of(draft: Draft, owner: str, day: str) -> list[Bundle]:
-    """Return what a member holds of a day of production."""
-    held = draft.get(holding_key(owner, day), Holding)
-    return held.bundles if held is not None else []
+    """Return a member's bundles for one production day."""
+    holding = draft.get(holding_key(owner, day), Holding)
+    return holding.bundles if holding is not None else []
 
 
 def put_bundles(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -> None:
-    """Write what a member holds of a day after certificates came or went."""
+    """Store a member's bundles for a day and update its certificate count for scoring."""
     count_own(draft, owner, day, bundles_of(draft, owner, day), bundles)
     put_unretired(draft, owner, day, bundles)
 
 
 def put_unretired(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -> None:
-    """Write what a member holds of a day after it has retired some, which stay its own.
+    """Store a member's bundles without changing its count, since retired certificates still count.
 
-    Bundles are joined as far as possible; nothing leaves no entry.
+    Bundles are merged where possible, and an empty holding is deleted.
     """
-    held = Holding(merged(bundles)) if bundles else None
-    draft.put_or_delete(holding_key(owner, day), held)
+    holding = Holding(merge_bundles(bundles)) if bundles else None
+    draft.put_or_delete(holding_key(owner, day), holding)
 
 
 def is_enough(taken: Sequence[Bundle], counts: Sequence[int]) -> bool:
-    """Tell whether that many certificates were found; where no number was asked for, any."""
-    found = sum(sum(bundle.counts) for bundle in taken)
-    return found == sum(counts) and found > 0 if counts else found > 0
+    """Return whether the bundles hold the requested count, or any certificate if none was given."""
+    total = sum(sum(bundle.counts) for bundle in taken)
+    return total > 0 and (not counts or total == sum(counts))
 
 
 def shortage(held: Sequence[Bundle], pick: Pick) -> Verdict:
-    """Return why a pick finds too few certificates."""
+    """Return whether a pick falls short because certificates are locked or not held."""
     freed = [msgspec.structs.replace(bundle, locked_by=FREE) for bundle in held]
     taken, _ = take(freed, pick.device, pick.counts)
     are_there = is_enough(taken, pick.counts)
@@ -118,12 +118,12 @@ def shortage(held: Sequence[Bundle], pick: Pick) -> Verdict:
 
 
 def known_zone(rules: Rules, draft: Draft, bundle: Bundle) -> Zone:
-    """Return the zone of certificates, which is there as long as they are."""
+    """Return the zone that issued a bundle; zones are never deleted."""
     return require_zone(rules, draft, bundle.origin.zone)
 
 
 def is_expired(rules: Rules, draft: Draft, zone: Zone, day: str) -> bool:
-    """Tell whether certificates of a day are too old, by market time."""
+    """Return whether the certificates of a day have expired in market time."""
     final, clock = draft.get(final_slots_key(day), FinalSlots), draft.require(CLOCK, Clock)
     if final is None:
         return False

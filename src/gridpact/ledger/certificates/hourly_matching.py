@@ -1,4 +1,4 @@
-"""How much of what was used is matched by certificates of the same slot: the hourly score."""
+"""Hourly matching score: the share of consumption covered by certificates of the same slot."""
 
 from __future__ import annotations
 
@@ -12,41 +12,41 @@ PERMILLE = 1000
 HOUR_S = 3600
 
 
-class Matched(NamedTuple):
-    """Use in some slots, and what certificates cover of it."""
+class Coverage(NamedTuple):
+    """Consumption in a group of slots and its coverage by certificates."""
 
     used_wh: int
     retired_wh: int
     matched_wh: int
-    """Retired for use in the same slot, at most what was used there."""
+    """Retired energy, capped per slot at the consumption of that slot."""
 
     @property
     def permille(self) -> int | None:
-        """The matching score, rounded down; None without use."""
+        """The matching score, rounded down; None without consumption."""
         return floor_divide(PERMILLE * self.matched_wh, self.used_wh) if self.used_wh else None
 
 
-def matched_by(days: Iterable[DailyUse], group: Callable[[int], int]) -> dict[int, Matched]:
-    """Add up use by what `group` returns for the start of a slot, such as its hour."""
-    found: dict[int, Matched] = {}
+def matched_by(days: Iterable[DailyUse], group: Callable[[int], int]) -> dict[int, Coverage]:
+    """Aggregate consumption and coverage by `group(start_s)`, such as the hour of the slot."""
+    totals: dict[int, Coverage] = {}
     for day in days:
         for start_s, used_wh, retired_wh in zip(
             day.starts_s, day.used_wh, day.retired_wh, strict=True
         ):
             key = group(start_s)
-            before = found.get(key, Matched(0, 0, 0))
-            found[key] = Matched(
+            before = totals.get(key, Coverage(0, 0, 0))
+            totals[key] = Coverage(
                 before.used_wh + used_wh,
                 before.retired_wh + retired_wh,
                 before.matched_wh + min(used_wh, retired_wh),
             )
-    return found
+    return totals
 
 
 def matched_permille(days: Iterable[DailyUse]) -> int | None:
-    """Return the matching score of a member or a community, rounded down; None without use.
+    """Return the matching score of a member or community, rounded down; None without consumption.
 
-    In each slot at most what was used counts, so a surplus at noon covers no evening.
+    Coverage is capped per slot, so a surplus at noon does not cover the evening.
     """
     used_wh = matched_wh = 0
     for day in days:

@@ -1,4 +1,4 @@
-"""Find out what the issuer has to report of energy that another register has certified."""
+"""Detection of energy that an external registry has certified and the issuer must report."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from gridpact.ledger.rules.interfaces import Rules
 
 
 class Periods:
-    """Times of one device for which there are certificates.
+    """The periods in which a device's output has external certificates.
 
     Args:
-        periods: (start, end) in seconds; they may overlap.
+        periods: pairs of start and end in Unix seconds, which may overlap.
     """
 
     def __init__(self, periods: Iterable[tuple[int, int]]) -> None:
@@ -38,11 +38,11 @@ class Periods:
 
     @property
     def end_s(self) -> int:
-        """End of the last one."""
+        """End of the last period."""
         return self._ends_s[-1]
 
     def meet(self, start_s: int, end_s: int) -> bool:
-        """Tell whether any of them overlaps a slot.
+        """Return whether any period overlaps the interval from `start_s` to `end_s`.
 
         >>> periods = Periods([(0, 900), (1_800, 2_700)])
         >>> periods.meet(900, 1_800), periods.meet(900, 1_801)
@@ -53,7 +53,7 @@ class Periods:
 
 
 class Report(NamedTuple):
-    """What an issuer has to sign."""
+    """A `ReportOfficial` transaction for the issuer to sign."""
 
     issuer: str
     body: ReportOfficial
@@ -62,51 +62,51 @@ class Report(NamedTuple):
 
 @dataclass(slots=True)
 class Findings:
-    """What a file of another register means for a ledger."""
+    """The result of comparing an external registry's file with the ledger."""
 
     reports: list[Report] = field(default_factory=list)
     known: list[str] = field(default_factory=list)
-    """Devices that are registered here."""
+    """Devices that are registered on this ledger."""
     unknown: list[str] = field(default_factory=list)
     waiting: list[str] = field(default_factory=list)
-    """Devices with periods that go on after the last final slot."""
+    """Devices with periods that extend beyond the last final slot."""
 
 
 class _Day(NamedTuple):
     name: str
     slots: list[tuple[int, int]]
-    """(start, end) in the order in which they became final."""
+    """Start and end of each slot, in the order in which the slots became final."""
 
 
 def official_energy(rules: Rules, draft: Draft, certified: Mapping[str, Periods]) -> Findings:
-    """Find the energy of final slots that has certificates elsewhere and is not reported yet.
+    """Find externally certified energy of final slots that has not been reported yet.
 
-    A slot that a period overlaps counts as a whole: its energy is certified there or here.
+    A slot that overlaps a period counts in full, so that no energy is certified in both registries.
     """
     days = _final_days(rules, draft)
     last_s = max((end_s for day in days for _, end_s in day.slots), default=0)
     devices = {
         name: (owner, device)
-        for owner, mine in devices_by_owner(draft).items()
-        for name, device in mine.items()
+        for owner, owned in devices_by_owner(draft).items()
+        for name, device in owned.items()
         if device.terms.technology != LOAD
     }
-    found = Findings()
+    findings = Findings()
     for name, periods in sorted(certified.items()):
         if name not in devices:
-            found.unknown.append(name)
+            findings.unknown.append(name)
             continue
-        found.known.append(name)
+        findings.known.append(name)
         if periods.end_s > last_s:
-            found.waiting.append(name)
+            findings.waiting.append(name)
         owner, device = devices[name]
         issuer = require_zone(rules, draft, device.terms.zone).issuer
         for day in days:
             slots = [n for n, slot in enumerate(day.slots) if periods.meet(*slot)]
             if slots and _is_new(draft, owner, name, device, day.name, slots):
                 body = ReportOfficial(device.terms.zone, day.name, 0)
-                found.reports.append(Report(issuer, body, OfficialPayload(name, slots)))
-    return found
+                findings.reports.append(Report(issuer, body, OfficialPayload(name, slots)))
+    return findings
 
 
 def _final_days(rules: Rules, draft: Draft) -> list[_Day]:
@@ -131,7 +131,7 @@ def _is_new(
     """Tell whether a report of these slots would change anything."""
     measured = draft.get(measured_key(owner, day), MeasuredDay)
     return any(
-        seen.register == register_of(name, device)
-        and elsewhere_wh(seen, slots) != seen.elsewhere_wh
-        for seen in (measured.registers if measured is not None else ())
+        register.register == register_of(name, device)
+        and elsewhere_wh(register, slots) != register.elsewhere_wh
+        for register in (measured.registers if measured is not None else ())
     )

@@ -28,7 +28,7 @@ def zone_key(market: str, zone: str) -> str:
 
 
 def listed_key(device: str) -> str:
-    """Return the key of what everybody may know of a device."""
+    """Return the key of a device's public listing."""
     return f"listed-device/{device}"
 
 
@@ -38,7 +38,7 @@ def device_key(owner: str, device: str) -> str:
 
 
 def final_slots_key(day: str) -> str:
-    """Return the key of the list to which all numbers of a day belong."""
+    """Return the key of a day's final slots, by which all per-slot lists of the day are indexed."""
     return f"final-slots/{day}"
 
 
@@ -48,27 +48,27 @@ def measured_key(owner: str, day: str) -> str:
 
 
 def holding_key(owner: str, day: str) -> str:
-    """Return the key of what a member holds of a day of production."""
+    """Return the key of a member's holding for one production day."""
     return f"certificates/{owner}/{day}"
 
 
 def own_key(owner: str, zone: str) -> str:
-    """Return the key of how many certificates of a zone count for a member."""
+    """Return the key of a member's certificate count in a zone, which is used for scoring."""
     return f"own-certificates/{owner}/{zone}"
 
 
 def premium_key(owner: str) -> str:
-    """Return the key of what a member pays on top for certified energy."""
+    """Return the key of a member's premiums for certified energy."""
     return f"{PREMIUM}/{owner}"
 
 
 def use_key(owner: str, day: str) -> str:
-    """Return the key of a member's use of a day, with what was retired for it."""
+    """Return the key of a member's daily usage statement."""
     return f"use/{owner}/{day}"
 
 
 def zone_day_key(zone: str, day: str) -> str:
-    """Return the key of a zone's sums of a day of production."""
+    """Return the key of a zone's totals for one production day."""
     return f"zone-day/{zone}/{day}"
 
 
@@ -78,7 +78,7 @@ def month_of(day: str) -> str:
 
 
 def month_group(month: str) -> str:
-    """Name the set of all days of a month that have final slots."""
+    """Return the group of a month's days that have final slots."""
     return f"final-slots/{month}"
 
 
@@ -99,4 +99,4 @@ LEAVES = (
     Leaf("use", DailyUse, Privacy.OWNED, of_slot),
     Leaf("zone-day", ZoneDay, Privacy.PUBLIC, of_slot),
 )
-"""What certificates keep in the state."""
+"""State namespaces of the certificate registry."""

@@ -1,4 +1,4 @@
-"""Lock certificates, free them, and take out of all holdings what has expired."""
+"""Locking, unlocking and expiry of certificates."""
 
 from __future__ import annotations
 
@@ -24,38 +24,38 @@ from gridpact.ledger.rules.interfaces import Call, Claimed
 def lock_certificates(call: Call, _: LockCertificates, payload: LockPayload) -> Verdict:
     """Lock certificates until their owner frees them.
 
-    Refusals: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    Rejections: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
     TRANSFERS_EXHAUSTED.
     """
     return lock_picks(call, payload.picks)
 
 
 def free_certificates(call: Call, _: FreeCertificates, payload: FreePayload) -> Verdict:
-    """Free what a transaction of the sender locked; what is on offer stays so until its order goes.
+    """Unlock the certificates that a transaction locked; those on offer need a cancellation.
 
-    Refusals: CERTIFICATES_NOT_HELD.
+    Rejections: CERTIFICATES_NOT_HELD.
     """
     if payload.nonce in (FREE, ON_OFFER):
         return Verdict.CERTIFICATES_NOT_HELD
-    found = False
+    unlocked = False
     for day in dict.fromkeys(payload.days):
         held = bundles_of(call.draft, call.sender, day)
-        if any(one.locked_by == payload.nonce for one in held):
-            found = True
+        if any(bundle.locked_by == payload.nonce for bundle in held):
+            unlocked = True
             freed = [
-                msgspec.structs.replace(one, locked_by=FREE)
-                if one.locked_by == payload.nonce
-                else one
-                for one in held
+                msgspec.structs.replace(bundle, locked_by=FREE)
+                if bundle.locked_by == payload.nonce
+                else bundle
+                for bundle in held
             ]
             put_bundles(call.draft, call.sender, day, freed)
-    return Verdict.ACCEPTED if found else Verdict.CERTIFICATES_NOT_HELD
+    return Verdict.ACCEPTED if unlocked else Verdict.CERTIFICATES_NOT_HELD
 
 
 def apply_expiry(claimed: Claimed, body: ExpireCertificates, _: None) -> Verdict:
-    """Take them out of all holdings and off the order book.
+    """Remove a day's expired certificates from all holdings and from the order book.
 
-    Refusals: as of `expire_certificates`.
+    Rejections: those of `expire_certificates`.
     """
     draft = claimed.draft
     verdict = expire_certificates(claimed, body, None)
@@ -75,17 +75,17 @@ def apply_expiry(claimed: Claimed, body: ExpireCertificates, _: None) -> Verdict
 
 
 def expire_certificates(call: Call | Claimed, body: ExpireCertificates, _: None) -> Verdict:
-    """Ask to expire a day. Refusals: UNKNOWN_ZONE, ISSUER_FOREIGN, NOT_EXPIRED."""
+    """Request the expiry of a day. Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, NOT_EXPIRED."""
     rules, draft = call.rules, call.draft
     zone = zone_of(rules, draft, body.zone)
     if zone is None:
         return Verdict.UNKNOWN_ZONE
     if zone.issuer != call.sender:
         return Verdict.ISSUER_FOREIGN
-    is_there = any(
+    any_held = any(
         bundle.origin.zone == body.zone
         for key in draft.group(f"certificates/{body.day}")
         for bundle in bundles_of(draft, owner_of(key), body.day)
     )
-    expired = is_there and is_expired(rules, draft, zone, body.day)
+    expired = any_held and is_expired(rules, draft, zone, body.day)
     return Verdict.ACCEPTED if expired else Verdict.NOT_EXPIRED

@@ -1,7 +1,7 @@
-"""Keep what meters saw of final slots, as the ground on which certificates are issued and retired.
+"""Retention of final meter readings as the basis for issuing and retiring certificates.
 
-Readings leave the state when a slot is final. Where a market has a zone of certificates, their
-numbers stay: one list for each register and day.
+Readings are archived when a slot becomes final. In a market with a certificate zone, their values
+are retained as one list per register and day.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from gridpact.core.model.certificates import (
     MeasuredDay,
     Registers,
 )
-from gridpact.ledger.certificates.bundles import fitted
+from gridpact.ledger.certificates.bundles import pad_to_slots
 from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
 from gridpact.ledger.certificates.keys import (
     DEVICE_READINGS,
@@ -25,7 +25,7 @@ from gridpact.ledger.certificates.keys import (
     use_key,
 )
 from gridpact.ledger.certificates.premiums import premiums_on
-from gridpact.ledger.certificates.sales import Traded, traded_in
+from gridpact.ledger.certificates.sales import MemberTrades, traded_in
 from gridpact.ledger.certificates.usage import NO_USE, write_use
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import require_zone
@@ -36,14 +36,14 @@ from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import position_group, slot_key
 from gridpact.ledger.settlement import choose_readings
 
-Seen = dict[str, dict[str, tuple[list[int], list[int]]]]
-"""Owner -> register -> (taken, given), slot by slot."""
+RegisterReadings = dict[str, dict[str, tuple[list[int], list[int]]]]
+"""Import and export per slot, by owner and register."""
 NOTHING_MEASURED = MeasuredDay([], [], [], [], [], [], [])
 """A day before its first final slot."""
 
 
 def keep_final_slots(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
-    """Keep the readings of slots that are about to become final, where a zone is open."""
+    """Retain the readings of slots that are becoming final, if the market has a zone."""
     if not draft.group(f"zone/{market.market}"):
         return
     by_day: dict[str, list[int]] = {}
@@ -63,12 +63,12 @@ def _keep_day(
     starts: Sequence[int],
     devices: Mapping[str, Mapping[str, Device]],
 ) -> None:
-    """Add slots to the lists of a day, which all have the same length afterwards."""
-    held = draft.get(final_slots_key(day), FinalSlots) or FinalSlots([])
-    slots, before = [*held.starts_s, *starts], len(held.starts_s)
+    """Append slots to all of a day's lists, keeping them equally long."""
+    final = draft.get(final_slots_key(day), FinalSlots) or FinalSlots([])
+    slots, before = [*final.starts_s, *starts], len(final.starts_s)
     draft.put(final_slots_key(day), FinalSlots(slots))
     opened = openings(draft, market.market, slots)
-    by_owner = _seen(draft, market.market, starts)
+    by_owner = _collect_readings(draft, market.market, starts)
     premiums = premiums_on(draft, day)
     certified_wh = (
         _certified_wh(draft, rules, devices, by_owner, opened[before:])
@@ -79,14 +79,14 @@ def _keep_day(
     generated: dict[tuple[str, str], int] = {}
     elsewhere: dict[tuple[str, str], int] = {}
     for key in draft.group(f"measured/{day}"):
-        by_owner.setdefault(owner_of(key), {})  # all lists of a day are as long
-    for owner, seen in sorted(by_owner.items()):
-        mine = devices.get(owner, {})
+        by_owner.setdefault(owner_of(key), {})  # owners without new readings need padding
+    for owner, readings in sorted(by_owner.items()):
+        owned = devices.get(owner, {})
         measured = draft.get(measured_key(owner, day), MeasuredDay) or NOTHING_MEASURED
-        registers = _with_more(measured, seen, before, len(starts))
-        for name, device in mine.items():
+        registers = _extend_registers(measured, readings, before, len(starts))
+        for name, device in owned.items():
             register = register_of(name, device)
-            if register not in seen or device.terms.technology == LOAD:
+            if register not in readings or device.terms.technology == LOAD:
                 continue
             new_wh = active_wh(device, registers[register].given_wh, opened)[before:]
             source = (device.terms.zone, device.terms.technology)
@@ -94,14 +94,14 @@ def _keep_day(
             if device.terms.official_go:
                 registers[register].elsewhere_wh[before:] = new_wh
                 elsewhere[source] = elsewhere.get(source, 0) + sum(new_wh)
-        exchanged = traded.get(owner) or Traded.nothing(len(starts))
+        exchanged = traded.get(owner) or MemberTrades.nothing(len(starts))
         draft.put(
             measured_key(owner, day),
             MeasuredDay(
                 slots,
                 [registers[name] for name in sorted(registers)],
-                [*fitted(measured.bought_wh, before), *exchanged.bought_wh],
-                [*fitted(measured.sold_wh, before), *exchanged.sold_wh],
+                [*pad_to_slots(measured.bought_wh, before), *exchanged.bought_wh],
+                [*pad_to_slots(measured.sold_wh, before), *exchanged.sold_wh],
                 [*measured.sold, *exchanged.sold],
                 [*measured.bought, *exchanged.bought],
                 [*measured.given_up, *exchanged.given_up],
@@ -114,8 +114,11 @@ def _keep_day(
             owner,
             day,
             starts_s=slots,
-            used_wh=[*fitted(use.used_wh, before), *used_wh(registers, mine, opened, before)],
-            retired_wh=fitted(use.retired_wh, len(slots)),
+            used_wh=[
+                *pad_to_slots(use.used_wh, before),
+                *used_wh(registers, owned, opened, before),
+            ],
+            retired_wh=pad_to_slots(use.retired_wh, len(slots)),
         )
     for (zone, technology), energy_wh in sorted(generated.items()):
         change = Change(generated_wh=energy_wh, elsewhere_wh=elsewhere.get((zone, technology), 0))
@@ -126,21 +129,21 @@ def _certified_wh(
     draft: Draft,
     rules: Rules,
     devices: Mapping[str, Mapping[str, Device]],
-    seen: Seen,
+    readings: RegisterReadings,
     opened: Sequence[int],
 ) -> list[dict[str, int]]:
-    """Return by slot and owner what devices gave whose certificates go with sold energy."""
-    found: list[dict[str, int]] = [{} for _ in opened]
-    for owner, registers in seen.items():
+    """Return, per slot and owner, the output whose certificates are delivered with trades."""
+    by_slot: list[dict[str, int]] = [{} for _ in opened]
+    for owner, registers in readings.items():
         for name, device in devices.get(owner, {}).items():
             register, terms = register_of(name, device), device.terms
             if register not in registers or terms.technology == LOAD or terms.official_go:
                 continue
             if require_zone(rules, draft, terms.zone).scheme.with_trades:
                 given_wh = active_wh(device, registers[register][1], opened)
-                for of_slot, energy_wh in zip(found, given_wh, strict=True):
-                    of_slot[owner] = of_slot.get(owner, 0) + energy_wh
-    return found
+                for slot_totals, energy_wh in zip(by_slot, given_wh, strict=True):
+                    slot_totals[owner] = slot_totals.get(owner, 0) + energy_wh
+    return by_slot
 
 
 def openings(draft: Draft, market: str, starts: Sequence[int]) -> list[int]:
@@ -155,7 +158,7 @@ def lengths_of(rules: Rules, draft: Draft, market: str, starts: Sequence[int]) -
 
 
 def active_wh(device: Device, given_wh: Sequence[int], opened: Sequence[int]) -> list[int]:
-    """Return what a device gave in the slots that opened after it was registered."""
+    """Return a device's output per slot, with 0 for slots opened before its registration."""
     return [
         energy_wh if device.since_phase <= phase else 0
         for energy_wh, phase in zip(given_wh, opened, strict=True)
@@ -163,51 +166,53 @@ def active_wh(device: Device, given_wh: Sequence[int], opened: Sequence[int]) ->
 
 
 def register_of(device_id: str, device: Device) -> str:
-    """Return the name of the register that sees a device's output. Meters' ids have no slash."""
+    """Return the register that measures a device; meter ids have no slash, so none clashes."""
     return f"device/{device_id}" if device.terms.submetered else device.terms.meter
 
 
-def _seen(draft: Draft, market: str, starts: Sequence[int]) -> Seen:
-    """Return the readings that count, by owner. Those of devices leave the state."""
-    found: Seen = {}
-    for place, start_s in enumerate(starts):
-        for what in ("readings", DEVICE_READINGS):
-            for key in draft.group(position_group(what, market, start_s)):
-                registers = found.setdefault(owner_of(key), {})
+def _collect_readings(draft: Draft, market: str, starts: Sequence[int]) -> RegisterReadings:
+    """Return the effective readings by owner, and delete the device readings from the state."""
+    by_owner: RegisterReadings = {}
+    for index, start_s in enumerate(starts):
+        for namespace in ("readings", DEVICE_READINGS):
+            for key in draft.group(position_group(namespace, market, start_s)):
+                registers = by_owner.setdefault(owner_of(key), {})
                 for reading in choose_readings(draft.require(key, SlotReadings).readings):
-                    name = f"device/{reading.meter}" if what == DEVICE_READINGS else reading.meter
+                    name = (
+                        f"device/{reading.meter}" if namespace == DEVICE_READINGS else reading.meter
+                    )
                     if name not in registers:
                         registers[name] = [0] * len(starts), [0] * len(starts)
                     taken, given = registers[name]
-                    taken[place], given[place] = reading.import_wh, reading.export_wh
-                if what == DEVICE_READINGS:
+                    taken[index], given[index] = reading.import_wh, reading.export_wh
+                if namespace == DEVICE_READINGS:
                     draft.delete(key)
-    return found
+    return by_owner
 
 
-def _with_more(
+def _extend_registers(
     measured: MeasuredDay,
-    seen: Mapping[str, tuple[list[int], list[int]]],
+    readings: Mapping[str, tuple[list[int], list[int]]],
     before: int,
     more: int,
 ) -> dict[str, Registers]:
-    """Return a member's registers of a day with more slots. Who has not reported saw nothing."""
-    known = {one.register: one for one in measured.registers}
+    """Extend a member's registers by `more` slots; a register without readings gets zeros."""
+    known = {entry.register: entry for entry in measured.registers}
     nothing = [0] * more
-    found = {}
-    for register in known.keys() | seen.keys():
-        taken, given = seen.get(register, (nothing, nothing))
-        held = known.get(register) or Registers(register, [], [], [], [], [], [])
-        found[register] = Registers(
+    extended = {}
+    for register in known.keys() | readings.keys():
+        taken, given = readings.get(register, (nothing, nothing))
+        previous = known.get(register) or Registers(register, [], [], [], [], [], [])
+        extended[register] = Registers(
             register,
-            [*fitted(held.taken_wh, before), *taken],
-            [*fitted(held.given_wh, before), *given],
-            fitted(held.certified_wh, before + more),
-            fitted(held.elsewhere_wh, before + more),
-            fitted(held.numbered, before + more),
-            fitted(held.charged_wh, before + more),
+            [*pad_to_slots(previous.taken_wh, before), *taken],
+            [*pad_to_slots(previous.given_wh, before), *given],
+            pad_to_slots(previous.certified_wh, before + more),
+            pad_to_slots(previous.elsewhere_wh, before + more),
+            pad_to_slots(previous.numbered, before + more),
+            pad_to_slots(previous.charged_wh, before + more),
         )
-    return found
+    return extended
 
 
 def used_wh(
@@ -216,13 +221,13 @@ def used_wh(
     opened: Sequence[int],
     first: int,
 ) -> list[int]:
-    """Return what a member used in each slot of a day, from place `first` on.
+    """Return a member's consumption in each slot of a day, starting at index `first`.
 
-    A meter sees only what the home lacked. Where plants or storages behind it have registers of
-    their own, what the home used of their output is added, and what a storage took is left out.
+    A meter measures only the exchange with the grid. With submetered devices behind it,
+    self-consumed output is added and storage charging is subtracted.
     """
     used = [0] * (len(opened) - first)
-    for register, seen in registers.items():
+    for register, meter in registers.items():
         if "/" in register:
             continue
         inside = [
@@ -232,11 +237,13 @@ def used_wh(
             and device.terms.meter == register
             and (behind := register_of(name, device)) in registers
         ]
-        for place in range(first, len(opened)):
-            energy_wh = seen.taken_wh[place]
-            present = [one for since, one in inside if since <= opened[place]]
+        for index in range(first, len(opened)):
+            energy_wh = meter.taken_wh[index]
+            present = [submeter for since, submeter in inside if since <= opened[index]]
             if present:
-                energy_wh += sum(one.given_wh[place] - one.taken_wh[place] for one in present)
-                energy_wh -= seen.given_wh[place]
-            used[place - first] += max(0, energy_wh)
+                energy_wh += sum(
+                    submeter.given_wh[index] - submeter.taken_wh[index] for submeter in present
+                )
+                energy_wh -= meter.given_wh[index]
+            used[index - first] += max(0, energy_wh)
     return used

@@ -1,9 +1,8 @@
-"""Certificates as goods of the order book: who buys says what kind, not whose.
+"""Certificates as fungible goods on the order book.
 
-A good is `ZONE/TECHNOLOGY/PERIOD`, so that all its certificates do the same for a buyer. Where they
-cover use in the slot of production alone, the period is that slot, named by its start. Elsewhere it
-is a month, since a home's plant takes weeks for a certificate of 1 MWh. Each certificate belongs to
-one good.
+A good is `ZONE/TECHNOLOGY/PERIOD`, so all its certificates are equivalent for a buyer. If they
+cover only consumption in the production slot, the period is that slot's start. Otherwise it is a
+month, since a household plant takes weeks to produce 1 MWh. Each certificate belongs to one good.
 
 Certificates on offer are locked: their owner can neither retire nor transfer them.
 """
@@ -30,34 +29,35 @@ from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import slot_key
 
 REGISTER = "certificates"
-"""As the order book names it."""
-Taken = dict[str, list[Bundle]]
-"""By day of production."""
+"""Name of this registry on the order book."""
+BundlesByDay = dict[str, list[Bundle]]
+"""Bundles by production day."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Good:
-    """What a good's name says, and where its certificates are."""
+    """A parsed good name and the days and slot of its certificates."""
 
     zone_name: str
     zone: Zone
     technology: str
     days: list[str]
     """Final days of production, the oldest first."""
-    place: int | None
-    """Of the slot in its day; None for all slots."""
+    slot_index: int | None
+    """Index of the slot in its day; None for all slots."""
 
-    def counts(self, bundle: Bundle, most: int) -> list[int]:
-        """Return how many certificates of a bundle are of this good, in each slot; at most `most`.
+    def counts(self, bundle: Bundle, limit: int) -> list[int]:
+        """Return a bundle's certificates of this good per slot, at most `limit` in total.
 
-        None of another source, whose bundle is left alone.
+        The list is empty for a bundle of another zone or technology.
         """
         if (bundle.origin.zone, bundle.origin.technology) != (self.zone_name, self.technology):
             return []
         counts = [
-            count if self.place in (None, place) else 0 for place, count in enumerate(bundle.counts)
+            count if self.slot_index in (None, place) else 0
+            for place, count in enumerate(bundle.counts)
         ]
-        return first_come(most, counts)
+        return first_come(limit, counts)
 
 
 def good_name(zone_name: str, zone: Zone, technology: str, day: str, start_s: int) -> str:
@@ -67,7 +67,7 @@ def good_name(zone_name: str, zone: Zone, technology: str, day: str, start_s: in
 
 
 def _find(rules: Rules, draft: Draft, name: str) -> _Good | None:
-    """Return a good by its name; None where no slot of its period is final."""
+    """Look up a good by name, or return None if no slot of its period is final."""
     zone_name, _, rest = name.partition("/")
     technology, _, period = rest.partition("/")
     zone, market = zone_of(rules, draft, zone_name), certified_market(rules, draft)
@@ -76,7 +76,7 @@ def _find(rules: Rules, draft: Draft, name: str) -> _Good | None:
     if not zone.scheme.same_slot:
         days = [key.partition("/")[2] for key in draft.group(month_group(period))]
         return _Good(zone_name, zone, technology, days, None) if days else None
-    # A start that is written another way, as with a zero before it, names no slot.
+    # Only the canonical spelling of a start, without leading zeros, names a slot.
     start_s = int(period) if period.isdecimal() and str(int(period)) == period else -1
     slot = draft.get(slot_key(market, start_s), SlotState)
     if slot is None:
@@ -88,8 +88,8 @@ def _find(rules: Rules, draft: Draft, name: str) -> _Good | None:
     return _Good(zone_name, zone, technology, [day], final.starts_s.index(start_s))
 
 
-def _known(rules: Rules, draft: Draft, name: str) -> _Good:
-    """Return a good that somebody has ordered, which stays known for ever."""
+def _require_good(rules: Rules, draft: Draft, name: str) -> _Good:
+    """Return a good that has been ordered before and therefore must exist."""
     good = _find(rules, draft, name)
     if good is None:
         raise InvariantError(f"there is no good {name}")
@@ -97,11 +97,11 @@ def _known(rules: Rules, draft: Draft, name: str) -> _Good:
 
 
 def _unit_nano(rules: Rules, draft: Draft, name: str) -> int | Verdict:
-    """Prices are micro-currency for a kWh, so that a Wh costs as many nano.
+    """Return the Wh per certificate, since a price in micro per kWh equals nano per Wh.
 
-    All certificates of a good are sold until the first of them expire.
+    A good trades until its oldest certificates expire.
 
-    Refusals: CERTIFICATES_EXPIRED, UNKNOWN_GOOD.
+    Rejections: CERTIFICATES_EXPIRED, UNKNOWN_GOOD.
     """
     good = _find(rules, draft, name)
     if good is None:
@@ -114,17 +114,21 @@ def _unit_nano(rules: Rules, draft: Draft, name: str) -> int | Verdict:
 def _lock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) -> Verdict:
     """Lock certificates for an offer.
 
-    Refusals: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, TRANSFERS_EXHAUSTED.
+    Rejections: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, TRANSFERS_EXHAUSTED.
     """
-    good = _known(rules, draft, name)
-    most = good.zone.scheme.transfers_max or INT64_MAX
+    good = _require_good(rules, draft, name)
+    transfers_max = good.zone.scheme.transfers_max or INT64_MAX
     taken = _take(
-        draft, good, owner, quantity, lambda one: one.locked_by == FREE and one.transfers < most
+        draft,
+        good,
+        owner,
+        quantity,
+        lambda bundle: bundle.locked_by == FREE and bundle.transfers < transfers_max,
     )
     missing = quantity - _count(taken)
-    if missing > _held(draft, good, owner, lambda _: True):
+    if missing > _count_held(draft, good, owner, lambda _: True):
         return Verdict.CERTIFICATES_NOT_HELD
-    if missing > _held(draft, good, owner, lambda one: one.locked_by == FREE):
+    if missing > _count_held(draft, good, owner, lambda bundle: bundle.locked_by == FREE):
         return Verdict.CERTIFICATES_LOCKED
     if missing:
         return Verdict.TRANSFERS_EXHAUSTED
@@ -133,7 +137,7 @@ def _lock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) -> V
 
 
 def _unlock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) -> None:
-    taken = _take(draft, _known(rules, draft, name), owner, quantity, _is_on_offer)
+    taken = _take(draft, _require_good(rules, draft, name), owner, quantity, _is_on_offer)
     _put(draft, owner, taken, locked_by=FREE)
 
 
@@ -141,7 +145,7 @@ def _deliver(
     rules: Rules, draft: Draft, seller: str, buyer: str, name: str, quantity: int, _: int
 ) -> None:
     """Give the buyer certificates that the seller has on offer."""
-    taken = _take(draft, _known(rules, draft, name), seller, quantity, _is_on_offer)
+    taken = _take(draft, _require_good(rules, draft, name), seller, quantity, _is_on_offer)
     if _count(taken) != quantity:
         raise InvariantError(f"{seller} has {_count(taken)} of {quantity} {name} on offer")
     _put(draft, buyer, taken, locked_by=FREE, sold=1)
@@ -153,15 +157,19 @@ CERTIFICATE_GOODS = Register(
 
 
 def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: str) -> None:
-    """Cut a member's offers to the certificates that it still holds, after some were withdrawn."""
+    """Reduce a member's offers to its remaining certificates after a withdrawal."""
     for name in _goods_of(rules, draft, zone_name, day):
         key = orders_key(owner, REGISTER, name)
         if draft.entry(key) is not None:
-            cut_offers(draft, key, _held(draft, _known(rules, draft, name), owner, _is_on_offer))
+            cut_offers(
+                draft,
+                key,
+                _count_held(draft, _require_good(rules, draft, name), owner, _is_on_offer),
+            )
 
 
 def empty_books(rules: Rules, draft: Draft, zone_name: str, day: str) -> None:
-    """Give back all orders for certificates of a day, which have expired."""
+    """Cancel all orders for the expired certificates of a day."""
     for name in _goods_of(rules, draft, zone_name, day):
         empty_book(rules, draft, CERTIFICATE_GOODS, name)
 
@@ -179,12 +187,12 @@ def _is_on_offer(bundle: Bundle) -> bool:
     return bundle.locked_by == ON_OFFER
 
 
-def _count(taken: Taken) -> int:
+def _count(taken: BundlesByDay) -> int:
     return sum(sum(bundle.counts) for bundles in taken.values() for bundle in bundles)
 
 
-def _held(draft: Draft, good: _Good, owner: str, fits: Callable[[Bundle], bool]) -> int:
-    """Count the certificates of a good that a member holds, of the bundles that fit."""
+def _count_held(draft: Draft, good: _Good, owner: str, fits: Callable[[Bundle], bool]) -> int:
+    """Count a member's certificates of a good in the bundles that satisfy `fits`."""
     return sum(
         sum(good.counts(bundle, INT64_MAX))
         for day in good.days
@@ -195,27 +203,28 @@ def _held(draft: Draft, good: _Good, owner: str, fits: Callable[[Bundle], bool])
 
 def _take(
     draft: Draft, good: _Good, owner: str, quantity: int, fits: Callable[[Bundle], bool]
-) -> Taken:
-    """Take certificates out of the bundles that fit, the oldest first; fewer where there are."""
-    taken: Taken = {}
+) -> BundlesByDay:
+    """Remove up to `quantity` certificates from the bundles that satisfy `fits`, oldest first."""
+    taken: BundlesByDay = {}
     for day in good.days:
         left = []
         for bundle in bundles_of(draft, owner, day):
             part = good.counts(bundle, quantity) if fits(bundle) else []
-            mine, rest = split(bundle, part)
-            if mine is not None:
-                taken.setdefault(day, []).append(mine)
-                quantity -= sum(mine.counts)
-            left += [rest] if rest is not None else []
+            part_taken, rest = split(bundle, part)
+            if part_taken is not None:
+                taken.setdefault(day, []).append(part_taken)
+                quantity -= sum(part_taken.counts)
+            if rest is not None:
+                left.append(rest)
         if day in taken:
             put_bundles(draft, owner, day, left)
     return taken
 
 
-def _put(draft: Draft, owner: str, taken: Taken, *, locked_by: int, sold: int = 0) -> None:
+def _put(draft: Draft, owner: str, taken: BundlesByDay, *, locked_by: int, sold: int = 0) -> None:
     for day, bundles in taken.items():
         changed = [
-            msgspec.structs.replace(one, locked_by=locked_by, transfers=one.transfers + sold)
-            for one in bundles
+            msgspec.structs.replace(bundle, locked_by=locked_by, transfers=bundle.transfers + sold)
+            for bundle in bundles
         ]
         put_bundles(draft, owner, day, [*bundles_of(draft, owner, day), *changed])

@@ -1,6 +1,6 @@
-"""Count the certificates that are a member's own, so that scores need not look at every day.
+"""Running counts of each member's certificates, so that scoring need not scan all holdings.
 
-A certificate counts for who holds it, also while it is locked, and for who has retired it.
+A certificate counts for its holder, even while locked, or for the member that retired it.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from gridpact.ledger.kernel import Draft
 def count_own(
     draft: Draft, owner: str, day: str, before: Sequence[Bundle], after: Sequence[Bundle]
 ) -> None:
-    """Count what a member's holding of a day of production has gained or lost.
+    """Update a member's count after a change to its holding for one production day.
 
-    Retiring is no loss, so it must not be counted here.
+    Do not call this for retirements, because retired certificates still count.
     """
     changes: Counter[str] = Counter()
     for bundle in after:
@@ -29,21 +29,22 @@ def count_own(
     for zone, change in sorted(changes.items()):
         if change:
             counts = list(own_counts(draft, owner, zone))
-            place = bisect_left(counts, (day, 0))
-            is_there = place < len(counts) and counts[place][0] == day
-            count = change + (counts.pop(place)[1] if is_there else 0)
-            # Below 0 where the day has expired: scores leave it out before its holdings go.
+            index = bisect_left(counts, (day, 0))
+            exists = index < len(counts) and counts[index][0] == day
+            count = change + (counts.pop(index)[1] if exists else 0)
+            # The count is negative if scoring dropped an expired day before its holdings were
+            # removed.
             if count > 0:
-                counts.insert(place, (day, count))
+                counts.insert(index, (day, count))
             put_own(draft, owner, zone, counts)
 
 
 def own_counts(draft: Draft, owner: str, zone: str) -> list[tuple[str, int]]:
     """Return a member's own certificates of a zone, by day of production."""
-    held = draft.get(own_key(owner, zone), OwnCertificates)
-    return held.counts if held is not None else []
+    stored = draft.get(own_key(owner, zone), OwnCertificates)
+    return stored.counts if stored is not None else []
 
 
 def put_own(draft: Draft, owner: str, zone: str, counts: list[tuple[str, int]]) -> None:
-    """Write a member's own certificates of a zone, by day; without any there is no entry."""
+    """Store a member's daily counts for a zone, deleting the entry if there are none."""
     draft.put_or_delete(own_key(owner, zone), OwnCertificates(counts) if counts else None)

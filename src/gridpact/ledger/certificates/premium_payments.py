@@ -1,4 +1,4 @@
-"""Pay premiums when certificates are issued: on credit notes, since bills have been issued."""
+"""Premium payments at issuance, booked on credit notes because the bills are already issued."""
 
 from __future__ import annotations
 
@@ -20,59 +20,65 @@ from gridpact.ledger.settlement.sharing import shared_id
 
 @dataclass(slots=True)
 class PremiumPostings:
-    """Premiums for certificates of one day, until they are posted as one balanced set."""
+    """Collects the premiums for one day's certificates and posts them as one balanced set."""
 
     draft: Draft
     market: str
     day: str
     starts_s: Sequence[int]
     premiums: dict[str, int]
-    """Of the day, by member."""
+    """Each member's premium on that day, in micro-currency per kWh."""
     lines: dict[str, list[BillLine]] = field(default_factory=lambda: defaultdict(list))
     paid_nano: Counter[str] = field(default_factory=Counter)
     received_nano: Counter[str] = field(default_factory=Counter)
 
     @classmethod
     def of(cls, draft: Draft, market: str, day: str) -> PremiumPostings:
-        """Open them for a day with final slots."""
+        """Create the postings for a day with final slots."""
         starts_s = draft.require(final_slots_key(day), FinalSlots).starts_s
         return cls(draft, market, day, starts_s, premiums_on(draft, day))
 
     def pay(
-        self, place: int, trade: int, energy_wh: int, *, payer: str, giver: str, seller: str
+        self, slot_index: int, trade: int, energy_wh: int, *, payer: str, giver: str, seller: str
     ) -> bool:
-        """Note what a member pays for certificates that come with another's trade.
+        """Record a member's payment for taking over the certificates of another member's trade.
 
-        Who gives them up gets the middle of both premiums, as in the auction, and who generated the
-        energy gets the rest.
+        The buyer that gives them up receives the midpoint of the two premiums, as in the auction,
+        and the producer receives the remainder.
 
         Args:
             trade: number of the trade, or `SHARED`.
-            payer: gets the certificates.
-            giver: bought the energy.
-            seller: generated the energy.
+            payer: member that receives the certificates.
+            giver: member that bought the energy.
+            seller: member that generated the energy.
+
         Returns:
-            False, and nothing is noted, when the payer cannot pay or a balance would be too large.
+            False, with nothing recorded, if the payer's premium is not higher, the payer cannot
+            pay, or a balance would overflow.
         """
-        most, least = self.premiums.get(payer, 0), self.premiums.get(giver, 0)
-        if most <= least:  # premiums of a final day change where days do not follow each other
+        payer_premium, giver_premium = self.premiums.get(payer, 0), self.premiums.get(giver, 0)
+        if (
+            payer_premium <= giver_premium
+        ):  # a final day's premiums can change if days are out of order
             return False
-        price_sum = most + least
-        whole_nano = money_nano(most, energy_wh)
+        price_sum = payer_premium + giver_premium
+        total_nano = money_nano(payer_premium, energy_wh)
         given_nano = ceil_divide(price_sum * energy_wh, 2)
         parts = (
             (giver, price_sum, given_nano),
-            (seller, 2 * most - price_sum, whole_nano - given_nano),
+            (seller, 2 * payer_premium - price_sum, total_nano - given_nano),
         )
         account = self.draft.get(account_key(payer), Account)
-        if account is None or not account.can_hold(self.paid_nano[payer] + whole_nano):
+        # The giver's share is rounded up and the seller's is the difference, so the two shares sum
+        # exactly to the payment.
+        if account is None or not account.can_hold(self.paid_nano[payer] + total_nano):
             return False
-        if not all(self._can_get(owner, whole_nano) for owner, _, _ in parts):
+        if not all(self._can_get(owner, total_nano) for owner, _, _ in parts):
             return False
-        self.paid_nano[payer] += whole_nano
-        for owner, double_price, amount_nano in (*parts, (payer, 2 * most, -whole_nano)):
+        self.paid_nano[payer] += total_nano
+        for owner, double_price, amount_nano in (*parts, (payer, 2 * payer_premium, -total_nano)):
             self.received_nano[owner] += max(0, amount_nano)
-            self._add(owner, place, trade, energy_wh, double_price, amount_nano)
+            self._add(owner, slot_index, trade, energy_wh, double_price, amount_nano)
         return True
 
     def _can_get(self, owner: str, amount_nano: int) -> bool:
@@ -83,10 +89,16 @@ class PremiumPostings:
         return fits_int64(balance_nano + self.received_nano[owner] + amount_nano)
 
     def _add(
-        self, owner: str, place: int, trade: int, energy_wh: int, price_sum: int, amount_nano: int
+        self,
+        owner: str,
+        slot_index: int,
+        trade: int,
+        energy_wh: int,
+        price_sum: int,
+        amount_nano: int,
     ) -> None:
         if amount_nano:
-            start_s = self.starts_s[place]
+            start_s = self.starts_s[slot_index]
             if trade == SHARED:
                 reference = shared_id(self.market, start_s)
             else:

@@ -1,7 +1,7 @@
-"""Retire certificates for what their owner used, so that nobody can claim the energy again.
+"""Retirement of certificates against their owner's consumption, which prevents double counting.
 
-A claim is covered twice: by certificates, which leave the member's holding for ever, and by use
-that its meters saw and no other claim covers.
+A retirement needs both certificates, which leave the holding permanently, and metered consumption
+that no earlier retirement covers.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from gridpact.core.model.certificates import (
     UseLine,
 )
 from gridpact.core.units import floor_divide
-from gridpact.ledger.certificates.bundles import first_come, fitted, split, take
+from gridpact.ledger.certificates.bundles import first_come, pad_to_slots, split, take
 from gridpact.ledger.certificates.holdings import (
     bundles_of,
     is_enough,
@@ -44,17 +44,17 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Call
 
 
-class _Covered(NamedTuple):
-    """Certificates for which there is use, and that use."""
+class _Coverage(NamedTuple):
+    """The certificates that can be retired and the consumption that they cover."""
 
     counts: list[int]
     covered_wh: dict[str, list[int]]
-    """By day, slot by slot."""
+    """Covered energy per slot, by day."""
 
 
 @dataclass(slots=True)
-class _Room:
-    """Use of the sender that no certificates cover yet, by day, while a transaction is judged."""
+class _UncoveredUse:
+    """The sender's uncovered consumption by day, tracked while a transaction executes."""
 
     draft: Draft
     sender: str
@@ -62,7 +62,7 @@ class _Room:
     free_wh: dict[str, list[int]] = field(default_factory=dict)
 
     def of(self, day: str) -> list[int]:
-        """Return what is free in each slot of a day; empty before one is final."""
+        """Return the uncovered energy per slot of a day; empty if no slot is final."""
         if day not in self.free_wh:
             self.free_wh[day] = self._read(day)
         return self.free_wh[day]
@@ -70,40 +70,46 @@ class _Room:
     def _read(self, day: str) -> list[int]:
         if self.storage is None:
             use = self.draft.get(use_key(self.sender, day), DailyUse)
-            whole, gone = (use.used_wh, use.retired_wh) if use is not None else ([], [])
+            total_wh, covered_wh = (use.used_wh, use.retired_wh) if use is not None else ([], [])
         else:
             device = self.draft.require(device_key(self.sender, self.storage), Device)
-            seen = storage_register(self.draft, self.sender, self.storage, day)
-            if seen is not None and is_closed(device, day):
-                return [0] * len(seen.taken_wh)
-            whole, gone = (seen.taken_wh, seen.charged_wh) if seen is not None else ([], [])
-        return [max(0, wh - retired) for wh, retired in zip(whole, gone, strict=True)]
+            register = storage_register(self.draft, self.sender, self.storage, day)
+            if register is not None and is_closed(device, day):
+                return [0] * len(register.taken_wh)
+            total_wh, covered_wh = (
+                (register.taken_wh, register.charged_wh) if register is not None else ([], [])
+            )
+        return [max(0, wh - retired) for wh, retired in zip(total_wh, covered_wh, strict=True)]
 
     def cover(self, day: str, energies_wh: Sequence[int]) -> None:
-        """Use up room in the slots of a day."""
+        """Mark energy in the slots of a day as covered."""
         self.free_wh[day] = [
             free - energy_wh for free, energy_wh in zip(self.of(day), energies_wh, strict=True)
         ]
 
 
 def retire_certificates(call: Call, _: RetireCertificates, payload: RetirePayload) -> Verdict:
-    """Take certificates out of the sender's holding and write them on its statements of use.
+    """Remove certificates from the sender's holding and add them to its usage statements.
 
-    Refusals: UNKNOWN_DEVICE, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    Rejections: UNKNOWN_DEVICE, CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
     USE_MISSING.
     """
     if payload.storage is not None:
         device = call.draft.get(device_key(call.sender, payload.storage), Device)
         if device is None or not device.terms.efficiency_ppm:
             return Verdict.UNKNOWN_DEVICE
-    room = _Room(call.draft, call.sender, payload.storage)
-    refused = [
-        verdict for pick in payload.picks if (verdict := _retire(call, pick, payload, room)) != 0
+    uncovered_use = _UncoveredUse(call.draft, call.sender, payload.storage)
+    rejections = [
+        verdict
+        for pick in payload.picks
+        if (verdict := _retire(call, pick, payload, uncovered_use)) != 0
     ]
-    return min(refused) if refused else Verdict.ACCEPTED
+    return min(rejections) if rejections else Verdict.ACCEPTED
 
 
-def _retire(call: Call, pick: Pick, payload: RetirePayload, room: _Room) -> Verdict:
+def _retire(
+    call: Call, pick: Pick, payload: RetirePayload, uncovered_use: _UncoveredUse
+) -> Verdict:
     draft, held = call.draft, bundles_of(call.draft, call.sender, pick.day)
     taken, left = take(held, pick.device, pick.counts)
     if not is_enough(taken, pick.counts):
@@ -115,53 +121,58 @@ def _retire(call: Call, pick: Pick, payload: RetirePayload, room: _Room) -> Verd
             return Verdict.CERTIFICATES_EXPIRED
         scheme = zone.scheme
         days = [pick.day] if scheme.same_slot else payload.used
-        found = (_slot_by_slot if scheme.same_slot else _over_days)(
-            bundle.counts, scheme.certificate_wh, days, room
+        coverage = (_slot_by_slot if scheme.same_slot else _over_days)(
+            bundle.counts, scheme.certificate_wh, days, uncovered_use
         )
-        mine, rest = split(bundle, found.counts)
+        retired_part, rest = split(bundle, coverage.counts)
         if rest is not None:
             uncovered += sum(rest.counts)
             left.append(rest)
-        if mine is None:
+        if retired_part is None:
             continue
-        for day, energies_wh in found.covered_wh.items():
-            room.cover(day, energies_wh)
-            _write(call, mine, pick.day, day, energies_wh, payload.storage)
-        retired += sum(mine.counts)
-        origin, change = bundle.origin, Change(retired=sum(mine.counts))
+        for day, energies_wh in coverage.covered_wh.items():
+            uncovered_use.cover(day, energies_wh)
+            _write(call, retired_part, pick.day, day, energies_wh, payload.storage)
+        retired += sum(retired_part.counts)
+        origin, change = bundle.origin, Change(retired=sum(retired_part.counts))
         add_to_sums(draft, origin.zone, pick.day, origin.technology, change)
     if not retired or (pick.counts and uncovered):
         return Verdict.USE_MISSING
-    # What charges a storage comes back as certificates of its output, and counts then.
+    # Certificates retired for charging stop counting; they count again when the storage's output is
+    # certified.
     write = put_unretired if payload.storage is None else put_bundles
     write(draft, call.sender, pick.day, left)
     return Verdict.ACCEPTED
 
 
-def _slot_by_slot(counts: Sequence[int], unit_wh: int, days: list[str], room: _Room) -> _Covered:
-    """Cover use in the slots of production alone."""
-    free_wh = fitted(room.of(days[0]), len(counts))
-    found = [
+def _slot_by_slot(
+    counts: Sequence[int], unit_wh: int, days: list[str], uncovered_use: _UncoveredUse
+) -> _Coverage:
+    """Cover consumption only in the slots in which the energy was produced."""
+    free_wh = pad_to_slots(uncovered_use.of(days[0]), len(counts))
+    retirable = [
         min(count, floor_divide(energy_wh, unit_wh))
         for count, energy_wh in zip(counts, free_wh, strict=True)
     ]
-    covered_wh = [count * unit_wh for count in found]
-    return _Covered(found, {days[0]: fitted(covered_wh, len(room.of(days[0])))})
+    covered_wh = [count * unit_wh for count in retirable]
+    return _Coverage(retirable, {days[0]: pad_to_slots(covered_wh, len(uncovered_use.of(days[0])))})
 
 
-def _over_days(counts: Sequence[int], unit_wh: int, days: list[str], room: _Room) -> _Covered:
-    """Cover use from the first slot of the first day on, whenever the energy was generated."""
+def _over_days(
+    counts: Sequence[int], unit_wh: int, days: list[str], uncovered_use: _UncoveredUse
+) -> _Coverage:
+    """Cover consumption in the order of days and slots, regardless of production time."""
     days = list(dict.fromkeys(days))
-    most = floor_divide(sum(sum(room.of(day)) for day in days), unit_wh)
-    found = first_come(most, counts)
-    energy_wh = sum(found) * unit_wh
+    count_max = floor_divide(sum(sum(uncovered_use.of(day)) for day in days), unit_wh)
+    retirable = first_come(count_max, counts)
+    energy_wh = sum(retirable) * unit_wh
     covered_wh = {}
     for day in days:
-        covered = first_come(energy_wh, room.of(day))
+        covered = first_come(energy_wh, uncovered_use.of(day))
         energy_wh -= sum(covered)
         if any(covered):
             covered_wh[day] = covered
-    return _Covered(found, covered_wh)
+    return _Coverage(retirable, covered_wh)
 
 
 def _write(
@@ -204,15 +215,17 @@ def _write(
 
 def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
     """Note that a storage was charged with certified energy."""
-    seen = storage_register(call.draft, call.sender, storage, day)
-    if seen is not None:
-        charged_wh = [sum(pair) for pair in zip(seen.charged_wh, energies_wh, strict=True)]
-        changed = msgspec.structs.replace(seen, charged_wh=charged_wh)
+    register = storage_register(call.draft, call.sender, storage, day)
+    if register is not None:
+        charged_wh = [sum(pair) for pair in zip(register.charged_wh, energies_wh, strict=True)]
+        changed = msgspec.structs.replace(register, charged_wh=charged_wh)
         put_register(call.draft, call.sender, day, changed)
 
 
 def storage_register(draft: Draft, owner: str, storage: str, day: str) -> Registers | None:
-    """Return what a storage took in and gave back on a day."""
+    """Return a storage device's register for a day, or None."""
     measured = draft.get(measured_key(owner, day), MeasuredDay)
     registers = measured.registers if measured is not None else []
-    return next((one for one in registers if one.register == f"device/{storage}"), None)
+    return next(
+        (register for register in registers if register.register == f"device/{storage}"), None
+    )

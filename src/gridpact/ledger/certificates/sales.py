@@ -1,9 +1,9 @@
-"""Follow energy that members sold to each other, so that its certificates go to the buyers.
+"""Tracking of sales between members, so that certificates can be delivered to the buyers.
 
-When a slot becomes final its trades leave the state. What certificates need of them stays: the
-seller keeps the parts of what it sold, each with its trade, and who gets the certificates of a part
-its number. So that is decided for each Wh at once, whatever the market, and issuing devices
-together or one by one gives the same.
+Trades are archived when a slot becomes final, so the data that issuance needs is retained: the
+seller stores the numbered parts of its sales with their trades, and each recipient of certificates
+stores the numbers of its parts. The recipient of every Wh is thus fixed at that moment for any
+market, and issuing for devices together or separately gives the same result.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ from gridpact.ledger.rules.keys import slot_key
 
 
 @dataclass(slots=True)
-class Traded:
-    """What a member exchanged with others in slots that are about to become final."""
+class MemberTrades:
+    """A member's purchases and sales in slots that are becoming final."""
 
     bought_wh: list[int]
     sold_wh: list[int]
@@ -34,8 +34,8 @@ class Traded:
     given_up: list[BoughtPart] = field(default_factory=list)
 
     @classmethod
-    def nothing(cls, slots: int) -> Traded:
-        """Return that of a member without trades."""
+    def nothing(cls, slots: int) -> MemberTrades:
+        """Return the record of a member without trades."""
         return cls([0] * slots, [0] * slots)
 
 
@@ -47,100 +47,108 @@ def traded_in(
     before: int,
     premiums: Mapping[str, int],
     certified_wh: Sequence[Mapping[str, int]],
-) -> dict[str, Traded]:
-    """Return what members exchanged, by member.
+) -> dict[str, MemberTrades]:
+    """Return each member's purchases and sales in these slots.
 
     Args:
-        before: slots of the day that were final already.
-        certified_wh: in each slot, energy by member that can get certificates.
+        before: number of the day's slots that are already final.
+        certified_wh: certifiable energy by member, for each slot.
     """
-    found: dict[str, Traded] = defaultdict(lambda: Traded.nothing(len(starts)))
-    for place, start_s in enumerate(starts):
+    by_member: dict[str, MemberTrades] = defaultdict(lambda: MemberTrades.nothing(len(starts)))
+    for index, start_s in enumerate(starts):
         slot = draft.require(slot_key(market.market, start_s), SlotState)
         sales = rules.mechanism(market.market).sales(draft, market, start_s, slot)
-        shares = shares_of(sales, certified_wh[place], premiums)
-        parts = ((sale, share) for sale, mine in zip(sales, shares, strict=True) for share in mine)
+        shares = shares_of(sales, certified_wh[index], premiums)
+        parts = (
+            (sale, share)
+            for sale, sale_shares in zip(sales, shares, strict=True)
+            for share in sale_shares
+        )
         for number, (sale, share) in enumerate(parts):
             trade = SHARED if sale.trade is None else sale.trade
-            part = BoughtPart(before + place, number)
-            found[sale.seller].sold_wh[place] += share.energy_wh
-            found[sale.buyer].bought_wh[place] += share.energy_wh
-            found[sale.seller].sold.append(SoldPart(before + place, number, trade, share.energy_wh))
-            found[share.taker].bought.append(part)
+            part = BoughtPart(before + index, number)
+            by_member[sale.seller].sold_wh[index] += share.energy_wh
+            by_member[sale.buyer].bought_wh[index] += share.energy_wh
+            by_member[sale.seller].sold.append(
+                SoldPart(before + index, number, trade, share.energy_wh)
+            )
+            by_member[share.taker].bought.append(part)
             if share.is_taken_over:
-                found[sale.buyer].given_up.append(part)
-    return found
+                by_member[sale.buyer].given_up.append(part)
+    return by_member
 
 
-class Taken(NamedTuple):
-    """New certificates that go with energy to another member."""
+class CertificateDelivery(NamedTuple):
+    """New certificates that are delivered to another member with the energy."""
 
     taker: str
     counts: list[int]
-    """In each slot."""
+    """Number of certificates per slot."""
     trades: list[int]
-    """As in `Bundle`."""
+    """Trade number per slot, as in `Bundle`."""
 
 
-Places = dict[tuple[int, int], str]
-"""(place of the slot, number of the part) -> member. Who has left is missing."""
+MembersByPart = dict[tuple[int, int], str]
+"""Member by (slot index, part number); members with closed accounts are absent."""
 
 
 @dataclass(frozen=True, slots=True)
 class Takers:
-    """Who gets the certificates of what was sold on a day."""
+    """The recipients of the certificates for one day's sales."""
 
-    takers: Places
-    buyers: Places
-    """Of parts that somebody else takes over."""
+    takers: MembersByPart
+    buyers: MembersByPart
+    """Original buyers of the parts that another member takes over."""
     postings: PremiumPostings
 
     @classmethod
     def of(cls, draft: Draft, market: str, day: str) -> Takers:
-        """Read who bought what on a day."""
-        takers, buyers = Places(), Places()
+        """Load the day's buyers and recipients from the state."""
+        takers, buyers = MembersByPart(), MembersByPart()
         for key in draft.group(f"measured/{day}"):
             measured, owner = draft.require(key, MeasuredDay), owner_of(key)
-            takers |= {(one.place, one.part): owner for one in measured.bought}
-            buyers |= {(one.place, one.part): owner for one in measured.given_up}
+            takers |= {(part.place, part.part): owner for part in measured.bought}
+            buyers |= {(part.place, part.part): owner for part in measured.given_up}
         return cls(takers, buyers, PremiumPostings.of(draft, market, day))
 
     def take(
         self, owner: str, sold: Iterable[SoldPart], before: Sequence[int], counts: Sequence[int]
-    ) -> list[Taken]:
-        """Return who gets new certificates of 1 Wh, in the order of ids, and note premiums.
+    ) -> list[CertificateDelivery]:
+        """Assign new 1 Wh certificates to their recipients, sorted by id, and record premiums.
 
         Args:
-            owner: who generated the energy.
-            sold: by it.
-            before: certificates that it got earlier, in each slot: they stand for what it sold
-                first.
-            counts: new ones. Those beyond what it sold stay its own.
+            owner: producer of the energy.
+            sold: the producer's sales.
+            before: number of its earlier certificates per slot, which cover its earliest sales.
+            counts: new certificates per slot. Any beyond the sales stay with the producer.
         """
-        found: dict[tuple[str, int], Taken] = {}
+        deliveries: dict[tuple[str, int], CertificateDelivery] = {}
         ends_wh = [0] * len(counts)
         for part in sold:
-            place, begin_wh = part.place, ends_wh[part.place]
-            ends_wh[place] += part.energy_wh
-            first = max(begin_wh, before[place])
-            count = min(ends_wh[place], before[place] + counts[place]) - first
+            index, begin_wh = part.place, ends_wh[part.place]
+            ends_wh[index] += part.energy_wh
+            first = max(begin_wh, before[index])
+            count = min(ends_wh[index], before[index] + counts[index]) - first
             taker = self._taker(owner, part, count) if count > 0 else None
             if taker is None:
                 continue
-            again = 0  # a bundle has one trade for each slot
-            while (taker, again) in found and found[taker, again].counts[place]:
-                again += 1
-            taken = found.setdefault(
-                (taker, again), Taken(taker, [0] * len(counts), [NO_TRADE] * len(counts))
+            bundle_number = 0  # a bundle has one trade for each slot
+            while (taker, bundle_number) in deliveries and deliveries[taker, bundle_number].counts[
+                index
+            ]:
+                bundle_number += 1
+            delivery = deliveries.setdefault(
+                (taker, bundle_number),
+                CertificateDelivery(taker, [0] * len(counts), [NO_TRADE] * len(counts)),
             )
-            taken.counts[place], taken.trades[place] = count, part.trade
-        return [found[key] for key in sorted(found)]
+            delivery.counts[index], delivery.trades[index] = count, part.trade
+        return [deliveries[key] for key in sorted(deliveries)]
 
     def _taker(self, owner: str, part: SoldPart, count: int) -> str | None:
-        """Return who gets certificates of a part: its buyer where who took it over cannot pay."""
-        at = part.place, part.part
-        taker, buyer = self.takers.get(at), self.buyers.get(at)
-        if taker is None or buyer is None:  # nobody takes it over, or one of both has left
+        """Return a part's recipient, falling back to its buyer if the premium cannot be paid."""
+        position = part.place, part.part
+        taker, buyer = self.takers.get(position), self.buyers.get(position)
+        if taker is None or buyer is None:  # no takeover, or one of the two accounts is closed
             return taker or buyer
         is_paid = self.postings.pay(
             part.place, part.trade, count, payer=taker, giver=buyer, seller=owner

@@ -1,4 +1,4 @@
-"""The part of members' scores that certificates give."""
+"""The certificate component of members' scores."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from gridpact.ledger.settlement.scores import Board, after_certificates
 
 
 def score_certificates(draft: Draft, rules: Rules, board: Board) -> dict[str, ScoreParts]:
-    """Return the board with each member's share of all valid certificates, as W_gc.
+    """Return the scores with W_gc set to each member's share of all valid certificates.
 
-    Work and state grow with the days for which certificates are valid, not with those of the
-    ledger: what has expired is forgotten here.
+    Expired days are pruned here, so time and state grow with the validity period rather than with
+    the age of the ledger.
 
-    Source: [XIONG23], eq. (20). Ours: by energy, since certificates of two zones can differ in it.
+    Source: [XIONG23], eq. (20). Ours: shares are by energy, since certificate sizes differ by zone.
     """
     market = certified_market(rules, draft)
     held_wh: dict[str, int] = {}

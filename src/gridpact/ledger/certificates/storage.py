@@ -1,7 +1,7 @@
-"""What a storage may give back with certificates: what it was charged with some, less its losses.
+"""Certifiable output of a storage device: its certified charging energy minus losses.
 
-Days of a storage are closed one after the other, since a certificate that is retired for charging
-at noon says nothing about the energy of the night before. What is left goes on to the next day.
+Days are closed in order, and slots are processed chronologically, because charging at noon cannot
+back output of the night before. The remaining energy carries over to the next day.
 """
 
 from __future__ import annotations
@@ -13,35 +13,35 @@ from gridpact.core.model.certificates import Device, Registers
 from gridpact.core.units import floor_divide
 
 MILLION = 1_000_000
-"""Micro-Wh in a Wh, so that the efficiency in parts per million loses nothing."""
+"""Micro-Wh per Wh; at this resolution an efficiency in ppm needs no rounding."""
 
 
-class GivenBack(NamedTuple):
-    """A day of a storage."""
+class StorageOutput(NamedTuple):
+    """The certifiable output of a storage device on one day."""
 
     free_wh: list[int]
-    """In each slot, output that may get certificates."""
+    """Certifiable output per slot."""
     stored_uwh: int
-    """Left for later days."""
+    """Certified energy that remains stored for later days, in micro-Wh."""
 
 
-def given_back(
-    device: Device, seen: Registers, output_wh: Sequence[int], starts_s: Sequence[int]
-) -> GivenBack:
-    """Follow a day of a storage in the order of time.
+def certifiable_output(
+    device: Device, register: Registers, output_wh: Sequence[int], starts_s: Sequence[int]
+) -> StorageOutput:
+    """Simulate the certified content of a storage device over one day.
 
     Args:
-        device: with what earlier days have left.
-        output_wh: in each slot, output without certificates.
+        device: device with the content left by earlier days.
+        output_wh: uncertified output per slot.
     """
     free_wh, stored_uwh = [0] * len(starts_s), device.stored_uwh
-    for place in sorted(range(len(starts_s)), key=starts_s.__getitem__):
-        stored_uwh += seen.charged_wh[place] * device.terms.efficiency_ppm
-        free_wh[place] = min(output_wh[place], floor_divide(stored_uwh, MILLION))
-        stored_uwh -= free_wh[place] * MILLION
-    return GivenBack(free_wh, stored_uwh)
+    for index in sorted(range(len(starts_s)), key=starts_s.__getitem__):
+        stored_uwh += register.charged_wh[index] * device.terms.efficiency_ppm
+        free_wh[index] = min(output_wh[index], floor_divide(stored_uwh, MILLION))
+        stored_uwh -= free_wh[index] * MILLION
+    return StorageOutput(free_wh, stored_uwh)
 
 
 def is_closed(device: Device, day: str) -> bool:
-    """Tell whether a day's output has its certificates, so that its charging counts no more."""
+    """Return whether the day's output is already certified, so that charging no longer counts."""
     return day <= device.stored_until

@@ -1,4 +1,4 @@
-"""Shapes of the transactions about certificates. What names an owner or an amount is private."""
+"""Transaction bodies and payloads of the certificate registry. Amounts are in private payloads."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Counts = Annotated[list[Natural], Meta(max_length=4096)]
 
 
 class OpenZone(Wire, frozen=True):
-    """Starts certificates for a market. From the next barrier on, its final slots are kept."""
+    """Opens a certificate zone; from the next barrier, the market retains its final readings."""
 
     market: Name
     zone: Name
@@ -24,7 +24,7 @@ class OpenZone(Wire, frozen=True):
 
 
 class RegisterDevice(Wire, frozen=True):
-    """A new device of a member, as the issuer of its zone accepts it."""
+    """Registers a member's device, as approved by the issuer of its zone."""
 
     device: Name
     owner: Name
@@ -32,7 +32,7 @@ class RegisterDevice(Wire, frozen=True):
 
 
 class DevicePayload(Wire, frozen=True):
-    """What the device is."""
+    """The private attributes of a device."""
 
     terms: DeviceTerms
 
@@ -55,56 +55,55 @@ class IssueCertificates(Wire, frozen=True):
 
 
 class IssuePayload(Wire, frozen=True):
-    """For whom, and what the issuer signs for."""
+    """The devices to issue for and the energy that the issuer attests."""
 
     devices: list[Name]
-    """Sorted; empty for all devices of the zone that have something to certify."""
+    """Sorted device ids; empty for all devices of the zone with uncertified output."""
     energy_wh: PositiveQuantity
-    """Metered energy that gets its certificates now; every replica checks it."""
+    """Metered energy to certify now, which every replica verifies."""
 
 
 class Pick(Wire, frozen=True):
-    """Certificates of one day of production, out of those that the sender holds."""
+    """A selection of the sender's certificates from one production day."""
 
     day: Name
     device: Name | None
-    """None: of any device."""
+    """Device that the certificates must come from; None for any."""
     counts: Counts
-    """In each slot of the day, as `FinalSlots` lists them; empty for all."""
+    """Number of certificates per slot, in the order of `FinalSlots`; empty for all."""
 
 
 Picks = Annotated[list[Pick], Meta(min_length=1, max_length=1024)]
 
 
 class TransferCertificates(Wire, frozen=True):
-    """Gives certificates to another member: locked at once, delivered at the next barrier."""
+    """Transfers certificates to a member: locked immediately and delivered at the next barrier."""
 
     submitted_ms: Natural
 
 
 class TransferPayload(Wire, frozen=True):
-    """To whom, and which."""
+    """The receiver and the certificates of a transfer."""
 
     receiver: Name
     picks: Picks
 
 
 class RetireCertificates(Wire, frozen=True):
-    """Retires certificates for what the sender used. This is final."""
+    """Retires certificates against the sender's consumption, irreversibly."""
 
     submitted_ms: Natural
 
 
 class RetirePayload(Wire, frozen=True):
-    """Which, and for which use."""
+    """The certificates to retire and the consumption that they cover."""
 
     picks: Picks
-    """Without `counts`: as many as the sender's use leaves room for."""
+    """Certificates to retire. A pick without `counts` retires as many as consumption allows."""
     used: list[Name]
-    """Days of use, in the order in which they are covered. Empty where certificates are for the
-    slot of their production."""
+    """Consumption days in the order to be covered; empty if the scheme matches by slot."""
     storage: Name | None
-    """The storage whose charging they cover; None where they cover what the sender used."""
+    """Storage device whose charging is covered; None to cover the sender's consumption."""
 
 
 class LockCertificates(Wire, frozen=True):
@@ -114,36 +113,36 @@ class LockCertificates(Wire, frozen=True):
 
 
 class LockPayload(Wire, frozen=True):
-    """Which."""
+    """The certificates to lock."""
 
     picks: Picks
 
 
 class FreeCertificates(Wire, frozen=True):
-    """Frees what an earlier transaction of the sender locked. Who frees a transfer cancels it."""
+    """Unlocks the certificates of an earlier transaction; for a transfer, this cancels it."""
 
     submitted_ms: Natural
 
 
 class FreePayload(Wire, frozen=True):
-    """Which transaction, and where its certificates are."""
+    """The nonce of the locking transaction and the production days of its certificates."""
 
     nonce: Natural
     days: Annotated[list[Name], Meta(min_length=1, max_length=1024)]
 
 
 class StatePremium(Wire, frozen=True):
-    """States what the sender pays on top for energy that comes with certificates."""
+    """Sets the premium that the sender pays for energy with certificates."""
 
     day: Annotated[str, Meta(pattern=r"^\d{4}-\d\d-\d\d\Z")]
-    """The first one for which it holds."""
+    """First day on which the premium applies."""
 
 
 class PremiumPayload(Wire, frozen=True):
-    """How much."""
+    """The amount of a premium."""
 
     premium_micro_per_kwh: Quantity
-    """0 takes it back."""
+    """Premium; 0 withdraws it."""
 
 
 class CorrectReading(Wire, frozen=True):
@@ -156,20 +155,20 @@ class CorrectReading(Wire, frozen=True):
 
 
 class CorrectionPayload(Wire, frozen=True):
-    """What the register really saw."""
+    """The corrected register values."""
 
     meter: Name
-    """Also where a device behind it is corrected."""
+    """The meter to correct, or the meter behind which the device is installed."""
     device: Name | None
-    """With registers of its own; None for the meter itself."""
+    """Submetered device to correct; None for the meter itself."""
     import_wh: Quantity
     export_wh: Quantity
 
 
 class ReportOfficial(Wire, frozen=True):
-    """Says that energy of a day has official certificates elsewhere.
+    """Reports that energy of a day has official certificates in an external registry.
 
-    Those here are withdrawn, and it gets none later.
+    Local certificates for that energy are withdrawn, and none are issued for it later.
     """
 
     zone: Name
@@ -178,15 +177,15 @@ class ReportOfficial(Wire, frozen=True):
 
 
 class OfficialPayload(Wire, frozen=True):
-    """Whose energy, and in which slots."""
+    """The device and slots that have official certificates."""
 
     device: Name
     slots: Counts
-    """Their places in the day, as `FinalSlots` lists them; empty for all."""
+    """Slot indexes in the order of `FinalSlots`; empty for all."""
 
 
 class ExpireCertificates(Wire, frozen=True):
-    """Takes certificates of a day that are too old out of all holdings."""
+    """Removes a day's expired certificates from all holdings."""
 
     zone: Name
     day: Name

@@ -1,4 +1,4 @@
-"""A member's statement of a day: what it used, what certificates cover, and the carbon of both."""
+"""A member's daily usage statement: consumption, retired certificates and market-based carbon."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ def write_use(
     retired_wh: Sequence[int],
     line: UseLine | None = None,
 ) -> None:
-    """Write the statement with these numbers, and with one more line if there is one."""
+    """Write the statement with these values, appending `line` if one is given."""
     key = use_key(owner, day)
-    held = draft.get(key, DailyUse) or NO_USE
-    more = () if line is None else (line,)
-    frontier = draft.extend(owner, key, held.lines, held.frontier, more)
+    previous = draft.get(key, DailyUse) or NO_USE
+    new_lines = () if line is None else (line,)
+    frontier = draft.extend(owner, key, previous.lines, previous.frontier, new_lines)
     draft.put(
         key,
         DailyUse(
@@ -37,7 +37,7 @@ def write_use(
             list(used_wh),
             list(retired_wh),
             carbon_of_use_ug(market, used_wh, retired_wh),
-            held.lines + len(more),
+            previous.lines + len(new_lines),
             frontier,
         ),
     )

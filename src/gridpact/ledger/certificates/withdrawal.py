@@ -1,7 +1,7 @@
-"""Withdraw certificates whose energy turns out not to be there.
+"""Withdrawal of certificates whose energy is no longer certifiable.
 
-What the producer still holds is withdrawn. What it sold stays with the buyers, and what was retired
-stays final: the rest is a deficit of the device, which its next issuance offsets.
+Only certificates that the producer still holds are withdrawn; sales and retirements are final. The
+shortfall becomes a deficit of the device, which its next issuance offsets.
 """
 
 from __future__ import annotations
@@ -27,37 +27,41 @@ def withdraw(
     owner: str,
     name: str,
     day: str,
-    seen: Registers,
-    most_wh: Sequence[int],
+    register: Registers,
+    certifiable_wh: Sequence[int],
     certificate_wh: int,
 ) -> Registers:
-    """Take back what is certified beyond `most_wh` in any slot of a day.
+    """Withdraw the certified energy that exceeds `certifiable_wh` in any slot of a day.
 
     Args:
-        most_wh: in each slot, what may be certified.
+        certifiable_wh: maximum certified energy per slot.
+
     Returns:
-        The register with what is certified now; the caller writes it.
+        The register with the reduced certified energy; the caller stores it.
     """
     excess_wh = [
         max(0, certified_wh - wh)
-        for certified_wh, wh in zip(seen.certified_wh, most_wh, strict=True)
+        for certified_wh, wh in zip(register.certified_wh, certifiable_wh, strict=True)
     ]
     if not any(excess_wh):
-        return seen
+        return register
     device = draft.require(device_key(owner, name), Device)
     carried_wh, deficit_wh = device.carried_wh, device.deficit_wh
     held = bundles_of(draft, owner, day)
     wanted = []
-    for place, energy_wh in enumerate(excess_wh):
+    # The excess comes first out of the carried remainder, then out of whole certificates, rounded
+    # up. Energy withdrawn beyond the excess returns to the remainder; a shortfall becomes a
+    # deficit.
+    for index, energy_wh in enumerate(excess_wh):
         from_carried_wh = min(carried_wh, energy_wh)
         carried_wh -= from_carried_wh
         missing_wh = energy_wh - from_carried_wh
-        there = sum(
-            bundle.counts[place]
+        available = sum(
+            bundle.counts[index]
             for bundle in held
-            if bundle.origin.device == name and place < len(bundle.counts)
+            if bundle.origin.device == name and index < len(bundle.counts)
         )
-        count = min(there, ceil_divide(missing_wh, certificate_wh))
+        count = min(available, ceil_divide(missing_wh, certificate_wh))
         wanted.append(count)
         carried_wh += max(0, count * certificate_wh - missing_wh)
         deficit_wh += max(0, missing_wh - count * certificate_wh)
@@ -76,9 +80,10 @@ def withdraw(
         change = Change(withdrawn=sum(wanted))
         add_to_sums(draft, device.terms.zone, day, device.terms.technology, change)
     certified_wh = [
-        certified - excess for certified, excess in zip(seen.certified_wh, excess_wh, strict=True)
+        certified - excess
+        for certified, excess in zip(register.certified_wh, excess_wh, strict=True)
     ]
-    return msgspec.structs.replace(seen, certified_wh=certified_wh)
+    return msgspec.structs.replace(register, certified_wh=certified_wh)
 
 
 def _take_back(
@@ -89,14 +94,15 @@ def _take_back(
     held: Sequence[Bundle],
     wanted: Sequence[int],
 ) -> None:
-    """Remove certificates from what the producer holds: free ones first, then locked ones."""
+    """Remove certificates from the producer's holding, unlocked ones first."""
     left, missing = [], list(wanted)
-    for bundle in sorted(held, key=lambda one: one.locked_by != FREE):
+    for bundle in sorted(held, key=lambda item: item.locked_by != FREE):
         if bundle.origin.device != name:
             left.append(bundle)
             continue
         counts = [min(pair) for pair in zip(missing, bundle.counts, strict=False)]
         missing = [want - got for want, got in zip_longest(missing, counts, fillvalue=0)]
         _, rest = split(bundle, counts)
-        left += [rest] if rest is not None else []
+        if rest is not None:
+            left.append(rest)
     put_bundles(draft, owner, day, left)

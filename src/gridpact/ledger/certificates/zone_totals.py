@@ -1,4 +1,4 @@
-"""Public sums of a zone's day, from which a residual mix follows."""
+"""Public daily totals of a zone, from which the residual mix is derived."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.ledger.kernel import Draft
 
 
 class Change(NamedTuple):
-    """What is added to the sums of a technology."""
+    """Increments to the totals of one technology."""
 
     generated_wh: int = 0
     issued: int = 0
@@ -22,11 +22,11 @@ class Change(NamedTuple):
 
 
 def residual_wh(sums: SourceSums, certificate_wh: int) -> int:
-    """Return what a technology gives to the residual mix: generated and not claimed by anybody.
+    """Return a technology's contribution to the residual mix: its unclaimed generation.
 
-    Certificates that expired count as never issued. What has official certificates elsewhere is
-    claimed there. Where some here were sold before that was known, the sum of the day is below 0 by
-    them: the device's next certificates are fewer by as many.
+    Expired certificates count as never issued, and officially certified energy counts as claimed.
+    If local certificates were sold before the official ones were reported, the day's result is
+    negative by that amount, and the device's next issuance is reduced accordingly.
     """
     claimed_wh = (sums.issued - sums.expired - sums.withdrawn) * certificate_wh
     return sums.generated_wh - sums.elsewhere_wh - claimed_wh
@@ -35,8 +35,8 @@ def residual_wh(sums: SourceSums, certificate_wh: int) -> int:
 def add_to_sums(draft: Draft, zone: str, day: str, technology: str, change: Change) -> None:
     """Add to one technology of a zone's day."""
     key = zone_day_key(zone, day)
-    held = draft.get(key, ZoneDay)
-    sources = {one.technology: one for one in held.sources} if held is not None else {}
+    stored = draft.get(key, ZoneDay)
+    sources = {source.technology: source for source in stored.sources} if stored is not None else {}
     before = sources.get(technology, SourceSums(technology, 0, 0, 0, 0, 0, 0))
     sources[technology] = plus(before, **change._asdict())
     draft.put(key, ZoneDay([sources[name] for name in sorted(sources)]))

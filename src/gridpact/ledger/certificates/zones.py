@@ -1,4 +1,4 @@
-"""Open zones, and find the rules under which their certificates are."""
+"""Opening and lookup of certificate zones."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ DAY_S = 86_400
 
 
 def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
-    """Write the zone.
+    """Store the zone.
 
-    Refusals: ALREADY_REGISTERED, ZONE_WRONG, also where the party is no issuer.
+    Rejections: ALREADY_REGISTERED, ZONE_WRONG (also if the party lacks the issuer role).
     """
     draft = claimed.draft
     verdict = open_zone(claimed, body, None)
@@ -31,25 +31,27 @@ def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
 
 
 def open_zone(call: Call | Claimed, body: OpenZone, _: None) -> Verdict:
-    """Ask for a zone.
+    """Request a new zone.
 
-    Meters report to every market, so two certified ones would count each Wh twice.
+    Only one market can have zones, because meters report to every market and each Wh would
+    otherwise be certified twice.
 
-    Refusals: UNKNOWN_MARKET, ALREADY_REGISTERED, ZONE_WRONG.
+    Rejections: UNKNOWN_MARKET, ALREADY_REGISTERED, ZONE_WRONG.
     """
     rules, draft = call.rules, call.draft
     if body.market not in rules.markets:
         return Verdict.UNKNOWN_MARKET
     if zone_of(rules, draft, body.zone) is not None:
         return Verdict.ALREADY_REGISTERED
-    fits = certified_market(rules, draft) in (None, body.market) and _is_sound(body.scheme)
+    fits = certified_market(rules, draft) in (None, body.market) and _is_valid_scheme(body.scheme)
     return Verdict.ACCEPTED if fits else Verdict.ZONE_WRONG
 
 
-def _is_sound(scheme: Scheme) -> bool:
-    """Tell whether the numbers of a scheme go together.
+def _is_valid_scheme(scheme: Scheme) -> bool:
+    """Return whether the parameters of a scheme are consistent.
 
-    What somebody bought in a slot is seldom whole certificates of more than 1 Wh.
+    Delivery with trades needs 1 Wh certificates, as a purchase is rarely a multiple of a larger
+    size.
     """
     technologies = sorted(set(scheme.technologies))
     return scheme.technologies == technologies and not (
@@ -71,15 +73,15 @@ def zones_of(rules: Rules, draft: Draft) -> dict[str, list[Zone]]:
 
 
 def require_zone(rules: Rules, draft: Draft, zone: str) -> Zone:
-    """Return a zone of which there are devices or certificates: it stays for ever.
+    """Return a zone that a device or certificate refers to; zones are never deleted.
 
     Raises:
-        InvariantError: there is none.
+        InvariantError: the zone does not exist.
     """
-    found = zone_of(rules, draft, zone)
-    if found is None:
+    stored = zone_of(rules, draft, zone)
+    if stored is None:
         raise InvariantError(f"there is no zone {zone}")
-    return found
+    return stored
 
 
 def zone_of(rules: Rules, draft: Draft, zone: str) -> Zone | None:

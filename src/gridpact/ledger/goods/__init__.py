@@ -1,5 +1,5 @@
-"""An order book for goods that are counted, not delivered in a slot: allowances, certificates.
+"""An order book for instruments (goods) without physical delivery: allowances, certificates.
 
-A good is a name and a quantity in whole units. Its register says who holds how many; `trading`
-knows orders, money and a `Register`, and never what the units stand for.
+A good has a name and trades in whole units. Its registry tracks the holdings; `trading` handles
+orders and money through the `Register` interface and does not interpret the units.
 """

@@ -1,4 +1,4 @@
-"""What a register of goods tells the order book."""
+"""The interface between a registry of instruments and the order book."""
 
 from __future__ import annotations
 
@@ -12,21 +12,23 @@ from gridpact.ledger.rules.interfaces import Rules
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Register:
-    """A register whose goods are sold on the order book.
+    """A registry whose goods trade on the order book.
 
-    Every function takes the rules, the draft, owners and the name of the good. Quantities are whole
-    units, >= 1.
+    Every callback takes the rules, the draft, any owners, and the name of the good. Quantities are
+    positive integers.
     """
 
     name: str
-    """First part of the good's name in transactions, such as `allowances`."""
+    """Name of the registry in transactions, such as `allowances`."""
     unit_nano: Callable[[Rules, Draft, str], int | Verdict]
-    """What a unit costs at a price of 1, always the same for a good; or why it is not sold:
-    UNKNOWN_GOOD, or that it is sold no longer, after which the next matching empties its book."""
+    """Returns the constant cost in nano of one unit at a price of 1, or a rejection: UNKNOWN_GOOD,
+    or a code saying that trading has ended, after which the next matching empties the book.
+    """
     lock: Callable[[Rules, Draft, str, str, int], Verdict]
-    """Set units of an owner aside for an offer, or say why it cannot sell as many. Called when an
-    order arrives, so it may change nothing but what is the owner's."""
+    """Locks an owner's units for an offer, or returns the rejection. It runs when the order
+    arrives, not at a barrier, so it may change only that owner's entries.
+    """
     unlock: Callable[[Rules, Draft, str, str, int], None]
-    """Give units that were set aside back to their owner."""
+    """Releases an owner's locked units."""
     deliver: Callable[[Rules, Draft, str, str, str, int, int], None]
-    """Move units that a seller has set aside to a buyer, who has paid so many nano for them."""
+    """Moves locked units from a seller to a buyer, given the quantity and the payment in nano."""

@@ -1,7 +1,7 @@
-"""Orders for goods: placed at once, matched at a barrier, all at one price.
+"""Orders for goods, placed immediately and matched at a barrier at a uniform price.
 
-Units are set aside for an offer, money for a bid, so that every match can be carried out. A member
-has orders on one side of a good only: who trades with itself could otherwise name its price.
+An offer locks units and a bid escrows money, so every match can be settled. A member may have
+orders on only one side of a good, which prevents it from setting the price by wash trading.
 """
 
 from __future__ import annotations
@@ -34,17 +34,17 @@ if TYPE_CHECKING:
 
 
 def orders_key(owner: str, register: str, good: str) -> str:
-    """Name a member's open orders for a good."""
+    """Return the key of a member's open orders for a good."""
     return f"goods-orders/{owner}/{register}/{good}"
 
 
 def trades_key(register: str, good: str) -> str:
-    """Name what was traded of a good."""
+    """Return the key of a good's last trading result."""
     return f"goods-trades/{register}/{good}"
 
 
-def _held_nano(held: GoodsOrders, _: Phase) -> int:
-    return held.held_nano
+def _held_nano(orders: GoodsOrders, _: Phase) -> int:
+    return orders.held_nano
 
 
 BOOK_LEAVES = (
@@ -54,57 +54,59 @@ BOOK_LEAVES = (
 
 
 @dataclass(frozen=True, slots=True)
-class _Resting:
-    """One order in the book."""
+class _RestingOrder:
+    """A resting order in the book."""
 
     key: str
-    """Of its owner's orders."""
+    """State key of the owner's orders."""
     order: GoodsOrder
 
     @property
     def owner(self) -> str:
-        """Who placed it."""
+        """The member that placed the order."""
         return owner_of(self.key)
 
 
 def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
-    """Return the transactions of the book.
+    """Return the transaction types of the order book.
 
     Args:
-        registers: by name, all whose goods can be ordered.
+        registers: all registries with tradable goods, by name.
     """
 
     def place(call: Call, body: PlaceGoodsOrder, payload: GoodsOrderPayload) -> Verdict:
-        """Put an order into the book and set aside what it needs.
+        """Add an order to the book and reserve its money or units.
 
-        Refusals: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, OVERFLOW, those of the
-        register, OTHER_SIDE.
+        Rejections: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, OVERFLOW, those of the
+        registry, OTHER_SIDE.
         """
         return _place(call, registers.get(body.register), body, payload)
 
     def cancel(call: Call, body: CancelGoodsOrder, _: None) -> Verdict:
-        """Take an order out of the book. Refusals: UNKNOWN_ORDER."""
+        """Take an order out of the book. Rejections: UNKNOWN_ORDER."""
         key = orders_key(call.sender, body.register, body.good)
-        held = call.draft.get(key, GoodsOrders)
-        found = [o for o in held.orders if o.nonce == body.order_nonce] if held is not None else []
-        if held is None or not found:
+        stored = call.draft.get(key, GoodsOrders)
+        matching = (
+            [o for o in stored.orders if o.nonce == body.order_nonce] if stored is not None else []
+        )
+        if stored is None or not matching:
             return Verdict.UNKNOWN_ORDER
-        back = msgspec.structs.replace(held, orders=found)
-        _give_back(call.rules, call.draft, registers[body.register], key, back)
-        _write(call.draft, key, held, [order for order in held.orders if order not in found])
+        cancelled = msgspec.structs.replace(stored, orders=matching)
+        _release(call.rules, call.draft, registers[body.register], key, cancelled)
+        _write(call.draft, key, stored, [order for order in stored.orders if order not in matching])
         return Verdict.ACCEPTED
 
     def ask(call: Call, body: MatchGoods, _: None) -> Verdict:
-        """Ask for the book to be matched. Refusals: UNKNOWN_GOOD."""
+        """Request a matching at the next barrier. Rejections: UNKNOWN_GOOD."""
         unit_nano = _unit_nano(call.rules, call.draft, registers.get(body.register), body.good)
         if unit_nano is Verdict.UNKNOWN_GOOD:
             return Verdict.UNKNOWN_GOOD
         return Verdict.ACCEPTED
 
     def match(claimed: Claimed, body: MatchGoods, _: None) -> Verdict:
-        """Match the book, or empty it when the good is sold no longer.
+        """Match the book, or empty it if the good is no longer tradable.
 
-        Refusals: OVERFLOW, of an account or of the units of one side.
+        Rejections: OVERFLOW of an account or of one side's total quantity.
         """
         rules, draft, register = claimed.rules, claimed.draft, registers[body.register]
         unit_nano = register.unit_nano(rules, draft, body.good)
@@ -121,33 +123,34 @@ def book_kinds(registers: Mapping[str, Register]) -> dict[int, KindRule]:
 
 
 def empty_book(rules: Rules, draft: Draft, register: Register, good: str) -> None:
-    """Take all orders for a good out of the book and give back what was set aside."""
+    """Cancel all orders for a good and release their money and units."""
     for key in draft.group(f"goods-orders/{register.name}/{good}"):
-        _give_back(rules, draft, register, key, draft.require(key, GoodsOrders))
+        _release(rules, draft, register, key, draft.require(key, GoodsOrders))
         draft.delete(key)
 
 
 def cut_offers(draft: Draft, key: str, quantity: int) -> None:
-    """Leave no more than so many units on offer, where others have left their owner's holding.
+    """Reduce a member's offers to `quantity` units after its holding has shrunk.
 
     Args:
-        key: of a member's orders for a good. Its newest offers are cut first.
-        quantity: units that are still set aside for them.
+        key: state key of the member's orders for a good. The newest offers are reduced first.
+        quantity: number of units that remain locked for the offers.
     """
-    held = draft.get(key, GoodsOrders)
-    if held is None or held.side != Side.OFFER:
+    stored = draft.get(key, GoodsOrders)
+    if stored is None or stored.side != Side.OFFER:
         return
     left = []
-    for order in held.orders:
+    for order in stored.orders:
         rest = min(order.quantity, quantity)
         quantity -= rest
-        left += [msgspec.structs.replace(order, quantity=rest)] if rest else []
-    if left != held.orders:
-        _write(draft, key, held, left)
+        if rest:
+            left.append(msgspec.structs.replace(order, quantity=rest))
+    if left != stored.orders:
+        _write(draft, key, stored, left)
 
 
 def _unit_nano(rules: Rules, draft: Draft, register: Register | None, good: str) -> int | Verdict:
-    """Return what a unit costs at a price of 1, or why nothing can be ordered."""
+    """Return the cost of one unit at a price of 1, or the rejection code."""
     return Verdict.UNKNOWN_GOOD if register is None else register.unit_nano(rules, draft, good)
 
 
@@ -159,8 +162,8 @@ def _place(
     if account is None:
         return Verdict.UNKNOWN_PARTY
     key = orders_key(sender, body.register, body.good)
-    held = draft.get(key, GoodsOrders)
-    if held is not None and len(held.orders) >= ORDERS_MAX:
+    stored = draft.get(key, GoodsOrders)
+    if stored is not None and len(stored.orders) >= ORDERS_MAX:
         return Verdict.TOO_MANY_ORDERS
     unit_nano = _unit_nano(call.rules, draft, register, body.good)
     if register is None or isinstance(unit_nano, Verdict):
@@ -175,23 +178,21 @@ def _place(
         verdict = register.lock(call.rules, draft, sender, body.good, order.quantity)
         if verdict != Verdict.ACCEPTED:
             return verdict
-    if held is not None and held.side != payload.side:
+    if stored is not None and stored.side != payload.side:
         return Verdict.OTHER_SIDE
     if placed.held_nano:
         draft.post(Leg(account_key(sender), -placed.held_nano, placed.held_nano))
-    _write(draft, key, placed, [*(held.orders if held is not None else []), order])
+    _write(draft, key, placed, [*(stored.orders if stored is not None else []), order])
     return Verdict.ACCEPTED
 
 
-def _write(draft: Draft, key: str, held: GoodsOrders, orders: list[GoodsOrder]) -> None:
-    """Write a member's orders for a good; none leave no entry."""
-    draft.put_or_delete(key, msgspec.structs.replace(held, orders=orders) if orders else None)
+def _write(draft: Draft, key: str, stored: GoodsOrders, orders: list[GoodsOrder]) -> None:
+    """Write a member's orders for a good, deleting the entry if there are none."""
+    draft.put_or_delete(key, msgspec.structs.replace(stored, orders=orders) if orders else None)
 
 
-def _give_back(
-    rules: Rules, draft: Draft, register: Register, key: str, orders: GoodsOrders
-) -> None:
-    """Give back what was set aside for some of the orders under a key."""
+def _release(rules: Rules, draft: Draft, register: Register, key: str, orders: GoodsOrders) -> None:
+    """Release the money or units reserved for the given orders."""
     _, owner, _, good = key.split("/", 3)
     if orders.side == Side.OFFER:
         quantity = sum(order.quantity for order in orders.orders)
@@ -201,18 +202,15 @@ def _give_back(
 
 
 def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano: int) -> Verdict:
-    """Let the book trade at the price where supply meets demand; the rest stays in it.
-
-    All money moves in one set, before anything else is written: it may not fit an account.
-    """
+    """Clear the book at the uniform price; unmatched quantities remain in the book."""
     # The order book needs numpy, which `verify` must not load.
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
     from gridpact.ledger.orderbook.uniform_price import match
 
-    book: dict[Side, list[_Resting]] = {Side.BID: [], Side.OFFER: []}
+    book: dict[Side, list[_RestingOrder]] = {Side.BID: [], Side.OFFER: []}
     for key in sorted(draft.group(f"goods-orders/{register.name}/{good}"), key=owner_of):
-        held = draft.require(key, GoodsOrders)
-        book[held.side] += [_Resting(key, order) for order in held.orders]
+        stored = draft.require(key, GoodsOrders)
+        book[stored.side] += [_RestingOrder(key, order) for order in stored.orders]
     bids, offers = book[Side.BID], book[Side.OFFER]
     if not bids or not offers:
         return Verdict.ACCEPTED
@@ -222,35 +220,37 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
     trades = matching.trades
     if not len(trades):
         return Verdict.ACCEPTED
-    # Everybody trades at one whole price, which comes as its double.
+    # The uniform price is an integer stored doubled, so halving it is exact.
     price_micro = int(trades.price_sum_micro_per_kwh[0]) // 2
-    sold = [
+    fills = [
         (bids[bid], offers[offer], quantity)
         for bid, offer, quantity in zip(
             trades.bid.tolist(), trades.offer.tolist(), trades.energy_wh.tolist(), strict=True
         )
     ]
     legs = []
-    for bid, offer, quantity in sold:
+    for bid, offer, quantity in fills:
         held_nano = bid.order.price_micro * quantity * unit_nano
         paid_nano = price_micro * quantity * unit_nano
         legs.append(Leg(account_key(bid.owner), held_nano - paid_nano, -held_nano))
         legs.append(Leg(account_key(offer.owner), paid_nano, 0))
     draft.post(*legs)
-    for bid, offer, quantity in sold:
+    # All money was posted as one set before any other write: it may overflow, and a barrier does
+    # not roll back a failed effect.
+    for bid, offer, quantity in fills:
         paid_nano = price_micro * quantity * unit_nano
         register.deliver(rules, draft, offer.owner, bid.owner, good, quantity, paid_nano)
-    _keep_rest(draft, bids, matching.remaining_bid_wh.tolist())
-    _keep_rest(draft, offers, matching.remaining_offer_wh.tolist())
+    _store_remainders(draft, bids, matching.remaining_bid_wh.tolist())
+    _store_remainders(draft, offers, matching.remaining_offer_wh.tolist())
     key = trades_key(register.name, good)
     before = draft.get(key, GoodsTrades)
     matchings = 1 if before is None else before.matchings + 1
-    draft.put(key, GoodsTrades(matchings, price_micro, sum(quantity for _, _, quantity in sold)))
+    draft.put(key, GoodsTrades(matchings, price_micro, sum(quantity for _, _, quantity in fills)))
     return Verdict.ACCEPTED
 
 
-def _columns(side: Sequence[_Resting]) -> Orders:
-    """Return a side as the matching of energy reads it, ranked by owner and nonce."""
+def _columns(side: Sequence[_RestingOrder]) -> Orders:
+    """Convert one side to the arrays of the energy matcher, ranked by owner and nonce."""
     from gridpact.ledger.orderbook.orders import Orders
 
     orders = [resting.order for resting in side]
@@ -261,11 +261,13 @@ def _columns(side: Sequence[_Resting]) -> Orders:
     )
 
 
-def _keep_rest(draft: Draft, resting: Sequence[_Resting], remaining: Sequence[int]) -> None:
-    """Write what is left of the orders of one side."""
-    left: dict[str, list[GoodsOrder]] = {each.key: [] for each in resting}
-    for each, quantity in zip(resting, remaining, strict=True):
+def _store_remainders(
+    draft: Draft, resting: Sequence[_RestingOrder], remaining: Sequence[int]
+) -> None:
+    """Store the unfilled remainder of one side's orders."""
+    left: dict[str, list[GoodsOrder]] = {item.key: [] for item in resting}
+    for item, quantity in zip(resting, remaining, strict=True):
         if quantity:
-            left[each.key].append(msgspec.structs.replace(each.order, quantity=quantity))
+            left[item.key].append(msgspec.structs.replace(item.order, quantity=quantity))
     for key, orders in left.items():
         _write(draft, key, draft.require(key, GoodsOrders), orders)

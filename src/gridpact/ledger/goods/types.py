@@ -1,6 +1,6 @@
-"""Shapes of the order book for goods: its transactions, and what it holds in the state.
+"""Transactions and state entries of the order book for goods.
 
-They are on the ledger, so they never change once released.
+They are stored on the ledger, so their schemas never change once released.
 """
 
 from __future__ import annotations
@@ -13,33 +13,33 @@ from gridpact.core.codec import Name, Natural, PositiveQuantity, Quantity, Wire
 from gridpact.core.model import Side
 
 ORDERS_MAX = 16
-"""Most open orders of one member for one good."""
+"""Maximum number of open orders per member and good."""
 GoodName = Annotated[
     str, Meta(pattern=r"^[a-z0-9][a-z0-9._-]{0,47}(/[a-z0-9][a-z0-9._-]{0,47}){0,2}\Z")
 ]
-"""Up to three names with slashes between them; what they say, the register knows."""
+"""Up to three slash-separated names, whose meaning the registry defines."""
 
 
 class PlaceGoodsOrder(Wire, frozen=True):
-    """An order for a good; what it says is in the payload."""
+    """Places an order for a good; its terms are in the payload."""
 
     register: Name
     good: GoodName
 
 
 class GoodsOrderPayload(Wire, frozen=True):
-    """The order itself."""
+    """The private terms of an order."""
 
     side: Side
     price_micro: Quantity
-    """For one allowance; for a kWh of the energy of certificates."""
+    """Price in micro-currency per allowance, or per kWh of certified energy."""
     quantity: PositiveQuantity
     """Whole units."""
     submitted_ms: Natural
 
 
 class CancelGoodsOrder(Wire, frozen=True):
-    """Takes back what is left of one of the sender's orders for a good."""
+    """Cancels the unfilled remainder of one of the sender's orders."""
 
     register: Name
     good: GoodName
@@ -55,10 +55,10 @@ class MatchGoods(Wire, frozen=True):
 
 
 class GoodsOrder(Wire, frozen=True):
-    """What is left of an order in the book."""
+    """The unfilled remainder of an order in the book."""
 
     nonce: Natural
-    """Of the transaction that placed it."""
+    """Nonce of the transaction that placed the order."""
     price_micro: Quantity
     quantity: PositiveQuantity
     submitted_ms: Natural
@@ -69,21 +69,21 @@ class GoodsOrders(Wire, frozen=True):
 
     side: Side
     unit_nano: PositiveQuantity
-    """What a unit of the good costs at a price of 1."""
+    """Cost of one unit at a price of 1."""
     orders: Annotated[list[GoodsOrder], Meta(min_length=1)]
 
     @property
     def held_nano(self) -> int:
-        """Money that is held for bids."""
+        """Escrow reserved for the bids."""
         if self.side != Side.BID:
             return 0
         return sum(order.price_micro * order.quantity for order in self.orders) * self.unit_nano
 
 
 class GoodsTrades(Wire, frozen=True):
-    """What the last matching of a good that traded anything came to, over all members."""
+    """The public result of a good's most recent matching that produced trades."""
 
     matchings: Natural
-    """So many have traded anything."""
+    """Number of matchings that have produced trades."""
     price_micro: Quantity
     quantity: Natural

@@ -1,4 +1,4 @@
-"""The ledger kernel: accounts, trees, blocks, proofs. It knows nothing of electricity."""
+"""Ledger kernel: accounts, Merkle trees, blocks and proofs, independent of any market."""
 
 from gridpact.ledger.kernel.state import (
     Account,

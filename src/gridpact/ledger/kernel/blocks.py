@@ -1,7 +1,7 @@
-"""Blocks: what an engine decides, and the record of what came of it.
+"""Block proposals, records of executed blocks, and their hashes.
 
-A `Proposal` is decided before it is executed; its `Record` follows, and the next proposal names
-that record, so deciding height H+1 proves record H.
+Consensus commits a `Proposal` before it is executed. Execution yields a `Record`, whose hash the
+next proposal contains, so committing height H+1 certifies the record of height H.
 """
 
 from __future__ import annotations
@@ -31,26 +31,26 @@ ZERO_HASH = bytes(32)
 
 
 class Proposal(Wire, frozen=True):
-    """What an engine orders: bytes, nothing more."""
+    """An unexecuted block; the consensus engine treats its transactions as opaque bytes."""
 
     version: Natural
     height: Natural
     """1 for the first block."""
     time_s: Natural
-    """Header time, seconds UTC; 0 in simulated runs. It can delay a phase, never change it."""
+    """Header time in Unix seconds; 0 in simulations. It can delay a phase but not alter it."""
     parent: Hash
     """Hash of the previous record; the genesis hash at height 1."""
     transactions: list[bytes]
-    """Envelopes in order."""
+    """Encoded envelopes in execution order."""
 
 
 class Receipt(Wire, frozen=True):
-    """What a transaction was told."""
+    """The result of executing one transaction."""
 
     transaction: Hash
     verdict: Natural
     postings_hash: Annotated[bytes, Meta(max_length=32)]
-    """Commitment to the money it moved; empty when none."""
+    """Commitment to the transaction's postings; empty if it moved no money."""
 
 
 class Record(Wire, frozen=True):
@@ -63,46 +63,46 @@ class Record(Wire, frozen=True):
     parent: Hash
     proposal: Hash
     transactions: Natural
-    """How many; an RFC 6962 root alone does not say, and an index means nothing without it."""
+    """Number of transactions. Inclusion proofs need it, as an RFC 6962 root does not reveal it."""
     transactions_root: Hash
     payloads_root: Hash
     receipts_root: Hash
     market_root: Hash
     engine_root: Hash
     validators: Hash
-    """Id of the validator set that decided it."""
+    """Id of the validator set that committed the block."""
     engine: Name
     state_root: Hash
     """sha256(market_root || engine_root)."""
 
 
 class Header(Wire, frozen=True):
-    """What validators sign when they decide a block: its record has the same, and more."""
+    """The block fields that validators sign; a subset of the fields of `Record`."""
 
     version: Natural
     height: Natural
     time_s: Natural
     parent: Hash
-    """Hash of the previous record: whoever signs a block has executed what came before."""
+    """Hash of the previous record, so a signature attests to the previous block's execution."""
     transactions: Natural
     transactions_root: Hash
 
 
 class ValidatorSet(Wire, frozen=True):
-    """Who decides, with what weight."""
+    """Validators and their voting weights."""
 
     validators: list[tuple[str, int]]
-    """(party id, voting weight), by id."""
+    """Pairs of party id and voting weight, sorted by id."""
 
 
 class EngineState(Wire, frozen=True):
-    """What the engine is in; differs between engines and is outside the market root."""
+    """Consensus engine state. It differs between engines, so the market root excludes it."""
 
     engine: Name
     height: Natural
     epoch: Natural
     validators: list[tuple[str, int]]
-    """(party id, voting weight), by id."""
+    """Pairs of party id and voting weight, sorted by id."""
 
 
 def proposal_hash(proposal: Proposal) -> bytes:
@@ -111,7 +111,7 @@ def proposal_hash(proposal: Proposal) -> bytes:
 
 
 def header_of(block: Proposal | Record) -> Header:
-    """Return what validators sign for a block."""
+    """Return the header that validators sign for a block."""
     if isinstance(block, Record):
         count, root = block.transactions, block.transactions_root
     else:
@@ -120,24 +120,24 @@ def header_of(block: Proposal | Record) -> Header:
 
 
 def header_hash(header: Header) -> bytes:
-    """Hash the subject of a decision's signatures."""
+    """Return the digest that the signatures of a commit cover."""
     return tagged_hash(b"gridpact/header/v1", encode(header))
 
 
 class _Head(msgspec.Struct, array_like=True):
-    """What a record begins with in every version; its other fields are skipped."""
+    """The prefix shared by all record versions; decoding skips the remaining fields."""
 
     version: int
 
 
 def read_record(data: bytes, writer: str = "") -> Record:
-    """Read the canonical bytes of a record.
+    """Decode a record from its canonical bytes.
 
     Args:
-        writer: gridpact that wrote them, where that is known.
+        writer: gridpact version that wrote the record, if known.
 
     Raises:
-        CodecError: they are none, or of a version that this gridpact does not read.
+        CodecError: the bytes are not a record, or its version is unsupported.
     """
     try:
         head = msgspec.msgpack.decode(data, type=_Head)
@@ -149,7 +149,7 @@ def read_record(data: bytes, writer: str = "") -> Record:
 
 
 def record_hash(record: Record) -> bytes:
-    """Hash a record; the hash identifies the block, and every proof ends in it."""
+    """Return the block hash, which is the trust anchor of every proof."""
     return tagged_hash(b"gridpact/record/v1", encode(record))
 
 
@@ -164,7 +164,7 @@ def validators_id(state: EngineState) -> bytes:
 
 
 def state_root(market_root: bytes, engine: bytes) -> bytes:
-    """Hash both roots into one."""
+    """Combine the market root and the engine root into the state root."""
     return sha256(market_root + engine)
 
 
@@ -174,7 +174,7 @@ def transactions_root(transactions: list[bytes]) -> bytes:
 
 
 def payloads_root(payload_hashes: list[bytes]) -> bytes:
-    """Compute the root over the payload hashes that the envelopes name, empty ones included."""
+    """Compute the Merkle root over the envelopes' payload hashes, including empty ones."""
     return merkle_root([leaf_hash(payload_hash) for payload_hash in payload_hashes])
 
 

@@ -1,29 +1,29 @@
-"""The code on documents: the beginning of a record's hash, short enough to compare by eye."""
+"""Check codes printed on invoices: a block hash prefix short enough to compare by eye."""
 
 from __future__ import annotations
 
 from gridpact.core.errors import InputError, Problem
 
 CODE_DIGITS = 32
-"""With fewer, whoever writes documents could find two ledgers with the same code."""
+"""Hex digits in a code. With fewer, an invoice issuer could find two ledgers with the same code."""
 HASH_DIGITS = 64
 
 
 def code_of(record: bytes) -> str:
-    """Write the code of a record's hash in groups of four.
+    """Format the check code of a block hash in groups of four digits.
 
     >>> code_of(bytes(range(16, 48)))
     '1011 1213 1415 1617 1819 1a1b 1c1d 1e1f'
     """
     text = record.hex()
-    return " ".join(text[place : place + 4] for place in range(0, CODE_DIGITS, 4))
+    return " ".join(text[start : start + 4] for start in range(0, CODE_DIGITS, 4))
 
 
 def digits_from(text: str, where: str) -> str:
-    """Read a record's hash that was typed, or its code; return the digits without blanks.
+    """Validate a typed block hash or check code and return its digits without whitespace.
 
     Raises:
-        InputError: it is neither.
+        InputError: the text is neither a block hash nor a check code.
     """
     digits = "".join(text.split()).lower()
     if len(digits) not in {CODE_DIGITS, HASH_DIGITS} or set(digits) - set("0123456789abcdef"):

@@ -1,7 +1,8 @@
-"""Transactions: a public envelope on the chain, a private payload beside it.
+"""Transaction format: a public on-chain envelope and a private off-chain payload.
 
-The envelope names the payload by `sha256(salt || payload)`. Whoever must execute it holds both;
-after retention the payload can go, and the envelope still proves what was agreed to.
+The envelope commits to the payload by `sha256(salt || payload)`. Replicas need both to execute the
+transaction. After the retention period the payload can be erased, and the envelope still proves the
+agreement.
 """
 
 from __future__ import annotations
@@ -38,9 +39,9 @@ class Envelope(Wire, frozen=True):
     kind: Natural
     sender: Name
     nonce: Annotated[int, Meta(ge=1, le=2**62)]
-    """Exactly one above the sender's last."""
+    """The sender's previous nonce plus one."""
     expiry_s: Natural
-    """Start of the last slot, in seconds UTC, in which the transaction is still wanted."""
+    """Start of the last slot in which the transaction is valid, in Unix seconds."""
     public: bytes
     """Canonical bytes of the kind's public body."""
     payload_hash: Annotated[bytes, Meta(max_length=32)]
@@ -50,51 +51,52 @@ class Envelope(Wire, frozen=True):
 
 
 class Transaction(msgspec.Struct, frozen=True, gc=False):
-    """A decoded envelope with the bytes it came from."""
+    """A decoded envelope together with its encoding."""
 
     raw: bytes
-    """Canonical bytes of the envelope; what blocks contain."""
+    """Canonical bytes of the envelope, as stored in blocks."""
     envelope: Envelope
     id: bytes
     """sha256 of `raw`."""
     body: Wire
     """The public body, decoded for its kind."""
     digest: bytes
-    """What the signature is over."""
+    """Digest covered by the signature."""
 
 
 def signing_digest(genesis_hash: bytes, raw: bytes) -> bytes:
-    """Hash what the sender signs: the chain and all of the envelope but the signature.
+    """Return the digest to sign: the chain id and all envelope fields but the signature.
 
     Args:
-        genesis_hash: 32 bytes, so that no other length can be confused with it.
-        raw: canonical bytes of an envelope. Its seven unsigned fields are the bytes between the
-            array header and the signature field, so they need not be encoded again.
+        genesis_hash: exactly 32 bytes, which keeps the concatenation unambiguous.
+        raw: canonical bytes of an envelope. Its seven signed fields lie between the array header
+            and the signature field, so they need not be encoded again.
     """
+    # 0x97 is the MessagePack header of a 7-element array; the signature has a 2-byte bin8 header.
     return sha256(_SIGN_TAG + genesis_hash + b"\x97" + raw[1 : -crypto_sign_BYTES - 2])
 
 
 def countersign_digest(genesis_hash: bytes, statement: bytes) -> bytes:
-    """Hash what a party signs to agree to a statement, given by its hash, on one chain."""
+    """Return the digest that a party signs to endorse a statement hash on one chain."""
     return tagged_hash(_COUNTERSIGN_TAG, genesis_hash + statement)
 
 
 def countersign(genesis_hash: bytes, signing_key: bytes, statement: bytes) -> bytes:
-    """Sign a statement, given the 64-byte Ed25519 secret key as libsodium keeps it."""
+    """Sign a statement with a 64-byte Ed25519 secret key in libsodium's format."""
     digest = countersign_digest(genesis_hash, statement)
     return crypto_sign(digest, signing_key)[:crypto_sign_BYTES]
 
 
 def sealed_payload(salt: bytes, payload: Wire) -> bytes:
-    """Return the bytes that lie beside the chain: salt || canonical payload."""
+    """Return the sealed payload that is stored off-chain: salt || canonical payload."""
     return salt + encode(payload)
 
 
 def open_payload(kind: type[WireType], sealed: bytes) -> WireType:
-    """Decode the payload inside sealed bytes.
+    """Decode a sealed payload.
 
     Raises:
-        CodecError: too short for a salt, or not canonical.
+        CodecError: the bytes are too short to hold a salt and a payload, or are not canonical.
     """
     if len(sealed) <= SALT_BYTES:
         raise CodecError(f"a sealed payload is longer than {SALT_BYTES} bytes")
@@ -112,11 +114,11 @@ def sign_envelope(
     body: Wire,
     sealed: bytes,
 ) -> bytes:
-    """Canonical bytes of a signed envelope.
+    """Build and sign an envelope and return its canonical bytes.
 
     Args:
-        signing_key: the 64-byte Ed25519 secret key as libsodium keeps it (seed || public key).
-        sealed: `sealed_payload(...)`, or empty for a kind without payload.
+        signing_key: 64-byte Ed25519 secret key in libsodium's format (seed || public key).
+        sealed: result of `sealed_payload`, or empty for a transaction type without payload.
     """
     return envelope_signed_by(
         lambda digest: crypto_sign(digest, signing_key)[:crypto_sign_BYTES],
@@ -141,7 +143,7 @@ def envelope_signed_by(
     body: Wire,
     sealed: bytes,
 ) -> bytes:
-    """Return the same where a key only signs, and is not handed out."""
+    """Build an envelope and sign it through a callback, for keys that cannot be exported."""
     raw = unsigned_envelope(
         sender=sender, nonce=nonce, kind=kind, expiry_s=expiry_s, body=body, sealed=sealed
     )
@@ -151,7 +153,7 @@ def envelope_signed_by(
 def unsigned_envelope(
     *, sender: str, nonce: int, kind: int, expiry_s: int, body: Wire, sealed: bytes
 ) -> bytes:
-    """Return the same with zeros in place of the signature."""
+    """Encode an envelope with an all-zero signature."""
     return encode(
         Envelope(
             ENVELOPE_VERSION,

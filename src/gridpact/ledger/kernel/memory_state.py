@@ -1,4 +1,4 @@
-"""A working state that nobody has to prove: the same values, without salts and commitments."""
+"""State without salts or commitments, for runs that need the values but no proofs."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from gridpact.ledger.kernel.state import Draft, Entry, State, check_range
 
 
 class PlainDraft(Draft):
-    """A draft that hashes nothing. It refuses what any other would."""
+    """A draft that skips hashing but rejects the same writes as `Draft`."""
 
     __slots__ = ("records",)
 
     def __init__(self, state: State, phase: int) -> None:
         super().__init__(state, phase)
         self.records: list[tuple[str, Sequence[Wire]]] = []
-        """Personal records beside the state, by series, in place of documents."""
+        """Off-state personal records as (series, values); used instead of `documents`."""
 
     def put(self, key: str, value: Wire, salt: bytes = b"") -> None:
-        """Write one value; a salt is left out."""
+        """Write one value and ignore the salt."""
         check_range(value)
         self.writes[key] = Entry(value, b"", self.phase, b"")
         group_of = self.state.namespace(key).group
@@ -27,32 +27,32 @@ class PlainDraft(Draft):
             self._listed.setdefault(group_of(key), {})[key] = True
 
     def replace(self, key: str, value: Wire) -> None:
-        """Write a value that is in no group and whose numbers are known to be in range."""
+        """Write an ungrouped value whose integers are known to be in range."""
         self.writes[key] = Entry(value, b"", self.phase, b"")
 
     def extend(
         self, owner: str, series: str, count: int, frontier: Sequence[bytes], values: Sequence[Wire]
     ) -> list[bytes]:
-        """Keep more personal records; nothing commits to them."""
+        """Append personal records without committing to them."""
         for value in values:
             check_range(value)
         self.records.append((series, values))
         return []
 
     def archive(self, keys: Iterable[str]) -> bytes:
-        """Remove entries."""
+        """Delete the entries and return an empty root."""
         for key in keys:
             self.delete(key)
         return b""
 
     def postings_hash(self, purpose: bytes) -> bytes:
-        """Return nothing: receipts do not commit to postings."""
+        """Return an empty hash, since these receipts do not commit to postings."""
         return b""
 
 
 class PlainState(State):
-    """A state whose drafts are plain."""
+    """A state that creates `PlainDraft` instances."""
 
     def draft(self, phase: int) -> PlainDraft:
-        """Begin a transaction, given the number of the current phase."""
+        """Begin a transaction in the given phase."""
         return PlainDraft(self, phase)

@@ -1,7 +1,7 @@
-"""Offline proofs: a file that a member checks with nothing but a block record's hash.
+"""Offline proofs, which a member can verify with only a block hash.
 
-A proof carries the record, the path from its root down to one leaf, and the opening of that leaf.
-Everything in it comes from whoever made it and is believed only as far as the hashes carry.
+A proof contains the block record, the Merkle path from its root to one leaf, and the opening of
+that leaf. All of it is untrusted until it has been verified against the block hash.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from gridpact.ledger.kernel.versions import version_problem
 
 
 class ProofError(GridpactError):
-    """The proof does not show what it claims."""
+    """A proof is malformed or fails verification."""
 
 
 class ProvedDocument(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -31,19 +31,19 @@ class ProvedDocument(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class StateClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """That a key has a value, or none."""
+    """A claim that a state key has a given value or is absent."""
 
     key: str
     salt: bytes
     value: bytes | None
-    """None: the key is absent from the state."""
+    """Canonical value, or None if the key is absent from the state."""
     path: bytes
     """Canonical `MapProof`."""
     documents: list[ProvedDocument]
 
 
 class TransactionClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """That a transaction is in the block and was told a verdict."""
+    """A claim that a block includes a transaction with a given receipt."""
 
     envelope: bytes
     receipt: bytes
@@ -53,21 +53,21 @@ class TransactionClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class ProofFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """What `prove` writes and `verify` reads; JSON with bytes in base64."""
+    """The file that `prove` writes and `verify` reads: JSON with bytes in base64."""
 
     format: Literal["gridpact-proof"]
     version: Literal[1, 2]
-    """2 when it has a genesis."""
+    """Format version: 2 if the proof includes the genesis, otherwise 1."""
     record: bytes
     claim: Literal["state", "transaction"]
     state: StateClaim | None
     transaction: TransactionClaim | None
     genesis: bytes = b""
-    """Canonical bytes of the chain's genesis, which names the currency. The record has its hash."""
+    """Canonical genesis, which defines the currency. The record contains its hash."""
 
 
 class _Head(msgspec.Struct):
-    """What a proof of every version has; its other fields are skipped."""
+    """The fields shared by all proof versions; decoding skips the others."""
 
     format: Literal["gridpact-proof"]
     version: int
@@ -75,7 +75,7 @@ class _Head(msgspec.Struct):
 
 @dataclass(frozen=True, slots=True)
 class Proved:
-    """What a proof has shown."""
+    """The verified content of a proof."""
 
     record: Record
     state: StateClaim | None
@@ -84,10 +84,10 @@ class Proved:
 
 
 def read_proof(data: bytes) -> ProofFile:
-    """Read a proof from its file.
+    """Parse a proof file.
 
     Raises:
-        ProofError: not JSON, not the shape of a proof, or of a version that is not read.
+        ProofError: the data is not JSON, is not a proof, or has an unsupported version.
     """
     try:
         head = msgspec.json.decode(data, type=_Head)
@@ -99,13 +99,14 @@ def read_proof(data: bytes) -> ProofFile:
 
 
 def check_proof(proof: ProofFile, root: bytes) -> Proved:
-    """Follow every hash from `root` down.
+    """Verify every hash from `root` down to the claim.
 
     Args:
-        proof: untrusted.
-        root: hash of the block's record, from a source that the reader trusts.
+        proof: untrusted proof.
+        root: block hash, obtained from a trusted source.
+
     Raises:
-        ProofError: a hash does not fit, and which.
+        ProofError: a hash does not match; the message says which.
     """
     try:
         record = read_record(proof.record)
@@ -122,7 +123,9 @@ def check_proof(proof: ProofFile, root: bytes) -> Proved:
         _check_state(proof.state, record)
         return Proved(record, proof.state, None, None)
     if proof.claim == "transaction" and proof.transaction is not None and proof.state is None:
-        return Proved(record, None, proof.transaction, _checked(proof.transaction, record))
+        return Proved(
+            record, None, proof.transaction, _check_transaction(proof.transaction, record)
+        )
     raise ProofError(f"the proof says {proof.claim!r} and carries something else")
 
 
@@ -133,11 +136,11 @@ def _check_state(claim: StateClaim, record: Record) -> None:
         raise ProofError(f"the path is malformed: {error}") from error
     content = None if claim.value is None else sha256(claim.salt + claim.value)
     if not verify_map_proof(record.market_root, claim.key.encode(), content, path):
-        what = "is absent" if claim.value is None else "has the given value"
-        raise ProofError(f"the path does not show that {claim.key!r} {what}")
+        assertion = "is absent" if claim.value is None else "has the given value"
+        raise ProofError(f"the path does not show that {claim.key!r} {assertion}")
 
 
-def _checked(claim: TransactionClaim, record: Record) -> Receipt:
+def _check_transaction(claim: TransactionClaim, record: Record) -> Receipt:
     count = record.transactions
     for name, data, path, root in (
         ("envelope", claim.envelope, claim.envelope_path, record.transactions_root),
@@ -155,7 +158,7 @@ def _checked(claim: TransactionClaim, record: Record) -> Receipt:
 
 
 def proof_bytes(proof: ProofFile) -> bytes:
-    """Return the bytes of a proof's file."""
+    """Serialize a proof as a JSON file."""
     return msgspec.json.format(msgspec.json.encode(proof), indent=1) + b"\n"
 
 

@@ -1,9 +1,8 @@
-"""The state at one height as a file: whoever has it needs no block before that height.
+"""State snapshots, from which a replica can start without any earlier block.
 
-The public part is the same to the byte on every replica: the record, public values, and for
-personal values their commitments. The private part opens those commitments. Everything read is
-believed only as far as the record's market root carries; whether the record is the right one is
-for the reader to know from elsewhere.
+The public part is byte-identical on every replica. It holds the block record, the public values and
+the commitments to personal values; the private part opens those commitments. Values are verified
+against the record's market root. The caller must authenticate the record itself.
 """
 
 from __future__ import annotations
@@ -29,22 +28,22 @@ _HASH_BYTES = 32
 
 
 class SnapshotError(GridpactError):
-    """The file is no snapshot, or not one of what it says."""
+    """A file is not a snapshot, or its content fails verification."""
 
 
 class PublicPart(Wire, frozen=True):
-    """What everybody may see; equal on all replicas at the same height."""
+    """The publishable part of a snapshot, identical on all replicas at the same height."""
 
     version: Natural
     genesis: Hash
-    """Name of the chain."""
+    """Genesis hash, which identifies the chain."""
     height: Natural
     record: Record
-    """Of the block after which the state was this one."""
+    """Record of the block that produced this state."""
     values: list[tuple[str, bytes]]
-    """(key, canonical value) of public entries, by key."""
+    """Key and canonical value of each public entry, sorted by key."""
     commitments: list[tuple[str, Hash]]
-    """(key, sha256(salt || value)) of personal entries, by key."""
+    """Key and sha256(salt || value) of each personal entry, sorted by key."""
 
 
 class Opening(Wire, frozen=True):
@@ -56,7 +55,7 @@ class Opening(Wire, frozen=True):
 
 
 class KeptDocument(Wire, frozen=True):
-    """A personal record beside the state, such as a bill line."""
+    """A personal record stored outside the state, such as a bill line."""
 
     owner: str
     series: str
@@ -66,16 +65,16 @@ class KeptDocument(Wire, frozen=True):
 
 
 class PrivatePart(Wire, frozen=True):
-    """What only those who execute may see."""
+    """The personal data of a snapshot, for executing replicas only."""
 
     openings: list[Opening]
-    """By key; one for each commitment."""
+    """One opening per commitment, sorted by key."""
     documents: list[KeptDocument]
-    """By series and index."""
+    """Personal records, sorted by series and index."""
 
 
 class Snapshot(Wire, frozen=True):
-    """A whole snapshot, with the genesis that its chain started from."""
+    """A complete snapshot, including the genesis of its chain."""
 
     genesis: bytes
     """Canonical bytes of the genesis."""
@@ -84,13 +83,13 @@ class Snapshot(Wire, frozen=True):
 
 
 class _PublicHead(msgspec.Struct, array_like=True):
-    """What the public part begins with in every version; other fields are skipped."""
+    """The prefix shared by all versions of the public part; decoding skips the rest."""
 
     version: int
 
 
 class _Head(msgspec.Struct, array_like=True):
-    """What a snapshot begins with in every version."""
+    """The prefix shared by all snapshot versions."""
 
     genesis: bytes
     public: _PublicHead
@@ -115,25 +114,26 @@ def snapshot_of(
         else:
             commitments.append((key, entry.content()))
             openings.append(Opening(key, entry.salt, entry.encoded))
-    kept = [KeptDocument(d.owner, d.series, d.index, d.salt, d.data) for d in documents]
-    kept.sort(key=lambda document: (document.series, document.index))
+    stored_documents = [KeptDocument(d.owner, d.series, d.index, d.salt, d.data) for d in documents]
+    stored_documents.sort(key=lambda document: (document.series, document.index))
     public = PublicPart(
         SNAPSHOT_VERSION, record.genesis, record.height, record, values, commitments
     )
-    return Snapshot(genesis, public, PrivatePart(openings, kept))
+    return Snapshot(genesis, public, PrivatePart(openings, stored_documents))
 
 
 def snapshot_bytes(snapshot: Snapshot) -> bytes:
-    """Write the file: a first line, the length and the SHA-256 of the rest, the rest."""
+    """Serialize a snapshot: magic line, body length, SHA-256 of the body, and body."""
     body = encode(snapshot)
     return _MAGIC + len(body).to_bytes(_LENGTH_BYTES, "big") + sha256(body) + body
 
 
 def read_snapshot(data: bytes) -> Snapshot:
-    """Read a snapshot from its file.
+    """Parse a snapshot file.
 
     Raises:
-        SnapshotError: not a snapshot, cut off, changed, or of a version we do not speak.
+        SnapshotError: the file is not a snapshot, is truncated or corrupt, or has an unsupported
+            version.
     """
     start = len(_MAGIC) + _LENGTH_BYTES + _HASH_BYTES
     if not data.startswith(_MAGIC):
@@ -159,11 +159,11 @@ def read_snapshot(data: bytes) -> Snapshot:
 
 
 def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> dict[str, Entry]:
-    """All entries of a snapshot, once they have the root that its record names.
+    """Return all entries of a snapshot after verifying them against its market root.
 
     Raises:
-        SnapshotError: a value that its key does not allow, a commitment without the value that
-            opens it, or another root than the record's.
+        SnapshotError: a value is invalid for its key, a commitment has no matching opening, or the
+            root differs from the record's.
     """
     public, record = snapshot.public, snapshot.public.record
     if (public.genesis, public.height) != (record.genesis, record.height):
@@ -189,11 +189,11 @@ def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> d
 
 
 def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: bytes) -> Entry:
-    """Read a stored entry as its key demands.
+    """Decode a stored entry according to its key's namespace.
 
     Raises:
-        SnapshotError: no such kind of key, a public value with a salt or a personal one without,
-            or bytes that are not the value's.
+        SnapshotError: the namespace is unknown, a public value has a salt, a personal value has
+            none, or the bytes do not decode.
     """
     namespace = namespaces.get(key.partition("/")[0])
     if namespace is None:
@@ -201,6 +201,7 @@ def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: 
     if len(salt) != (0 if namespace.privacy is Privacy.PUBLIC else SALT_BYTES):
         raise SnapshotError(f"{key!r} has a salt of {len(salt)} bytes")
     try:
+        # No phase is numbered -1, so the next write of an owned value derives its salt anew.
         return Entry(decode(namespace.wire_type, value), salt, -1, value)
     except CodecError as error:
         raise SnapshotError(f"{key!r}: {error}") from error

@@ -1,8 +1,8 @@
-"""The working state: keys to values, double-entry accounts, drafts that apply whole or not at all.
+"""Key-value state with double-entry accounts and atomic staged writes (`Draft`).
 
-Every leaf of the state map is `sha256(salt || value)`. Public values have no salt; personal ones
-are salted, so that the tree can be published and a forgotten value cannot be guessed back. The
-kernel knows accounts and nothing else of what the values mean.
+Every leaf of the state map is `sha256(salt || value)`. Public values have no salt. Personal values
+are salted, so that the tree can be published and an erased value cannot be recovered by guessing.
+Apart from accounts and secrets, the kernel does not interpret values.
 """
 
 from __future__ import annotations
@@ -33,21 +33,22 @@ from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
 
 
 class Account(Wire, frozen=True):
-    """Money of one party. The rule of all modes is available >= -limit."""
+    """A party's balance. In every mode, orders must leave available >= -limit."""
 
     NO_LIMIT: ClassVar[int] = -1
-    """Limit of an account that may go below zero as far as it must."""
+    """Value of `limit_nano` for an account with unlimited credit."""
     DEBT_MAX: ClassVar[int] = 2**62
-    """As far as orders may bring it there: the rest of the 64 bits is for settlement, which nobody
-    may be able to stop by owing too much."""
+    """Maximum debt that orders may cause on an unlimited account. The rest of the 64-bit range is
+    reserved for settlement, so that no debtor can block it with an overflow.
+    """
 
     mode: Natural
     limit_nano: Int64
     """0 for prepaid, n for a credit limit, NO_LIMIT for postpaid."""
     available_nano: Int64
-    """Free to use; below zero it is a receivable that the next deposit pays."""
+    """Spendable balance. A negative balance is a debt, which the next deposit pays off."""
     escrow_nano: Natural
-    """Held for open orders and contracts."""
+    """Amount reserved for open orders and contracts."""
 
     def can_hold(self, amount_nano: int) -> bool:
         """Whether `amount_nano` may move from available to escrow."""
@@ -56,31 +57,31 @@ class Account(Wire, frozen=True):
 
 
 class Secret(Wire, frozen=True):
-    """A member's secret, from which the salts of everything derived about it come."""
+    """A member's secret, from which the salts of all its owned entries are derived."""
 
     secret: Hash
 
 
 class Privacy(Enum):
-    """Who may read a namespace's values."""
+    """Visibility of a namespace's values, which determines how they are salted."""
 
     PUBLIC = "public"
-    """everybody; no salt."""
+    """Visible to everyone and unsalted."""
     OWNED = "owned"
-    """the owner named by the key's second part; salted from the owner's secret."""
+    """Visible to the owner (the key's second segment) and salted from the owner's secret."""
     SEALED = "sealed"
-    """whoever has the payload it came from; the payload's salt serves."""
+    """Visible to holders of the originating payload and salted with that payload's salt."""
 
 
 @dataclass(frozen=True, slots=True)
 class Namespace:
-    """One kind of key, `<name>/...`, and what its values are."""
+    """A key prefix `<name>/...` with the type and visibility of its values."""
 
     name: str
     wire_type: type[Wire]
     privacy: Privacy
     group: Callable[[str], str] | None = None
-    """Name of the set that a key is listed in, so that barriers find what they work on."""
+    """Maps a key to the name of its group, a secondary index that barriers iterate over."""
 
 
 class Entry(msgspec.Struct, frozen=True, gc=False):
@@ -88,20 +89,21 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
 
     value: Wire
     salt: bytes
-    """Empty for public values."""
+    """Salt of the commitment; empty for public values."""
     phase: int
-    """Number of the phase in which it was written; an owned value written again in the same
-    phase has the same salt."""
+    """Number of the phase in which the entry was written. An owned value keeps its salt when it is
+    rewritten in the same phase.
+    """
     encoded: bytes
-    """Canonical bytes of the value: the map, the store and archives all need them."""
+    """Canonical bytes of the value, cached for the state map, the store and archives."""
 
     def content(self) -> bytes:
-        """Return what the state map holds under the key: sha256(salt || canonical value)."""
+        """Return the commitment stored in the state map: sha256(salt || canonical value)."""
         return sha256(self.salt + self.encoded)
 
 
 class Leg(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """One side of a posting set."""
+    """One account's balance changes in a double-entry posting; positive amounts credit it."""
 
     account: str
     available_nano: int
@@ -109,7 +111,7 @@ class Leg(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Document(msgspec.Struct, frozen=True, gc=False):
-    """A personal record that is not state: a bill line. Its salted hash is in a bill's tree."""
+    """A personal record outside the state, such as a bill line, committed to by a Merkle tree."""
 
     owner: str
     series: str
@@ -119,7 +121,7 @@ class Document(msgspec.Struct, frozen=True, gc=False):
 
 
 class Event(msgspec.Struct, frozen=True, gc=False):
-    """What became of something that waited for a barrier."""
+    """The result of a deferred transaction at its barrier."""
 
     subject: str
     verdict: int
@@ -130,27 +132,27 @@ class AmountOverflowError(Exception):
 
 
 def account_key(party: str) -> str:
-    """Name the state key of a party's account."""
+    """Return the state key of a party's account."""
     return f"account/{party}"
 
 
 def system_key(name: str) -> str:
-    """Name the state key of an account without an owner: bank, grid, fund, network.<region>."""
+    """Return the state key of a system account: bank, grid, fund or network.<region>."""
     return f"system/{name}"
 
 
 def secret_key(party: str) -> str:
-    """Name the state key of a party's secret."""
+    """Return the state key of a party's secret."""
     return f"secret/{party}"
 
 
 def owner_of(key: str) -> str:
-    """Return the party that an owned key belongs to: its second part."""
+    """Return the owner of an owned key, which is its second segment."""
     return key.split("/", 2)[1]
 
 
 class State:
-    """All entries, with the groups that the namespaces ask for. Only `Draft.commit` changes it."""
+    """All entries and their group indexes. Transactions change them only by `Draft.commit`."""
 
     def __init__(self, namespaces: Iterable[Namespace]) -> None:
         self.namespaces = {namespace.name: namespace for namespace in namespaces}
@@ -162,15 +164,15 @@ class State:
         return self.namespaces[key.partition("/")[0]]
 
     def group(self, name: str) -> Iterable[str]:
-        """Return the keys listed under `name`, in arbitrary order."""
+        """Return the keys of a group in arbitrary order."""
         return self._groups.get(name, ())
 
     def draft(self, phase: int) -> Draft:
-        """Begin a transaction, given the number of the current phase."""
+        """Begin a transaction in the given phase."""
         return Draft(self, phase)
 
     def put(self, key: str, entry: Entry) -> None:
-        """Set one entry and list its key."""
+        """Set one entry and add its key to its group."""
         self.entries[key] = entry
         group_of = self.namespace(key).group
         if group_of is not None:
@@ -179,10 +181,10 @@ class State:
     def apply(
         self, writes: Mapping[str, Entry | None], listed: Mapping[str, Mapping[str, bool]]
     ) -> None:
-        """Set and remove entries.
+        """Set entries, or remove those mapped to None.
 
         Args:
-            listed: by group, whether each key that was written is listed in it afterwards.
+            listed: for each group, whether each written key belongs to it afterwards.
         """
         entries = self.entries
         for key, entry in writes.items():
@@ -202,46 +204,55 @@ class State:
 
 
 class Draft:
-    """What one transaction would do. Nothing of it is in the state before `commit`.
+    """The staged writes of one transaction, which reach the state only on `commit`.
 
-    Handlers read and write through a draft, so a refusal at any point changes nothing.
+    Handlers read and write through a draft, so a rejection at any point changes nothing.
     """
 
-    __slots__ = ("_departed", "_listed", "documents", "events", "legs", "phase", "state", "writes")
+    __slots__ = (
+        "_deleted_secrets",
+        "_listed",
+        "documents",
+        "events",
+        "legs",
+        "phase",
+        "state",
+        "writes",
+    )
 
     def __init__(self, state: State, phase: int) -> None:
         self.state = state
         self.phase = phase
-        """Number of the current phase; a barrier raises it."""
+        """Number of the current phase; a barrier increments it."""
         self.writes: dict[str, Entry | None] = {}
         self.legs: list[Leg] = []
         self.documents: list[Document] = []
         self.events: list[Event] = []
         self._listed: dict[str, dict[str, bool]] = {}
-        self._departed: dict[str, bytes] = {}
-        """Secrets that this draft removes; they still salt the postings it made before."""
+        self._deleted_secrets: dict[str, bytes] = {}
+        """Secrets deleted by this draft, by owner. They are still needed to salt its postings."""
 
     def fork(self) -> Draft:
-        """Return a draft that goes on from here, of which nothing comes back."""
+        """Return a scratch copy of the staged writes; changes to it do not affect this draft."""
         copy: Draft = self.state.draft(self.phase)
         copy.writes = dict(self.writes)
         copy._listed = {name: dict(keys) for name, keys in self._listed.items()}
-        copy._departed = dict(self._departed)
+        copy._deleted_secrets = dict(self._deleted_secrets)
         return copy
 
     def entry(self, key: str) -> Entry | None:
-        """Return the entry as this draft leaves it."""
+        """Return the entry under `key`, or None, including staged writes."""
         if key in self.writes:
             return self.writes[key]
         return self.state.entries.get(key)
 
     def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
-        """Return the value under `key`, or None.
+        """Return the value under `key`, or None, including staged writes.
 
         Raises:
-            InvariantError: the value has another type; a bug in the keys.
+            InvariantError: the value has another type, which indicates a wrong key.
         """
-        writes = self.writes  # as `entry`, written out: nothing is called more often
+        writes = self.writes  # inlines `entry`, because this is the hottest path
         entry = writes[key] if key in writes else self.state.entries.get(key)
         if entry is None:
             return None
@@ -251,10 +262,10 @@ class Draft:
         return value
 
     def require(self, key: str, wire_type: type[WireType]) -> WireType:
-        """Return the value under `key`, which must be there.
+        """Return the value under `key`, which must exist.
 
         Raises:
-            InvariantError: it is not.
+            InvariantError: the key is absent.
         """
         value = self.get(key, wire_type)
         if value is None:
@@ -262,18 +273,18 @@ class Draft:
         return value
 
     def group(self, name: str) -> list[str]:
-        """Return the keys listed under `name` as this draft leaves them, sorted."""
+        """Return the keys of a group, including staged writes, sorted for determinism."""
         keys = set(self.state.group(name))
         for key, present in self._listed.get(name, {}).items():
             (keys.add if present else keys.discard)(key)
         return sorted(keys)
 
     def put(self, key: str, value: Wire, salt: bytes = b"") -> None:
-        """Write one value; `salt` is given for sealed namespaces only.
+        """Stage one value. Pass `salt` for sealed namespaces only.
 
         Raises:
-            AmountOverflowError: a number of it would leave 64 bits.
-            InvariantError: the salt does not fit the namespace.
+            AmountOverflowError: an integer in the value exceeds 64 bits.
+            InvariantError: the salt does not match the namespace's privacy.
         """
         namespace = self.state.namespace(key)
         privacy = namespace.privacy
@@ -281,6 +292,7 @@ class Draft:
             raise InvariantError(f"{key}: salt does not fit {privacy}")
         if privacy is Privacy.OWNED:
             before = self.entry(key)
+            # The salt depends only on the secret, key and phase, so reusing it just saves an HMAC.
             if before is not None and before.phase == self.phase:
                 salt = before.salt
             else:
@@ -290,21 +302,21 @@ class Draft:
             self._listed.setdefault(namespace.group(key), {})[key] = True
 
     def replace(self, key: str, value: Wire) -> None:
-        """Write a public value that is in no group and whose numbers are known to be in range."""
+        """Stage a public, ungrouped value whose integers are known to be in range."""
         self.writes[key] = Entry(value, b"", self.phase, encode_small(value))
 
     def delete(self, key: str) -> None:
         """Remove one entry."""
-        held = self.entry(key)
-        if held is not None and isinstance(held.value, Secret):
-            self._departed[owner_of(key)] = held.value.secret
+        entry = self.entry(key)
+        if entry is not None and isinstance(entry.value, Secret):
+            self._deleted_secrets[owner_of(key)] = entry.value.secret
         self.writes[key] = None
         group_of = self.state.namespace(key).group
         if group_of is not None:
             self._listed.setdefault(group_of(key), {})[key] = False
 
     def put_or_delete(self, key: str, value: Wire | None) -> None:
-        """Write a value, or remove what is left of one that is no more."""
+        """Write the value, or delete any existing entry if the value is None."""
         if value is not None:
             self.put(key, value)
         elif self.entry(key) is not None:
@@ -313,20 +325,20 @@ class Draft:
     def derived_salt(self, owner: str, purpose: str) -> bytes:
         """Compute HMAC-SHA256(owner's secret, purpose || phase number).
 
-        Nobody without the secret can try values against the commitment.
+        Without the secret, a commitment cannot be opened by trying candidate values.
         """
-        return self._salted(self.require(secret_key(owner), Secret).secret, purpose)
+        return self._salt_from(self.require(secret_key(owner), Secret).secret, purpose)
 
-    def _salted(self, secret: bytes, purpose: str) -> bytes:
+    def _salt_from(self, secret: bytes, purpose: str) -> bytes:
         return hmac_of(secret)(purpose.encode() + self.phase.to_bytes(8, "big"))
 
     def post(self, *legs: Leg) -> None:
-        """Move money. A set that does not sum to zero cannot be posted.
+        """Stage a double-entry posting, whose legs must sum to zero.
 
         Raises:
-            InvariantError: the set does not balance, or an escrow would go below zero.
-            AmountOverflowError: an amount or a balance would leave 64 bits, or a balance would
-                when its escrow comes back.
+            InvariantError: the legs do not balance, or an escrow would become negative.
+            AmountOverflowError: an amount or a balance would exceed 64 bits, now or when the escrow
+                is released.
         """
         balance = 0
         moved: dict[str, Account] = {}
@@ -343,12 +355,13 @@ class Draft:
             moved[leg.account] = Account(account.mode, account.limit_nano, available, escrow)
         if balance:
             raise InvariantError(f"postings do not balance: {legs}")
+        # Accounts are written only after every leg has passed, so a failed posting stages nothing.
         for key, account in moved.items():
             self.put(key, account)
         self.legs.extend(legs)
 
     def append(self, owner: str, series: str, index: int, value: Wire) -> bytes:
-        """Keep a personal record beside the state; return salt and record, for a tree over them."""
+        """Store a personal record outside the state and return its leaf data, salt || record."""
         salt = self.derived_salt(owner, f"{series}/{index}")
         data = check_range(value)
         self.documents.append(Document(owner, series, index, salt, data))
@@ -357,14 +370,15 @@ class Draft:
     def extend(
         self, owner: str, series: str, count: int, frontier: Sequence[bytes], values: Sequence[Wire]
     ) -> list[bytes]:
-        """Keep more personal records of a series beside the state.
+        """Append personal records to a series stored outside the state.
 
         Args:
-            series: state key of the value that commits to them.
-            count: of the records that are there.
-            frontier: subtree hashes of the tree over those.
+            series: state key of the value that commits to the records.
+            count: number of existing records.
+            frontier: Merkle frontier of the existing records.
+
         Returns:
-            The subtree hashes after them, for the value that commits to the series.
+            The new frontier, to be stored in the value under `series`.
         """
         tree = Frontier(count, tuple(frontier))
         for index, value in enumerate(values, start=count):
@@ -372,7 +386,7 @@ class Draft:
         return list(tree.hashes)
 
     def archive(self, keys: Iterable[str]) -> bytes:
-        """Remove entries, and return a root over what they held, in this order."""
+        """Delete entries and return the Merkle root of their commitments, in the given order."""
         leaves = []
         for key in keys:
             entry = self.entry(key)
@@ -382,34 +396,34 @@ class Draft:
         return merkle_root(leaves)
 
     def postings_hash(self, purpose: bytes) -> bytes:
-        """Commit to all legs, for the receipt; empty without legs.
+        """Return the receipt's commitment to all legs; empty if there are none.
 
-        Each leg is hashed with a salt of its owner, so a receipt tells nobody an amount and a
-        member can show its own. `purpose` is the transaction's id.
+        Each leg is salted from its owner's secret, so a receipt reveals no amounts while a member
+        can still open its own leg. `purpose` is the transaction id.
         """
         if not self.legs:
             return b""
         commitments = []
-        what = "posting/" + purpose.hex()
+        label = "posting/" + purpose.hex()
         for leg in self.legs:
             salt = b""
             if not leg.account.startswith("system/"):
                 owner = owner_of(leg.account)
-                secret = self._departed.get(owner)
-                salt = self._salted(secret, what) if secret else self.derived_salt(owner, what)
+                secret = self._deleted_secrets.get(owner)
+                salt = self._salt_from(secret, label) if secret else self.derived_salt(owner, label)
             commitments.append(sha256(salt + msgspec.msgpack.encode(leg)))
         return sha256(b"".join(commitments))
 
     def commit(self) -> None:
-        """Make the state what this draft says."""
+        """Apply the staged writes to the state."""
         self.state.apply(self.writes, self._listed)
-        if self._departed:
-            hmac_of.cache_clear()  # or who is forgotten would stay in memory
+        if self._deleted_secrets:
+            hmac_of.cache_clear()  # an erased member's secret must not stay in memory
 
 
 @lru_cache(maxsize=2**14)
 def hmac_of(secret: bytes) -> Callable[[bytes], bytes]:
-    """Return HMAC-SHA256 under a secret of 64 bytes at most, whose own blocks are hashed once."""
+    """Return an HMAC-SHA256 function with precomputed pads for a key of at most 64 bytes."""
     padded = secret.ljust(64, b"\x00")
     inner = hashlib.sha256(bytes(byte ^ 0x36 for byte in padded))
     outer = hashlib.sha256(bytes(byte ^ 0x5C for byte in padded))
@@ -424,10 +438,10 @@ def hmac_of(secret: bytes) -> Callable[[bytes], bytes]:
 
 
 def check_range(value: Wire) -> bytes:
-    """Encode a value that is about to be kept.
+    """Encode a value for storage.
 
     Raises:
-        AmountOverflowError: a sum in it has left 64 bits.
+        AmountOverflowError: an integer in the value exceeds 64 bits.
     """
     try:
         return encode(value)

@@ -1,18 +1,17 @@
-"""The state's sparse Merkle map: one root over many keys, with proofs of presence and of absence.
+"""Sparse Merkle map of the state, with membership and non-membership proofs.
 
-A binary trie over the 256-bit hash of the key, in the shape Jellyfish Merkle trees made known: an
-empty subtree is 32 zero bytes, a subtree with one leaf is that leaf at whatever depth it stands,
-anything else is an inner node. The root is a function of the content alone, whatever the order
-and batching of the changes that led there. Nodes are immutable and shared, so older maps stay
-usable. This module knows nothing of what keys and contents mean; contents are hashes.
+The map is a binary trie over the 256-bit key hash, shaped like a Jellyfish Merkle tree: an empty
+subtree is 32 zero bytes, a subtree with one leaf is that leaf at any depth, and any other subtree
+is an inner node. The root depends only on the content, not on the order or batching of updates.
+Nodes are immutable and shared, so older maps stay usable. Keys are opaque and contents are hashes.
 
     key hash = sha256(02 || key)
     leaf     = sha256(03 || key hash || content)
     inner    = sha256(04 || left || right)
 
-The tags differ from 00 and 01 of the trees in `trees`, so no digest serves two purposes.
+For domain separation, these tags differ from the tags 00 and 01 in `trees`.
 
-Source: [JMT21], the shape. Ours: nodes are binary throughout, and no version is kept in them.
+Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 """
 
 from __future__ import annotations
@@ -31,9 +30,9 @@ from gridpact.core.codec import Hash, Wire
 from gridpact.core.errors import InvariantError
 
 EMPTY_ROOT: Final = bytes(32)
-"""Hash that stands for a subtree without leaves; no preimage of it is known."""
+"""Hash of an empty subtree; it has no known preimage."""
 DEPTH_MAX: Final = 256
-"""Bits of a key hash, thus the longest path."""
+"""Number of bits in a key hash, and therefore the maximum path length."""
 
 _HASH_SIZE: Final = 32
 _KEY: Final = b"\x02"
@@ -42,19 +41,19 @@ _INNER: Final = b"\x04"
 
 
 class MapLeaf(Wire, frozen=True):
-    """A leaf as it appears in a proof of the absence of another key."""
+    """The leaf of another key, as it appears in a non-membership proof."""
 
     key_hash: Hash
     """Hash of the leaf's key."""
     content: Hash
-    """Hash of what the key maps to."""
+    """Hash of the key's value."""
 
 
 class MapProof(Wire, frozen=True):
-    """What a verifier needs, beside the root, to be sure of one key's content or absence."""
+    """A membership or non-membership proof for one key."""
 
     siblings: Annotated[tuple[Hash | None, ...], Meta(max_length=DEPTH_MAX)]
-    """Hashes beside the path, from its end up to the root; None for an empty subtree."""
+    """Sibling hashes from the end of the path up to the root; None for an empty subtree."""
     other: MapLeaf | None
     """The leaf of another key, if the path ends in one; None if it ends in the proven key's leaf
     or in an empty subtree."""
@@ -77,9 +76,9 @@ class _Leaf(msgspec.Struct, frozen=True, gc=False, eq=False):
     hash: bytes
     """sha256(03 || key hash || content)."""
     path: int
-    """The key hash as a number, whose bit 255 decides at the root."""
+    """The key hash as an integer; bit 255 selects the branch at the root."""
     content: bytes
-    """Hash of what the key maps to."""
+    """Hash of the key's value."""
 
 
 class _Inner(msgspec.Struct, frozen=True, gc=False, eq=False):
@@ -102,13 +101,13 @@ class StateMap:
     """An immutable map from keys to content hashes with a Merkle root."""
 
     _top: _Node = field(repr=False)
-    """The whole tree."""
+    """Root node."""
     _count: int
     """Number of keys."""
 
     @staticmethod
     def empty() -> StateMap:
-        """Return the map without keys.
+        """Return the empty map.
 
         >>> StateMap.empty().root == bytes(32)
         True
@@ -136,7 +135,7 @@ class StateMap:
             InvariantError: a content is not 32 bytes long.
         """
         batch = _Batch(changes)
-        top = batch.applied_to(self._top)
+        top = batch.apply_to(self._top)
         return StateMap(top, self._count + batch.added)
 
     def prove(self, key: bytes) -> MapProof:
@@ -148,8 +147,8 @@ class StateMap:
         while isinstance(node, _Inner):
             height -= 1
             left, right = node.left, node.right
-            node, beside = (right, left) if path >> height & 1 else (left, right)
-            siblings.append(None if isinstance(beside, _Empty) else beside.hash)
+            node, sibling = (right, left) if path >> height & 1 else (left, right)
+            siblings.append(None if isinstance(sibling, _Empty) else sibling.hash)
         siblings.reverse()
         other = None
         if isinstance(node, _Leaf) and node.path != path:
@@ -159,37 +158,36 @@ class StateMap:
 
 @lru_cache(maxsize=2**14)
 def key_hash(key: bytes) -> bytes:
-    """Return the 32 bytes whose bits are the path of `key`; most keys change in many blocks."""
+    """Return the hash whose bits are the key's path. It is cached because most keys recur."""
     return sha256(_KEY + key).digest()
 
 
 def verify_map_proof(root: bytes, key: bytes, content: bytes | None, proof: MapProof) -> bool:
-    """Whether `proof` shows that the map with this root has `content` at `key`.
+    """Return whether `proof` shows that the map with this root has `content` at `key`.
 
-    With content None: that the map has nothing at `key`. Nothing is assumed of the arguments but
-    that `root` is known to be the root of a map; whatever is malformed is False, never an error.
-    One claim has one accepted proof.
+    If `content` is None, the proof must show that the key is absent. Only `root` is trusted;
+    malformed arguments return False and never raise. Each claim has exactly one valid proof.
     """
     if not _well_formed(root, key, content, proof):
         return False
     siblings, other = proof.siblings, proof.other
-    own = key_hash(key)
-    path = int.from_bytes(own, "big") >> DEPTH_MAX - len(siblings)
+    hashed_key = key_hash(key)
+    path = int.from_bytes(hashed_key, "big") >> DEPTH_MAX - len(siblings)
     if content is not None:
         if other is not None:
             return False
-        node = sha256(_LEAF + own + content).digest()
+        node = sha256(_LEAF + hashed_key + content).digest()
     elif other is None:
         node = EMPTY_ROOT
     else:
         # Another key's leaf says something about this key only if both share the whole path.
-        there = int.from_bytes(other.key_hash, "big") >> DEPTH_MAX - len(siblings)
-        if other.key_hash == own or there != path:
+        other_path = int.from_bytes(other.key_hash, "big") >> DEPTH_MAX - len(siblings)
+        if other.key_hash == hashed_key or other_path != path:
             return False
         node = sha256(_LEAF + other.key_hash + other.content).digest()
     for sibling in siblings:
-        beside = EMPTY_ROOT if sibling is None else sibling
-        pair = beside + node if path & 1 else node + beside
+        sibling_hash = EMPTY_ROOT if sibling is None else sibling
+        pair = sibling_hash + node if path & 1 else node + sibling_hash
         node = sha256(_INNER + pair).digest()
         path >>= 1
     return node == root
@@ -205,8 +203,8 @@ def _well_formed(root: object, key: object, content: object, proof: object) -> b
     other: object = proof.other
     if not (isinstance(siblings, tuple) and len(siblings) <= DEPTH_MAX):
         return False
-    # None is the one way to write an empty sibling, and it is never the last before the end of
-    # the path: the tree would have been cut off higher up.
+    # Proofs are canonical: an empty sibling is always written as None, and the lowest sibling is
+    # never empty, because the path would then have ended higher up.
     if not all(sibling is None or _is_hash(sibling) for sibling in siblings):
         return False
     if siblings and (siblings[0] is None or EMPTY_ROOT in siblings):
@@ -221,7 +219,7 @@ def _is_hash(value: object) -> bool:
 
 
 def _join(left: _Node, right: _Node) -> _Node:
-    """Join two halves, either of which may be empty; a lone leaf takes the place of the subtree."""
+    """Join two possibly empty subtrees; a single leaf replaces its parent."""
     if left is _EMPTY and not isinstance(right, _Inner):
         return right
     if right is _EMPTY and not isinstance(left, _Inner):
@@ -229,13 +227,13 @@ def _join(left: _Node, right: _Node) -> _Node:
     return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
 
 
-def _pair(one: _Leaf, two: _Leaf, height: int) -> _Inner:
-    """Build the subtree of this height with two keys: a fork where they part, a stem above it."""
-    fork = (one.path ^ two.path).bit_length() - 1
-    left, right = (two, one) if one.path >> fork & 1 else (one, two)
+def _pair(first: _Leaf, second: _Leaf, height: int) -> _Inner:
+    """Build a two-leaf subtree: a fork at the first differing bit and a chain of nodes above it."""
+    fork = (first.path ^ second.path).bit_length() - 1
+    left, right = (second, first) if first.path >> fork & 1 else (first, second)
     node = _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
     for bit in range(fork + 1, height):
-        if one.path >> bit & 1:
+        if first.path >> bit & 1:
             node = _Inner(sha256(_INNER + EMPTY_ROOT + node.hash).digest(), _EMPTY, node)
         else:
             node = _Inner(sha256(_INNER + node.hash + EMPTY_ROOT).digest(), node, _EMPTY)
@@ -243,7 +241,7 @@ def _pair(one: _Leaf, two: _Leaf, height: int) -> _Inner:
 
 
 def _middle(paths: list[int], low: int, high: int, height: int) -> int:
-    """Find where the 1s at bit `height` begin, in a range that agrees on all higher bits."""
+    """Return the first index whose bit `height` is 1, in a range that agrees on all higher bits."""
     return bisect_left(paths, (paths[low] >> height | 1) << height, low, high)
 
 
@@ -261,68 +259,70 @@ def _build(leaves: list[_Leaf], paths: list[int], low: int, high: int, height: i
 
 
 class _Batch:
-    """Changes in ascending order of path, so that those below a node are one range."""
+    """Updates sorted by path, so that the updates below any node form a contiguous range."""
 
     __slots__ = ("_leaves", "_paths", "added")
 
     added: int
-    """Keys added less keys removed, once applied."""
+    """Net number of keys added by applying the batch."""
     _paths: list[int]
-    """Ascending."""
+    """Paths of the updated keys, ascending."""
     _leaves: list[_Leaf | None]
-    """For each path its new leaf, or None to remove the key."""
+    """New leaf of each path, or None to remove the key."""
 
     def __init__(self, changes: Mapping[bytes, bytes | None]) -> None:
         self.added = 0
         self._paths = []
         self._leaves = []
         contents = {key_hash(key): content for key, content in changes.items()}
-        for own in sorted(contents):
-            path, content = int.from_bytes(own, "big"), contents[own]
+        for hashed_key in sorted(contents):
+            path, content = int.from_bytes(hashed_key, "big"), contents[hashed_key]
             leaf = None
             if content is not None:
                 if len(content) != _HASH_SIZE:
                     raise InvariantError(f"a content hash of {len(content)} bytes; 32 are needed")
-                leaf = _Leaf(sha256(_LEAF + own + content).digest(), path, content)
+                leaf = _Leaf(sha256(_LEAF + hashed_key + content).digest(), path, content)
             self._paths.append(path)
             self._leaves.append(leaf)
 
-    def applied_to(self, top: _Node) -> _Node:
+    def apply_to(self, top: _Node) -> _Node:
         """Return the whole tree after all changes."""
-        return self._many(top, 0, len(self._paths), DEPTH_MAX) if self._paths else top
+        return self._apply_range(top, 0, len(self._paths), DEPTH_MAX) if self._paths else top
 
-    def _many(self, node: _Node, low: int, high: int, height: int) -> _Node:
-        """Return the subtree of this height after the changes of a range, one at least."""
+    def _apply_range(self, node: _Node, low: int, high: int, height: int) -> _Node:
+        """Apply a non-empty range of updates to a subtree of the given height."""
         if high - low == 1:
-            return self._one(node, self._paths[low], self._leaves[low], height)
+            return self._apply_single(node, self._paths[low], self._leaves[low], height)
         if not isinstance(node, _Inner):
-            return self._rebuilt(node, low, high, height)
+            return self._rebuild(node, low, high, height)
         height -= 1
         left, right = node.left, node.right
         middle = _middle(self._paths, low, high, height)
         if middle > low:
-            left = self._many(left, low, middle, height)
+            left = self._apply_range(left, low, middle, height)
         if high > middle:
-            right = self._many(right, middle, high, height)
+            right = self._apply_range(right, middle, high, height)
         return _join(left, right)
 
-    def _one(self, node: _Node, path: int, leaf: _Leaf | None, height: int) -> _Node:
-        """Return this subtree after one change. Most time of a batch is spent here."""
+    def _apply_single(self, node: _Node, path: int, leaf: _Leaf | None, height: int) -> _Node:
+        """Apply one update to a subtree. This is the hot path of a batch."""
         if not isinstance(node, _Inner):
-            return self._end(node, path, leaf, height)
+            return self._apply_at_end(node, path, leaf, height)
         height -= 1
         left, right = node.left, node.right
         if path >> height & 1:
-            right = self._one(right, path, leaf, height)
+            right = self._apply_single(right, path, leaf, height)
         else:
-            left = self._one(left, path, leaf, height)
+            left = self._apply_single(left, path, leaf, height)
         if leaf is None:
             return _join(left, right)
         # No key is lost here, so an inner node stays one.
         return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
 
-    def _end(self, node: _Empty | _Leaf, path: int, leaf: _Leaf | None, height: int) -> _Node:
-        """Return the node at the end of a path after the change to its key."""
+    def _apply_at_end(
+        self, node: _Empty | _Leaf, path: int, leaf: _Leaf | None, height: int
+    ) -> _Node:
+        """Apply an update to the leaf or empty subtree at the end of its path."""
         if isinstance(node, _Leaf) and node.path == path:
             if leaf is not None:
                 return leaf
@@ -333,8 +333,8 @@ class _Batch:
         self.added += 1
         return _pair(node, leaf, height) if isinstance(node, _Leaf) else leaf
 
-    def _rebuilt(self, node: _Empty | _Leaf, low: int, high: int, height: int) -> _Node:
-        """Return a subtree that had one key at most, after two changes or more."""
+    def _rebuild(self, node: _Empty | _Leaf, low: int, high: int, height: int) -> _Node:
+        """Apply two or more updates to a subtree with at most one key."""
         leaves = [leaf for leaf in self._leaves[low:high] if leaf is not None]
         if isinstance(node, _Leaf):
             self.added -= 1

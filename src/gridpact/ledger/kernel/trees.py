@@ -1,10 +1,9 @@
-"""Merkle trees over lists: roots, proofs that one leaf is in, and a tree that only grows.
+"""Merkle trees over lists: roots, inclusion proofs and an append-only frontier.
 
-The tree of RFC 6962: leaves and inner nodes are hashed apart, so that no inner node can be passed
-off as a leaf, and the left half of a tree is the largest power of two below its size. The module
-knows nothing of what the leaves hold.
+As in RFC 6962, leaves and inner nodes have different hash prefixes, so that an inner node cannot
+pose as a leaf, and the size of the left subtree is the largest power of two below the tree's size.
 
-Source: [RFC6962], section 2.1; the check of a proof is that of its successor RFC 9162, 2.1.3.2.
+Source: [RFC6962], section 2.1; proof verification follows its successor RFC 9162, 2.1.3.2.
 """
 
 from __future__ import annotations
@@ -51,7 +50,7 @@ def merkle_root(leaf_hashes: Sequence[bytes]) -> bytes:
 
 
 def inclusion_proof(leaf_hashes: Sequence[bytes], index: int) -> list[bytes]:
-    """Return the hashes beside the way from leaf `index` up to the root, lowest first.
+    """Return the sibling hashes from leaf `index` up to the root, lowest first.
 
     Raises:
         InvariantError: there is no such leaf.
@@ -60,9 +59,9 @@ def inclusion_proof(leaf_hashes: Sequence[bytes], index: int) -> list[bytes]:
     proof = []
     level = leaf_hashes
     while len(level) > 1:
-        beside = index ^ 1
-        if beside < len(level):
-            proof.append(level[beside])
+        sibling = index ^ 1
+        if sibling < len(level):
+            proof.append(level[sibling])
         level = _parents(level)
         index >>= 1
     return proof
@@ -71,12 +70,11 @@ def inclusion_proof(leaf_hashes: Sequence[bytes], index: int) -> list[bytes]:
 def verify_inclusion(
     leaf_hash: bytes, index: int, size: int, proof: Sequence[bytes], root: bytes
 ) -> bool:
-    """Whether `proof` shows that leaf `index` of the tree of `size` leaves has this hash.
+    """Return whether `proof` shows that leaf `index` in a tree of `size` leaves has this hash.
 
-    Nothing is assumed of the arguments but that `root` is known to be the root of a tree of that
-    size; whatever is malformed is False, never an error. One claim has one accepted proof. A root
-    alone does not tell the size, and with a wrong size the index means nothing: where the place
-    of a leaf matters, the size is to be vouched for together with the root.
+    Only `root` and `size` are trusted; malformed arguments return False and never raise. Each claim
+    has exactly one valid proof. A root does not reveal the tree size, and an index is meaningless
+    with a wrong size, so authenticate both together if the leaf's position matters.
 
     Source: [RFC6962], 2.1.1; the steps are those of RFC 9162, 2.1.3.2.
     """
@@ -85,24 +83,24 @@ def verify_inclusion(
     if not (isinstance(proof, list | tuple) and all(map(_is_hash, (leaf_hash, root, *proof)))):
         return False
     node, last = leaf_hash, size - 1
-    for beside in proof:
+    for sibling in proof:
         if last == 0:
             return False
         if index & 1 or index == last:
-            node = sha256(_INNER + beside + node).digest()
+            node = sha256(_INNER + sibling + node).digest()
             # The last node of a level has no sibling while its number is even: it moves up.
             while not index & 1 and index:
                 index >>= 1
                 last >>= 1
         else:
-            node = sha256(_INNER + node + beside).digest()
+            node = sha256(_INNER + node + sibling).digest()
         index >>= 1
         last >>= 1
     return last == 0 and node == root
 
 
 class Frontier(msgspec.Struct, frozen=True, gc=False):
-    """A tree that can grow and tell its root without keeping its leaves.
+    """An append-only Merkle tree that stores only the roots of its full subtrees.
 
     >>> Frontier().append(leaf_hash(b"a")).root() == merkle_root([leaf_hash(b"a")])
     True
@@ -121,6 +119,7 @@ class Frontier(msgspec.Struct, frozen=True, gc=False):
         """Return the tree with one more leaf."""
         kept = len(self.hashes)
         node, full = leaf_hash, self.count
+        # As in a binary increment, each trailing 1 bit of `count` merges two equal-sized subtrees.
         while full & 1:
             kept -= 1
             node = sha256(_INNER + self.hashes[kept] + node).digest()

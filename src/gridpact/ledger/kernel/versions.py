@@ -1,7 +1,7 @@
-"""What to say of files and messages in a version that this gridpact does not read.
+"""Error messages for unsupported versions of file formats and protocols.
 
-Every check of a version says it with these functions, so that each names what was found, what is
-read, and what to install.
+All version checks use these functions, so that every message gives the version found, the versions
+supported and the release to install.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from collections.abc import Sequence
 from gridpact.core.version import __version__
 
 LAST_READERS = {("genesis version", 1): "0.1.0", ("store version", 1): "0.1.0"}
-"""Last gridpact that reads a released format which this one does not read any more."""
+"""Last gridpact release that reads each format version that is no longer supported."""
 _VERSION = re.compile(r"[0-9][0-9A-Za-z.+!_-]{0,39}")
 
 
 def version_problem(what: str, found: object, reads: Sequence[int], writer: str = "") -> str:
-    """Return why a format cannot be read, with the remedy; empty when its version is no obstacle.
+    """Return an error message with a remedy if a format version is unsupported, else "".
 
     Args:
-        what: the format, as in "genesis version".
-        found: its version; anything but a number is left to the decoder, which names the damage.
-        reads: the versions that this gridpact reads, in order.
-        writer: the gridpact that wrote it, where that is known.
+        what: name of the format, such as "genesis version".
+        found: version found. A non-integer is left to the decoder, which reports the corruption.
+        reads: supported versions, ascending.
+        writer: gridpact version that wrote the data, if known.
     """
     if not isinstance(found, int) or found in reads:
         return ""
@@ -43,17 +43,17 @@ def version_problem(what: str, found: object, reads: Sequence[int], writer: str 
 
 
 def newer_gridpact(writer: str = "") -> str:
-    """Return what to install for something that is too new, given who wrote it if that is known."""
+    """Return the upgrade advice for data that is too new, naming the writer's version if known."""
     return f"install gridpact {writer} or newer" if is_newer(writer) else "install a newer gridpact"
 
 
 def protocol_problem(found: int, ours: int) -> str:
-    """Return what to say of a peer that speaks another version of a protocol."""
+    """Return the error message for a peer with a different protocol version."""
     return f"speaks version {found}, this gridpact {ours}; install the same gridpact on both sides"
 
 
 def is_version(text: object) -> bool:
-    """Whether this can be a version of gridpact: a ledger may name anything as its writer."""
+    """Return whether `text` is a well-formed version; a ledger's writer field is untrusted."""
     return isinstance(text, str) and _VERSION.fullmatch(text) is not None
 
 

@@ -1,13 +1,13 @@
-"""Matching in compiled code: check, sort, sweep, split, pair.
+"""Order matching compiled with numba: validate, sort, cross, allocate and pair.
 
-Everything is an int64 array in and out. numba neither checks bounds nor notices overflow, so
-`match` refuses what does not keep prices and energies below 2^31 and totals of a side below 2^52.
-Mixing int64 with uint64 would silently give floats; the one place that needs the 64th bit,
-`share`, converts by hand. Large memory comes from the caller, because numpy asks the system for
-huge pages and numba does not: at 500,000 + 500,000 orders that was 45 of 120 ms.
+All inputs and outputs are int64 arrays. numba checks neither bounds nor overflow, so `match`
+rejects prices and energies of 2^31 or more and side totals of 2^52 or more. Mixing int64 with
+uint64 would silently produce floats, so `share`, the only function that needs the 64th bit,
+converts explicitly. The caller allocates the large buffers, because numpy requests huge pages and
+numba does not: at 500,000 + 500,000 orders that made up 45 of 120 ms.
 
-Known limits: numba's cache of compiled code notices changes of this file only. Who changes a bound
-that is imported here changes this file with it.
+Known limit: numba's cache detects changes to this file only. After changing a bound that is
+imported here, modify this file too.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ if TYPE_CHECKING:
 
     Columns: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
     Queue: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray]
-    """Rows, prices and energies in the order of the queue; what is left of every order of the
-    side, by row."""
+    """Rows, prices and energies in queue order, and the remaining energy of each order by row."""
 
 REFUSED = -1
-"""Stands for the number of trades of a book that breaks a rule."""
+"""Returned instead of the number of trades if the book is invalid."""
 
 OFFERS, BIDS, BY_TURN = np.int64(1), np.int64(-1), np.int64(0)
-"""Which way a side queues by price, as a factor; 0 leaves the queue as it came. A typed number,
-because numba compiles a function again for every literal."""
+"""Sign of the price sort key per side; 0 keeps the arrival order. They are typed because numba
+recompiles a function for every literal.
+"""
 
 OFFER, BID, ENERGY, PRICE_SUM = range(4)
 """Rows of the table of trades."""
 
 WORK_FACTOR = 8
-"""Work space in lengths of the larger side: two to sort in, three for each side's queue."""
+"""Workspace size in multiples of the larger side: two for sorting and three for each queue."""
 
 SORT_BITS = 11
 """Width of a digit of the radix sort: 2,048 counters stay in the first-level cache. Measured from
@@ -48,34 +48,34 @@ SORT_BITS = 11
 times as much on small books."""
 
 SELECT_BITS = 10
-"""Width of a digit when the k-th largest remainder is sought."""
+"""Width of a digit in the radix selection of the k-th largest remainder."""
 
 
 @numba.njit(nogil=True)
 def within_bounds(orders: Columns, factor: np.int64) -> bool:
-    """Whether one side keeps the rules of `Orders`, apart from the uniqueness of ranks.
+    """Return whether one side satisfies the rules of `Orders`, except for unique ranks.
 
-    The same rules in words: `orders.check_books`.
+    `orders.check_books` checks the same rules and produces the error messages.
     """
     price, energy, limit, submitted, rank = orders
-    sound = True
+    valid = True
     total = 0
     for i in range(price.size):
-        # All ones up to 2^31 - 1: the union of bits exceeds it, or is negative, iff one number is.
-        sound &= 0 <= (price[i] | energy[i] | limit[i] | rank[i]) <= QUANTITY_MAX
-        sound &= energy[i] > 0
-        sound &= submitted[i] >= 0
-        sound &= factor * limit[i] <= factor * price[i]
+        # QUANTITY_MAX is all ones, so the bitwise OR is in range iff every operand is.
+        valid &= 0 <= (price[i] | energy[i] | limit[i] | rank[i]) <= QUANTITY_MAX
+        valid &= energy[i] > 0
+        valid &= submitted[i] >= 0
+        valid &= factor * limit[i] <= factor * price[i]
         total += energy[i] & QUANTITY_MAX
-    return sound and total <= ENERGY_TOTAL_MAX
+    return valid and total <= ENERGY_TOTAL_MAX
 
 
 @numba.njit(nogil=True)
 def sort_stably(order: IntArray, keys: IntArray, factor: np.int64, space: IntArray) -> None:
-    """Rearrange the rows in `order` so that factor x key ascends; equal keys stay as they are.
+    """Stably sort the rows in `order` by ascending factor x key.
 
-    Least-significant-digit radix sort over the bits in which the keys differ at all, so a narrow
-    band of prices needs two passes. Key and row travel in one word: no gathers inside a pass.
+    This is an LSD radix sort over only the bits in which the keys differ, so a narrow price band
+    needs two passes. Key and row are packed into one word, which avoids gathers within a pass.
     """
     count = order.size
     if count == 0:
@@ -114,9 +114,9 @@ def sort_stably(order: IntArray, keys: IntArray, factor: np.int64, space: IntArr
                 start[word >> position & mask] += 1
             below = 0
             for digit in range(mask + 1):
-                here = start[digit]
+                bucket_size = start[digit]
                 start[digit] = below
-                below += here
+                below += bucket_size
             for word in words:
                 digit = word >> position & mask
                 spare[start[digit]] = word
@@ -129,10 +129,10 @@ def sort_stably(order: IntArray, keys: IntArray, factor: np.int64, space: IntArr
 
 @numba.njit(nogil=True)
 def sort_by_rank(order: IntArray, rank: IntArray, space: IntArray) -> bool:
-    """Put all rows into `order` by ascending rank; returns whether no rank occurs twice.
+    """Fill `order` with all rows by ascending rank, and return whether the ranks are unique.
 
-    Ranks are nearly dense, so each row goes straight to the pigeonhole of its rank. Radix sort is
-    five times slower on them: equally full buckets a power of two apart share one cache set.
+    Ranks are nearly dense, so pigeonhole sort applies. Radix sort is five times slower on them,
+    because equally full buckets a power of two apart share one cache set.
     """
     count = rank.size
     for i in range(count):
@@ -148,12 +148,12 @@ def sort_by_rank(order: IntArray, rank: IntArray, space: IntArray) -> bool:
         holes[:] = -1
         for i in range(count):
             holes[rank[i] - low] = i
-        found = 0
+        filled = 0
         for row in holes:
             if row >= 0:
-                order[found] = row
-                found += 1
-        return found == count
+                order[filled] = row
+                filled += 1
+        return filled == count
     sort_stably(order, rank, OFFERS, space)
     unique = True
     for i in range(1, count):
@@ -183,7 +183,7 @@ def share(volume: int, energy: int, total: int) -> tuple[np.int64, np.int64]:
 
 @numba.njit(nogil=True)
 def kth_largest(values: IntArray, k: int) -> tuple[int, int]:
-    """Find the k-th largest of some numbers >= 0, and how many of the first k equal it.
+    """Return the k-th largest of non-negative values and how many of the top k equal it.
 
     Radix selection from the top digit in use down to the last: counting passes and no sort.
     """
@@ -212,11 +212,11 @@ def kth_largest(values: IntArray, k: int) -> tuple[int, int]:
 
 @numba.njit(nogil=True)
 def split(energy: IntArray, volume: int, total: int, remainders: IntArray) -> None:
-    """Cut one price level down to `volume` < `total`, the sum of `energy`, in proportion to it.
+    """Scale one price level pro rata from `total`, the sum of `energy`, down to `volume`.
 
-    Everybody gets the floor of the exact share; the Wh left over go to the largest remainders,
-    equal ones in queue order. A share with a remainder has room for one more Wh because
-    volume < total, and there are more such shares than Wh left over.
+    Each order gets the floor of its exact share, and the leftover Wh go to the largest remainders,
+    with ties in queue order. A share with a remainder can take one more Wh because volume < total,
+    and there are more such shares than leftover Wh.
     """
     left = volume
     for i in range(energy.size):
@@ -235,7 +235,7 @@ def split(energy: IntArray, volume: int, total: int, remainders: IntArray) -> No
 
 @numba.njit(nogil=True)
 def serve(queue: Queue, volume: int, pro_rata: bool, remainders: IntArray) -> None:
-    """Hand `volume` to the head of a queue: its energies become what is filled of each order."""
+    """Allocate `volume` from the head of a queue, replacing its energies by the filled amounts."""
     rows, price, energy, left = queue
     unserved = volume
     first = 0
@@ -259,7 +259,7 @@ def serve(queue: Queue, volume: int, pro_rata: bool, remainders: IntArray) -> No
 
 @numba.njit(nogil=True)
 def crossing_volume(offers: Queue, bids: Queue) -> int:
-    """Energy that changes hands while the cheapest offer asks no more than the best bid pays."""
+    """Return the energy that trades while the lowest offer does not exceed the highest bid."""
     _, offer_price, offer_energy, _ = offers
     _, bid_price, bid_energy, _ = bids
     volume = 0
@@ -283,11 +283,11 @@ def crossing_volume(offers: Queue, bids: Queue) -> int:
 
 @numba.njit(nogil=True)
 def pair(offers: Queue, bids: Queue, volume: int, table: IntArray) -> int:
-    """Pair what is filled of both queues, in their order; returns the number of trades.
+    """Pair the filled amounts of both queues in order, and return the number of trades.
 
-    At most one side's last price level is filled in part: were both, their heads would still
-    cross. Pairing in queue order therefore never pairs an offer with a bid below it, whatever the
-    tie rule moved inside a level.
+    At most one side's last price level is partly filled, since otherwise the heads would still
+    cross. Pairing in queue order therefore never matches an offer with a lower bid, however the tie
+    rule allocates within a level.
     """
     offer_rows, offer_price, offer_filled, _ = offers
     bid_rows, bid_price, bid_filled, _ = bids
@@ -323,12 +323,16 @@ def line_up(
     factor: np.int64,
     pro_rata: bool,
     space: IntArray,
-    own: IntArray,
+    queue_space: IntArray,
 ) -> tuple[bool, Queue]:
-    """Queue one side by price; returns whether the ranks are unique, and the queue."""
+    """Sort one side into a queue, and return whether its ranks are unique and the queue."""
     price, energy, _, submitted, rank = orders
     count = rank.size
-    rows, quote, offered = own[:count], own[count : 2 * count], own[2 * count : 3 * count]
+    rows, quote, offered = (
+        queue_space[:count],
+        queue_space[count : 2 * count],
+        queue_space[2 * count : 3 * count],
+    )
     unique = sort_by_rank(rows, rank, space)
     if not pro_rata:
         sort_stably(rows, submitted, OFFERS, space)
@@ -342,12 +346,12 @@ def line_up(
 
 @numba.njit(nogil=True)
 def take(offers: Queue, bids: Queue) -> int:
-    """Let buyers take the cheapest offers that they can pay, one buyer after the other.
+    """Let each buyer in turn take the cheapest offers within its price.
 
-    What is left of the offers is always the dearer end of their queue, so one pass is enough.
+    The remaining offers are always the expensive end of their queue, so one pass suffices.
 
     Returns:
-        the energy taken; the energies of the bids become what each got.
+        The total energy taken. The bids' energies are replaced by their filled amounts.
     """
     _, offer_price, offer_energy, _ = offers
     rows, bid_price, bid_energy, left = bids
@@ -367,8 +371,7 @@ def take(offers: Queue, bids: Queue) -> int:
     return volume
 
 
-# It says read-only for what is only read, so that writable and read-only arrays of the caller share
-# one compiled version.
+# Inputs are declared read-only so that writable and read-only arrays share one compiled version.
 @jit(
     "int64(UniTuple(Array(int64, 1, 'C', readonly=True), 5),"
     " UniTuple(Array(int64, 1, 'C', readonly=True), 5), boolean, boolean,"
@@ -385,26 +388,29 @@ def match(
     offer_left: IntArray,
     work: IntArray,
 ) -> int:
-    """Match a book: how much crosses, who gets how much of it, who trades with whom.
+    """Match a book: find the crossing volume, allocate it, and pair the orders.
 
     Args:
-        by_turn: whether buyers take what is offered in the order in which they came; then
-            `pro_rata` is about offers alone.
-        table: is filled with the trades, rows as named above. Every trade uses up what is filled
-            of at least one order, so the number of orders is room enough.
-        bid_left, offer_left: become what is left of each order, by row.
-        work: room to work in, `WORK_FACTOR` times the length of the larger side.
+        by_turn: whether buyers take offers in arrival order; `pro_rata` then applies to offers
+            only.
+        table: output for the trades, with the rows named above. Every trade exhausts the fill of at
+            least one order, so one column per order is enough.
+        bid_left, offer_left: outputs for the remaining energy of each order, by row.
+        work: scratch space of `WORK_FACTOR` times the length of the larger side.
+
     Returns:
-        the number of trades, or REFUSED when a side breaks a rule.
+        The number of trades, or REFUSED if a side is invalid.
     """
     if not (within_bounds(bids, BIDS) and within_bounds(offers, OFFERS)):
         return REFUSED
     longer = max(bid_left.size, offer_left.size)
-    space, own = work[: 2 * longer], work[2 * longer :]
+    space, queue_space = work[: 2 * longer], work[2 * longer :]
     first, bids_pro_rata = (BY_TURN, False) if by_turn else (BIDS, pro_rata)
-    bids_unique, bid_queue = line_up(bids, bid_left, first, bids_pro_rata, space, own[: 3 * longer])
+    bids_unique, bid_queue = line_up(
+        bids, bid_left, first, bids_pro_rata, space, queue_space[: 3 * longer]
+    )
     offers_unique, offer_queue = line_up(
-        offers, offer_left, OFFERS, pro_rata, space, own[3 * longer :]
+        offers, offer_left, OFFERS, pro_rata, space, queue_space[3 * longer :]
     )
     if not (bids_unique and offers_unique):
         return REFUSED

@@ -1,4 +1,4 @@
-"""Lots: numbers of members that follow from the name of a book, so no order can change them."""
+"""Deterministic lots per member, derived from the book's name so that orders cannot affect them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ LOT = b"gridpact/muda/v1"
 
 
 def lots(orders: Orders) -> IntArray:
-    """Draw a number for the sender of each order: the same for all that it sent."""
+    """Return the lot of each order's sender; all orders of one sender share it."""
     senders = orders.senders
     book, names = ("", orders.rank.tolist()) if senders is None else senders[:2]
     seed = tagged_hash(LOT, book.encode())
@@ -28,7 +28,7 @@ def lots(orders: Orders) -> IntArray:
 
 
 def ranked_by_lot(orders: Orders) -> Orders:
-    """Return orders whose equals are served by lot, else the same names would always come first."""
+    """Rerank orders by lot, so that ties do not always favour the same names."""
     rank = np.empty(len(orders), np.int64)
     rank[np.lexsort((orders.rank, lots(orders)))] = np.arange(len(orders))
     return replace(orders, rank=rank)

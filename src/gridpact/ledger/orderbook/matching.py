@@ -1,7 +1,6 @@
-"""Matching a book at its quotes: the step that all order-book markets begin with.
+"""Matching a book at its quoted prices, the first step of every order book market.
 
-Trades come out as parallel integer arrays. At what price a market settles them, and what happens
-to them afterwards, is not known here.
+Trades are returned as parallel integer arrays. Each market determines their settlement price.
 """
 
 from __future__ import annotations
@@ -29,10 +28,10 @@ slots takes about as long in Python as importing numba and loading the cached ke
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Trades:
-    """Matched pairs in the order in which they were made: parallel int64 arrays."""
+    """Matched pairs in matching order, as parallel int64 arrays."""
 
     stage: IntArray
-    """1, or 2 in the second stage of the auction."""
+    """Auction stage of the trade: 1 or 2."""
     offer: IntArray
     """Row of the seller's order in the offers."""
     bid: IntArray
@@ -47,12 +46,13 @@ class Trades:
 
     @property
     def payment_nano(self) -> IntArray:
-        """What each buyer pays: price times energy, the ceiling on a half nano."""
+        """Each buyer's payment: price times energy, with half a nano rounded up."""
+        # The product is odd, and so has a half nano, exactly when both factors are odd.
         return self.income_nano + (self.price_sum_micro_per_kwh & self.energy_wh & 1)
 
     @property
     def income_nano(self) -> IntArray:
-        """What each seller gets: price times energy, the floor on a half nano."""
+        """Each seller's income: price times energy, with half a nano rounded down."""
         # A price sum is below 2^32 and an energy below 2^31, so their product fits 63 bits.
         return self.price_sum_micro_per_kwh * self.energy_wh // 2
 
@@ -79,7 +79,7 @@ class Trades:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Matching:
-    """What a market made of one book."""
+    """The result of matching a book: trades and unfilled remainders."""
 
     trades: Trades
     remaining_offer_wh: IntArray
@@ -109,38 +109,39 @@ class Matching:
 
 
 def match_quotes(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Match a book in merit order, every trade at the midpoint of its two quotes.
+    """Match a book in merit order, pricing each trade at the midpoint of its two quotes.
 
-    Offers queue by ascending price, bids by descending price, and the heads trade as long as the
-    offer asks no more than the bid pays. That is the largest volume at which supply and demand
-    meet at one price, and the cheapest offers serve the highest bids.
+    Offers are sorted by ascending price and bids by descending price, and the heads trade while the
+    offer does not exceed the bid. This gives the largest volume at which supply and demand meet at
+    one price, with the cheapest offers serving the highest bids.
 
-    `tie` orders a queue within one price: `PRO_RATA` by rank, `TIME` by submission and then rank.
-    Where a price level is not filled whole, `TIME` serves its queue from the front and `PRO_RATA`
-    splits what there is in proportion to energy, by largest remainder, equal remainders by rank.
+    `tie` sets the priority within a price level: `PRO_RATA` by rank, `TIME` by submission time and
+    then rank. In a partly filled level, `TIME` fills from the front, and `PRO_RATA` allocates in
+    proportion to energy by largest remainder, breaking ties by rank.
 
     Args:
         bids: orders to buy; every limit is at least the order's price.
         offers: orders to sell; every limit is at most the order's price.
-        tie: who is served first among equal prices.
+        tie: priority rule among equal prices.
+
     Returns:
-        trades in queue order, all of stage 1, and what is left of every order. The result depends
-        on nothing but the arguments, and rows that come in another order give the same trades
-        under other row numbers.
+        Stage 1 trades in queue order and the remainder of every order. The result is deterministic,
+        and permuting the input rows changes only the row numbers in the trades.
+
     Raises:
-        InputError: all rows that break the rules of `Orders`, or a side with too much energy.
+        InputError: rows violate the rules of `Orders`, or a side has too much energy.
     """
     matching = _match(bids, offers, tie, by_turn=False)
-    # Whatever trades asks no more than whatever trades pays, so all can change partners.
+    # No matched offer is above any matched bid, so any re-pairing among them is valid.
     return replace(matching, trades=preferred(bids, offers, matching.trades))
 
 
 def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Let buyers choose from a list of offers, every trade at the midpoint of its two quotes.
+    """Let buyers choose from posted offers, pricing each trade at the midpoint of its quotes.
 
-    The earliest bid takes the cheapest offers that it can pay, then the next one chooses from what
-    is left; bids of the same moment go by rank. `tie` is about offers of one price, as in
-    `match_quotes`, which has the same arguments, result and errors.
+    The earliest bid takes the cheapest offers within its price, then the next bid chooses from the
+    remainder; simultaneous bids go by rank. `tie` applies to offers of equal price. Arguments,
+    result and errors are those of `match_quotes`.
     """
     matching = _match(bids, offers, tie, by_turn=True)
     posted = offers.price_micro_per_kwh[matching.trades.offer]
@@ -150,13 +151,13 @@ def match_by_turn(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
 def preferred(
     bids: Orders, offers: Orders, trades: Trades, alike: IntArray | None = None
 ) -> Trades:
-    """Let buyers have the partners that they would rather buy from.
+    """Re-pair trades according to the buyers' seller preferences.
 
-    Every order trades as much as before; a new pair trades at the midpoint of its quotes.
+    Every order keeps its filled quantity, and each new pair trades at the midpoint of its quotes.
 
     Args:
-        trades: of one stage.
-        alike: a number for each trade; only trades of the same one exchange partners.
+        trades: trades of one stage.
+        alike: group number of each trade; partners are exchanged only within a group.
     """
     if bids.senders is None or offers.senders is None or not bids.senders.members:
         return trades
@@ -171,10 +172,10 @@ def preferred(
         sold_wh, bought_wh = groups[number]
         sold_wh[offer] += energy_wh
         bought_wh[bid] += energy_wh
-    found = []
+    pairings = []
     for sold_wh, bought_wh in groups.values():
         selling, buying = list(sold_wh.items()), list(bought_wh.items())
-        found += [
+        pairings += [
             (1, selling[seller][0], buying[buyer][0], energy_wh)
             for seller, buyer, energy_wh in partners(
                 [(sellers[offer], energy_wh) for offer, energy_wh in selling],
@@ -182,7 +183,7 @@ def preferred(
                 members,
             )
         ]
-    stage, offer_rows, bid_rows, energies_wh = np.array(found, np.int64).reshape(-1, 4).T.copy()
+    stage, offer_rows, bid_rows, energies_wh = np.array(pairings, np.int64).reshape(-1, 4).T.copy()
     sums = offers.price_micro_per_kwh[offer_rows] + bids.price_micro_per_kwh[bid_rows]
     return Trades(stage, offer_rows, bid_rows, energies_wh, sums.astype(np.int64))
 
@@ -221,8 +222,8 @@ def _match_compiled(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool
 
     bid_columns, offer_columns = both_columns(bids, offers)
     both, longer = len(bids) + len(offers), max(len(bids), len(offers))
-    # One piece of memory, because the C library keeps it for the next clearing. Several smaller
-    # ones it gives back to the system: that was half the time at 100,000 + 100,000 orders.
+    # Allocate a single block, which malloc retains for the next clearing. It returns several
+    # smaller blocks to the system, which took half the time at 100,000 + 100,000 orders.
     memory = np.empty(5 * both + kernels.WORK_FACTOR * longer, np.int64)
     table = memory[: 4 * both].reshape(4, both)
     left, work = memory[4 * both : 5 * both], memory[5 * both :]

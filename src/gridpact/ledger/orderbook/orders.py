@@ -1,7 +1,4 @@
-"""The orders of one side of a book as parallel integer arrays, and the rules that they keep.
-
-What an order is worth to its sender is not known here.
-"""
+"""One side of an order book as parallel integer arrays, and its validation."""
 
 from __future__ import annotations
 
@@ -26,24 +23,24 @@ if TYPE_CHECKING:
     Columns: TypeAlias = tuple[IntArray, IntArray, IntArray, IntArray, IntArray]
 
 ORDERS_MAX = 2**24
-"""Most orders of one side in one clearing. Keeps sums of prices and of numbers below 2^63."""
+"""Maximum orders per side in one clearing, which keeps sums of prices and rows below 2^63."""
 
 ENERGY_TOTAL_MAX = 2**52 - 1
-"""Most energy of one side in one clearing, in Wh. Keeps the pro rata division exact in 64 bits."""
+"""Maximum Wh per side in one clearing, which keeps pro rata division exact in 64 bits."""
 
 LISTED_MAX = 100
-"""Most rows that one refusal lists by number; further ones are counted."""
+"""Maximum number of rows that an error lists individually; further rows are only counted."""
 
 
 class Senders(NamedTuple):
-    """Who sent the orders of one side, for markets that treat all orders of a member alike."""
+    """The senders of one side's orders, for markets that treat a member's orders together."""
 
     book: str
-    """Name that no other book has, so that lots fall differently in each."""
+    """Unique name of the book, which seeds its lots."""
     names: Sequence[str]
-    """By row; both sides use the same ones."""
+    """Sender of each row; both sides use the same names."""
     members: Mapping[str, SellerChoice] = MappingProxyType({})
-    """From whom they would rather buy; who is missing does not mind."""
+    """Seller preferences by member; an omitted member has none."""
 
     def at(self, rows: IntArray) -> Senders:
         """Return the senders of some rows."""
@@ -57,16 +54,17 @@ class Orders:
     price_micro_per_kwh: IntArray
     """The quote, 0..2^31-1."""
     energy_wh: IntArray
-    """1..2^31-1."""
+    """Energy of the order, 1..2^31-1."""
     limit_micro_per_kwh: IntArray
-    """Private limit, 0..2^31-1: a seller's least price, at most its quote; a buyer's highest, at
-    least its quote. Used by the second stage of the auction only."""
+    """Private limit price, 0..2^31-1: a seller's minimum (at most its quote) or a buyer's maximum
+    (at least its quote). Only the second stage of the auction uses it.
+    """
     submitted_ms: IntArray
     """Signed time of submission, milliseconds since 1970-01-01 UTC, >= 0."""
     rank: IntArray
     """Position of the order's id among all ids: unique in a side, the smaller id first."""
     senders: Senders | None = None
-    """Without it every order counts as that of another member."""
+    """Senders of the orders; if None, each order counts as a different member's."""
 
     @classmethod
     def of(
@@ -79,16 +77,16 @@ class Orders:
         rank: Sequence[int] | None = None,
         senders: Senders | None = None,
     ) -> Orders:
-        """Orders from Python numbers.
+        """Build orders from Python integers.
 
-        Without limits each quote is its own limit, without times all came at once, without ranks
-        the ids are in the order given.
+        By default each limit equals its quote, all orders are simultaneous, and ranks follow the
+        given order.
 
         >>> Orders.of(price_micro_per_kwh=[450_000], energy_wh=[1_000]).limit_micro_per_kwh
         array([450000])
 
         Raises:
-            InputError: a number is beyond 64 bits or not a whole number.
+            InputError: a value is not an integer or exceeds 64 bits.
         """
         count = len(price_micro_per_kwh)
         columns = {
@@ -121,7 +119,7 @@ class Orders:
         senders: Senders,
         rank: Sequence[int] | None = None,
     ) -> Orders:
-        """Return orders as columns, ranked as they come unless it is said otherwise."""
+        """Convert order records to columns, ranked in the given order unless `rank` is passed."""
         return cls.of(
             price_micro_per_kwh=[order.price_micro_per_kwh for order in orders],
             energy_wh=[order.energy_wh for order in orders],
@@ -147,17 +145,17 @@ _BOUNDS = (
     ("submitted_ms", 0, INT64_MAX, "give milliseconds since 1970-01-01 UTC"),
     ("rank", 0, QUANTITY_MAX, "number the orders by their sorted ids, from 0"),
 )
-"""Column, least and largest value, what to do about another one."""
+"""Name, minimum, maximum and remedy for the error message of each column."""
 
 
 def check_books(bids: Orders, offers: Orders) -> None:
     """Check both sides against all rules of `Orders`.
 
-    The kernel checks the same in one pass (`kernels.within_bounds`, `kernels.sort_by_rank`) and
-    comes here only for the words.
+    The kernel checks the same rules in one pass (`kernels.within_bounds`, `kernels.sort_by_rank`),
+    after which this function is needed only for the error messages.
 
     Raises:
-        InputError: every rule that either side breaks, at once.
+        InputError: all violations on both sides.
     """
     bid_columns, offer_columns = both_columns(bids, offers)
     problems: list[Problem] = []
@@ -208,7 +206,7 @@ def _columns(side: str, orders: Orders, problems: list[Problem]) -> Columns | No
 
 
 def _check_values(side: str, columns: Columns, problems: list[Problem]) -> None:
-    """Note every row of one side that breaks a rule, and too much energy altogether."""
+    """Append a problem for each invalid row of one side and for excessive total energy."""
     price, energy, limit, _, rank = columns
     for (name, low, high, remedy), values in zip(_BOUNDS, columns, strict=True):
         why = f"is not in {low}..{high}; {remedy}"
@@ -234,7 +232,7 @@ def _check_values(side: str, columns: Columns, problems: list[Problem]) -> None:
 def _list_rows(
     where: str, values: IntArray, wrong: BoolArray, why: str, problems: list[Problem]
 ) -> None:
-    """Note every wrong row of one column, the first `LISTED_MAX` of them by number."""
+    """Append a problem for the first `LISTED_MAX` invalid rows of a column and count the rest."""
     rows = np.flatnonzero(wrong)
     problems.extend(Problem(f"{where}[{row}]", f"{values[row]} {why}") for row in rows[:LISTED_MAX])
     if len(rows) > LISTED_MAX:

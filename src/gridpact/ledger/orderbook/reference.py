@@ -1,7 +1,6 @@
 """Matching in plain Python: the path for small books, and the reference for the compiled one.
 
-Written to be read beside the rules, with lists, dictionaries and Python integers, and to share
-nothing with the compiled version but the check of the orders.
+It is written for readability, and shares only the order validation with the compiled version.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ class Quote:
     price_micro_per_kwh: int
     limit_micro_per_kwh: int
     turn: tuple[int, int]
-    """Its place among quotes of one price."""
+    """Priority among quotes of the same price; lower comes first."""
     energy_wh: int
-    """What it has not traded yet."""
+    """Remaining unmatched energy."""
 
 
 @dataclass(slots=True)
@@ -55,7 +54,7 @@ def quotes(
 def match_stage(
     sellers: list[Quote], buyers: list[Quote], tie: TieRule, *, stage: int
 ) -> list[Trade]:
-    """Match quotes at the midpoint of each pair; take what is traded off them."""
+    """Match quotes at the midpoint of each pair and subtract the traded energy from them."""
     sellers = _queue_sellers(sellers)
     buyers = sorted(
         (quote for quote in buyers if quote.energy_wh),
@@ -70,7 +69,7 @@ def match_stage(
             [quote.energy_wh for quote in buyers],
         )
     )
-    sold, bought = filled(sellers, volume, tie), filled(buyers, volume, tie)
+    sold, bought = allocate_fills(sellers, volume, tie), allocate_fills(buyers, volume, tie)
     return _execute(pairs(sellers, sold, buyers, bought), stage)
 
 
@@ -86,7 +85,7 @@ def match_in_turn(sellers: list[Quote], buyers: list[Quote], tie: TieRule) -> li
         affordable_wh = supply_wh[bisect_right(prices, buyer.price_micro_per_kwh)] - volume
         bought.append(min(buyer.energy_wh, max(affordable_wh, 0)))
         volume += bought[-1]
-    return _execute(pairs(sellers, filled(sellers, volume, tie), buyers, bought), stage=1)
+    return _execute(pairs(sellers, allocate_fills(sellers, volume, tie), buyers, bought), stage=1)
 
 
 def _queue_sellers(sellers: list[Quote]) -> list[Quote]:
@@ -128,7 +127,7 @@ def pairs(
     sellers: list[Quote], sold: list[int], buyers: list[Quote], bought: list[int]
 ) -> list[tuple[Quote, Quote, int]]:
     """Pair the heads of both queues as long as their prices cross."""
-    found = []
+    matched = []
     offered = deque((quote, energy) for quote, energy in zip(sellers, sold, strict=True) if energy)
     wanted = deque((quote, energy) for quote, energy in zip(buyers, bought, strict=True) if energy)
     while offered and wanted:
@@ -136,34 +135,34 @@ def pairs(
         if seller.price_micro_per_kwh > buyer.price_micro_per_kwh:
             break
         energy = min(offer_wh, bid_wh)
-        found.append((seller, buyer, energy))
+        matched.append((seller, buyer, energy))
         offered[0] = (seller, offer_wh - energy)
         wanted[0] = (buyer, bid_wh - energy)
         if energy == offer_wh:
             offered.popleft()
         if energy == bid_wh:
             wanted.popleft()
-    return found
+    return matched
 
 
-def filled(queue: list[Quote], volume: int, tie: TieRule) -> list[int]:
-    """How much of each quote in the queue is filled when `volume` is filled altogether."""
+def allocate_fills(queue: list[Quote], volume: int, tie: TieRule) -> list[int]:
+    """Return the filled energy of each quote when the queue is filled to `volume` in total."""
     parts: list[int] = []
     for _, group in groupby(queue, key=lambda quote: quote.price_micro_per_kwh):
         level = [quote.energy_wh for quote in group]
-        here = min(volume, sum(level))
+        level_volume = min(volume, sum(level))
         if tie == TieRule.PRO_RATA:
-            parts += split_by_largest_remainder(here, level)
+            parts += split_by_largest_remainder(level_volume, level)
         else:
-            parts += _from_the_front(here, level)
-        volume -= here
+            parts += _from_the_front(level_volume, level)
+        volume -= level_volume
     return parts
 
 
 def _from_the_front(volume: int, level: list[int]) -> list[int]:
-    """First come, first served."""
-    filled = []
+    """Allocate `volume` within a price level in queue order."""
+    fills = []
     for energy in level:
-        filled.append(min(energy, volume))
-        volume -= filled[-1]
-    return filled
+        fills.append(min(energy, volume))
+        volume -= fills[-1]
+    return fills

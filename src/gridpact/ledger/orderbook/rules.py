@@ -1,4 +1,4 @@
-"""What a genesis file fixes about a market with an order book."""
+"""Genesis parameters of an order book market."""
 
 from __future__ import annotations
 
@@ -12,25 +12,27 @@ from gridpact.ledger.rules.genesis import Market
 
 
 class OrderBookRules(Wire, frozen=True):
-    """How orders are taken, and who is served first among equal prices."""
+    """Admission, tie-break, settlement and fee rules of an order book."""
 
     tie: TieRule
     orders_per_slot: PositiveQuantity
-    """Most open orders of one sender in one slot."""
+    """Maximum number of open orders per sender and slot."""
     sealed_deposit_nano: Annotated[int, Meta(ge=0, le=2**50)]
-    """Held for each order, which is sealed until the gate is closed, and lost when it is not
-    revealed; 0: orders are open."""
+    """Deposit per sealed order, forfeited unless the order is revealed after gate closure;
+    0 if orders are not sealed.
+    """
     settlement: Settlement
     fee_payer: FeePayer
 
 
 NO_BOOK = OrderBookRules(TieRule.PRO_RATA, 1, 0, Settlement.FIRM, FeePayer.EACH_BUYER)
-"""Stands for the rules of markets without a book. They refuse orders last of all: what else is
-wrong with an order is named first, in every version alike."""
+"""Placeholder rules for markets without a book. Such markets reject an order only after all other
+checks, so that every version reports the same rejection code.
+"""
 
 
 def book_rules(market: Market) -> OrderBookRules:
-    """Return the market's rules of orders."""
+    """Return the market's order book rules, or `NO_BOOK`."""
     return market.rules if isinstance(market.rules, OrderBookRules) else NO_BOOK
 
 

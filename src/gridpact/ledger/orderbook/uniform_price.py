@@ -1,4 +1,4 @@
-"""One price for all trades of a slot, where the curves of supply and demand intersect."""
+"""Uniform-price clearing at the intersection of the supply and demand curves."""
 
 from __future__ import annotations
 
@@ -15,17 +15,16 @@ if TYPE_CHECKING:
 
 
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Match the book of one slot at one price.
+    """Match the book of one slot at a uniform price.
 
-    Who trades how much is as in `match_quotes`. The curves intersect at every price at which no
-    order would rather have traded more or less: from the dearest offer that trades, or the highest
-    bid with energy left if that is more, up to the lowest bid that trades, or the cheapest offer
-    with energy left if that is less. The clearing price is the middle of this range, rounded down
-    to a whole micro-currency per kWh. An order that is filled in part thus sets the price.
+    Quantities are those of `match_quotes`. The curves intersect at every price at which no order
+    would prefer a different fill. This range runs from the highest matched offer or unmatched bid
+    to the lowest matched bid or unmatched offer. The clearing price is its midpoint, rounded down
+    to a whole micro-currency per kWh. A partly filled order therefore sets the price.
 
-    The midpoint of the last bid and offer that trade would be simpler, but it can lie above an
-    offer or below a bid that is left out. The price is a whole number so that the money of a
-    participant is price times energy, however orders are paired: no trade is rounded by itself.
+    The midpoint of the last matched bid and offer would be simpler, but it can lie above an
+    unmatched offer or below an unmatched bid. Because the price is an integer, no trade is rounded,
+    and a participant's amount is price times energy however the orders are paired.
 
     >>> from gridpact.core.model import TieRule
     >>> bids = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000])
@@ -46,9 +45,9 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
 
 
 def clearing_price(bids: Orders, offers: Orders, matching: Matching) -> int | None:
-    """Return the middle of the prices at which the curves of a matched book intersect.
+    """Return the midpoint of the price range in which the curves of a matched book intersect.
 
-    Where a side has no order, so that only one end is bounded, that end; None for an empty book.
+    If one side is empty, the only bound is returned; an empty book gives None.
     """
     sold = matching.remaining_offer_wh < offers.energy_wh
     bought = matching.remaining_bid_wh < bids.energy_wh
@@ -61,6 +60,9 @@ def clearing_price(bids: Orders, offers: Orders, matching: Matching) -> int | No
             bids.price_micro_per_kwh[bought],
         )
     )
-    ends = [int(lower.max())] if len(lower) else []
-    ends += [int(upper.min())] if len(upper) else []
+    ends = []
+    if len(lower):
+        ends.append(int(lower.max()))
+    if len(upper):
+        ends.append(int(upper.min()))
     return sum(ends) // len(ends) if ends else None

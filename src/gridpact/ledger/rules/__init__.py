@@ -1,1 +1,1 @@
-"""Handlers of what every market needs, and the frame in which mechanisms add theirs."""
+"""Transaction handlers common to all markets, and the interfaces for market mechanisms."""

@@ -1,4 +1,4 @@
-"""The end of a membership: what leaves the state with it, and which transactions are about it."""
+"""Account closure: removing a member's state and identifying its transactions."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
 from gridpact.ledger.rules.money import BANK
 from gridpact.ledger.rules.transactions import CloseAccount
 
-_NAMING = ("participant", "party", "owner", "meter")
-"""Fields of public bodies that name whom the transaction is about."""
+_SUBJECT_FIELDS = ("participant", "party", "owner", "meter")
+"""Fields of public bodies that identify the subject of a transaction."""
 
 
 def close_account(call: Call, body: CloseAccount, _: None) -> Verdict:
-    """Ask for the end of a membership. Refusals: none before the barrier."""
+    """Request the closure of an account. Rejections: none before the barrier."""
     return Verdict.ACCEPTED
 
 
 def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdict:
-    """Pay the balance out and take everything personal out of the state.
+    """Pay out the balance and remove all the member's personal data from the state.
 
-    The party and those of its meters stay without roles, so that ids stay taken. It comes last
-    among the claims of a barrier: what the member asked for itself has been done by then.
+    The member and its meters remain as parties without roles, so their ids cannot be reused.
+    Closure ranks after withdrawals and deposits, so those of the same barrier are already applied.
 
-    Refusals: UNKNOWN_PARTY, OVERFLOW of the bank's balance, ACCOUNT_IN_USE.
+    Rejections: UNKNOWN_PARTY, OVERFLOW of the bank's balance, ACCOUNT_IN_USE.
     """
     draft, member = claimed.draft, body.participant
     account = draft.get(account_key(member), Account)
@@ -38,11 +38,11 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         return Verdict.UNKNOWN_PARTY
     present = _keys(draft)
     if (
-        _decides(claimed.rules, member)
+        _is_validator(claimed.rules, member)
         or account.available_nano < 0
         or account.escrow_nano
         or _has_positions(claimed.rules, draft, present, member)
-        or _is_awaited(draft, present, metering)
+        or _owes_readings(draft, present, metering)
         or _has_jobs(draft, member)
     ):
         return Verdict.ACCOUNT_IN_USE
@@ -50,7 +50,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         amount = account.available_nano
         draft.post(Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0))
     leaves = []
-    for key in _leaving(draft, present, member):
+    for key in _keys_to_delete(draft, present, member):
         entry = draft.entry(key)
         if entry is not None:
             leaves.append(leaf_hash(key.encode() + b"\x00" + entry.content()))
@@ -64,7 +64,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
 
 
 def enter_closure(draft: Draft, sender: str, body: CloseAccount) -> None:
-    """Write what everybody sees of a closed account: nobody's meters, parties without roles."""
+    """Apply the public part of a closure: remove the meter list and revoke all roles."""
     metering = draft.require(metering_key(body.participant), Metering)
     _end_roles(draft, body.participant, metering)
     draft.delete(metering_key(body.participant))
@@ -72,31 +72,33 @@ def enter_closure(draft: Draft, sender: str, body: CloseAccount) -> None:
 
 def _end_roles(draft: Draft, member: str, metering: Metering) -> None:
     for party in (member, *(meter.meter for meter in metering.meters)):
-        known = draft.require(party_key(party), Party)
-        draft.put(party_key(party), msgspec.structs.replace(known, roles=0))
+        registered = draft.require(party_key(party), Party)
+        draft.put(party_key(party), msgspec.structs.replace(registered, roles=0))
 
 
 def concerns(sender: str, body: Wire, parties: set[str]) -> bool:
-    """Tell whether a transaction is sent by any of these parties, or names one."""
-    return sender in parties or any(getattr(body, name, None) in parties for name in _NAMING)
+    """Return whether a transaction is sent by or refers to any of these parties."""
+    return sender in parties or any(
+        getattr(body, name, None) in parties for name in _SUBJECT_FIELDS
+    )
 
 
 def _keys(draft: Draft) -> set[str]:
-    """All keys of the state as the draft leaves them."""
+    """Return all state keys, including staged writes."""
     present = set(draft.state.entries)
     for key, entry in draft.writes.items():
         (present.discard if entry is None else present.add)(key)
     return present
 
 
-def _decides(rules: Rules, member: str) -> bool:
-    """Whether the member is a validator, whose party has to stay."""
+def _is_validator(rules: Rules, member: str) -> bool:
+    """Return whether the member is a validator, whose party must remain."""
     validators = [] if rules.genesis.released is not None else rules.genesis.validators
     return any(validator.party == member for validator in validators)
 
 
 def _has_positions(rules: Rules, draft: Draft, present: set[str], member: str) -> bool:
-    """Whether anything of the member in a slot, or that it owes, is still in the state."""
+    """Return whether the member still has a position in a slot or an open obligation."""
     for key in present:
         leaf = rules.leaves[key.partition("/")[0]]
         if not (leaf.of_a_slot or leaf.keeps_open) or owner_of(key) != member:
@@ -106,7 +108,7 @@ def _has_positions(rules: Rules, draft: Draft, present: set[str], member: str) -
     return False
 
 
-def _is_awaited(draft: Draft, present: set[str], metering: Metering) -> bool:
+def _owes_readings(draft: Draft, present: set[str], metering: Metering) -> bool:
     """Whether a slot that is not final needs readings of the member's meters."""
     if not metering.meters:
         return False
@@ -116,18 +118,18 @@ def _is_awaited(draft: Draft, present: set[str], metering: Metering) -> bool:
 
 
 def _has_jobs(draft: Draft, member: str) -> bool:
-    """Whether an open trace is the member's own, or may yet pay it or charge it."""
+    """Return whether the member is the requester or a provider of an open trace job."""
     return any(
         owner_of(key) == member or member in draft.require(key, TraceJob).terms.providers
         for key in draft.group("tracing")
     )
 
 
-def _leaving(draft: Draft, present: set[str], member: str) -> list[str]:
-    """Keys that go with the member, sorted: its metering and every owned or sealed entry.
+def _keys_to_delete(draft: Draft, present: set[str], member: str) -> list[str]:
+    """Return the sorted keys to delete: the member's meter list and its owned and sealed entries.
 
-    Claims are left out: all of them leave at the barrier anyhow. So are clearings, whose keys name
-    a market where others name an owner.
+    Deferred transactions are skipped because the barrier removes them anyway. Clearings are skipped
+    because the second segment of their keys is a market, not an owner.
     """
     leaving = {metering_key(member)}
     for key in present:

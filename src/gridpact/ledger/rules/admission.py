@@ -1,4 +1,4 @@
-"""What every order, sealed order and bid needs before anything else is asked of it."""
+"""Admission checks shared by orders, sealed orders and bids."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import metering_key, slot_key
 
 
-class Admitted(NamedTuple):
-    """A member with an account before an open slot."""
+class Admission(NamedTuple):
+    """The market, open slot and sender's account of an admitted order."""
 
     market: Market
     slot: SlotState
     account: Account
 
 
-def admit(call: Call, market_id: str, start_s: int) -> Admitted | Verdict:
-    """Return market, slot and account of an order, or the refusal.
+def admit(call: Call, market_id: str, start_s: int) -> Admission | Verdict:
+    """Return the market, slot and account of an order, or the rejection code.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED.
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED.
     """
     market = call.rules.markets.get(market_id)
     if market is None:
@@ -35,7 +35,7 @@ def admit(call: Call, market_id: str, start_s: int) -> Admitted | Verdict:
         return Verdict.UNKNOWN_PARTY
     if slot.phase != Phase.OPEN:
         return Verdict.GATE_CLOSED
-    return Admitted(market, slot, account)
+    return Admission(market, slot, account)
 
 
 def is_metered(call: Call, slot: SlotState) -> bool:

@@ -1,6 +1,7 @@
 """Genesis parameters of a microgrid market.
 
-They lie below the market itself because genesis files of version 3 are converted to them.
+They are defined here, in a lower layer than the market, because version 3 genesis files are
+converted to them.
 """
 
 from __future__ import annotations
@@ -13,20 +14,20 @@ from gridpact.core.codec import Name, PositiveQuantity, Quantity, Wire
 
 
 class BargainWeight(Wire, frozen=True):
-    """What share of the common gain a microgrid gets, relative to others."""
+    """A microgrid's bargaining power: its relative share of the joint surplus."""
 
     party: Name
     weight: Quantity
 
 
 class BargainRules(Wire, frozen=True):
-    """Rules of a market whose microgrids bargain over a window of slots instead of ordering."""
+    """Rules of a market that clears by bargaining between microgrids over a window of slots."""
 
     gap_ppb: Annotated[int, Meta(ge=1, le=10**6)]
-    """How far from the best a clearing may be, in 1e-9 of gross turnover."""
+    """Maximum optimality gap of a clearing, in parts per billion of gross turnover."""
     price_max_micro_per_kwh: PositiveQuantity
-    """Most that a bid may state as loss or as a turbine's cost; compensation rests on it."""
+    """Maximum loss or turbine cost that a bid may state; compensation is based on it."""
     end_micro_per_kwh: Quantity
-    """Price of stored energy that is missing after a window."""
+    """Price of a shortfall in stored energy at the end of a window."""
     weights: list[BargainWeight]
-    """Who is not named has weight 1."""
+    """Bargaining weights; unlisted microgrids have weight 1."""

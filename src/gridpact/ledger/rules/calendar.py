@@ -1,7 +1,8 @@
-"""Which slots a market has: they follow each other and never overlap.
+"""A market's calendar of non-overlapping slots.
 
-A day's last slot may be shorter or longer than the others, where clocks change or the day is no
-multiple of the slot length. The price authority says so; nothing here knows time zones.
+The last slot of a day may be shorter or longer than the others when clocks change or the day is not
+a multiple of the slot length. The price authority states that length, so the ledger needs no time
+zone data.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from gridpact.ledger.rules.genesis import Market
 
 
 class Run(Wire, frozen=True):
-    """Slots in a row, all as long as their market says but the last one."""
+    """Consecutive slots, all of the market's slot length except possibly the last."""
 
     first_start_s: Natural
     slots: PositiveQuantity
@@ -20,44 +21,46 @@ class Run(Wire, frozen=True):
 
 
 class Calendar(Wire, frozen=True):
-    """All slots of a market that ever had prices, in order of time."""
+    """All slots of a market that ever had a tariff, in chronological order."""
 
     runs: list[Run]
 
 
 def calendar_key(market: str) -> str:
-    """Name a market's slots."""
+    """Return the state key of a market's calendar."""
     return f"calendar/{market}"
 
 
 def with_run(draft: Draft, market: Market, new: Run) -> Calendar | None:
-    """Return the market's slots with more of them; None when any would overlap another.
+    """Return the calendar extended by a run, or None if slots would overlap.
 
-    Slots that are there already may be named again with the same length.
+    The run may repeat existing slots if their lengths are unchanged.
     """
     length_s = market.slot_length_s
-    held = draft.get(calendar_key(market.market), Calendar)
-    apart: list[Run] = []
-    for run in held.runs if held is not None else []:
-        earlier, later = sorted((run, new), key=lambda each: each.first_start_s)
-        joined = _joined(earlier, later, length_s)
+    calendar = draft.get(calendar_key(market.market), Calendar)
+    disjoint: list[Run] = []
+    for run in calendar.runs if calendar is not None else []:
+        earlier, later = sorted((run, new), key=lambda item: item.first_start_s)
+        joined = _merge_runs(earlier, later, length_s)
         if joined is not None:
             new = joined
         elif _end_s(run, length_s) <= new.first_start_s or _end_s(new, length_s) <= (
             run.first_start_s
         ):
-            apart.append(run)
+            disjoint.append(run)
         else:
             return None
-    return Calendar(sorted([*apart, new], key=lambda run: run.first_start_s))
+    return Calendar(sorted([*disjoint, new], key=lambda run: run.first_start_s))
 
 
-def _joined(earlier: Run, later: Run, length_s: int) -> Run | None:
-    """Return two runs as one; None where they are apart or their slots do not fit together."""
+def _merge_runs(earlier: Run, later: Run, length_s: int) -> Run | None:
+    """Merge two runs, or return None if they have a gap or their slot boundaries differ."""
     skipped, off_grid = divmod(later.first_start_s - earlier.first_start_s, length_s)
     if off_grid or skipped > earlier.slots:
         return None
     more = skipped + later.slots - earlier.slots
+    # A last slot that ends up inside the merged run must have the regular length, and a last slot
+    # that both runs share must have the same length in both.
     if skipped == earlier.slots or more > 0:
         fits = earlier.last_length_s == length_s
     elif more == 0:
@@ -79,9 +82,9 @@ def _end_s(run: Run, length_s: int) -> int:
 
 
 def end_of_slot_s(draft: Draft, market: Market, start_s: int) -> int:
-    """Return where a slot ends."""
-    held = draft.get(calendar_key(market.market), Calendar)
-    for run in held.runs if held is not None else []:
+    """Return the end of a slot in Unix seconds."""
+    calendar = draft.get(calendar_key(market.market), Calendar)
+    for run in calendar.runs if calendar is not None else []:
         if _last_start_s(run, market.slot_length_s) == start_s:
             return start_s + run.last_length_s
     return start_s + market.slot_length_s

@@ -1,4 +1,4 @@
-"""Take back what was sent to a slot while its gate is open."""
+"""Cancellation of orders and bids before gate closure."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from gridpact.ledger.rules.transactions import CancelOrder
 
 
 def cancel_order(call: Call, body: CancelOrder, _: None) -> Verdict:
-    """Take back one of the sender's orders or bids and free what was held for it.
+    """Cancel one of the sender's orders or bids and release its escrow.
 
-    Refusals: UNKNOWN_SLOT, GATE_CLOSED, UNKNOWN_ORDER.
+    Rejections: UNKNOWN_SLOT, GATE_CLOSED, UNKNOWN_ORDER.
     """
     slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
     if slot.phase != Phase.OPEN:
         return Verdict.GATE_CLOSED
-    taken_back = call.rules.mechanism(body.market).cancel(call, body)
-    return Verdict.ACCEPTED if taken_back else Verdict.UNKNOWN_ORDER
+    cancelled = call.rules.mechanism(body.market).cancel(call, body)
+    return Verdict.ACCEPTED if cancelled else Verdict.UNKNOWN_ORDER

@@ -1,12 +1,12 @@
-"""Carbon of settled slots: allotted by the grid company's trace, checked in exact integers.
+"""Allocation of carbon to settled slots, verified in exact integer arithmetic.
 
-Where carbon went comes from tracing a power flow, in floats and outside the ledger. Replicas take
-the integers and check what can be checked exactly: emissions are factor times energy, every member
-has its part, whose energy is what its meters saw, no storage gives more carbon than it took, and
-what goes in comes out, to the Wh and the microgram. Contractual carbon they work out themselves.
+The grid operator traces the power flow off-chain in floating point and submits integers. Replicas
+verify that emissions equal factor times energy, that every metered member has a part whose energy
+matches its readings, that no storage releases more carbon than it absorbed, and that energy and
+carbon balance to the Wh and the microgram. They compute market-based carbon themselves.
 
-Members' parts are personal, so each is a transaction of its own; the sums that make them count are
-public. Both wait for a barrier, the parts first.
+Each member's part is personal data and is sent in its own transaction; the slot totals that
+activate the parts are public. Both are deferred to a barrier, where the parts apply first.
 """
 
 from __future__ import annotations
@@ -58,14 +58,14 @@ from gridpact.ledger.settlement.carbon import (
 ENERGIES = ("load_wh", "generated_wh", "charged_wh", "discharged_wh")
 CARBONS = ("load_ug", "charged_ug", "discharged_ug")
 Purchases = Mapping[str, tuple[int, int]]
-"""Of a slot: energy that counts as from members and as from outside, by participant."""
+"""Energy in Wh that counts as bought (from members, externally) in one slot, by participant."""
 _Parts = dict[str, list[MemberCarbon]]
-"""By participant, in the order of ids."""
+"""Per-slot carbon parts of each participant, in id order."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Booked:
-    """What an allotment writes about one member."""
+class _MemberUpdate:
+    """The state updates that an allocation makes for one member."""
 
     store: CarbonStore | None
     by_day: dict[str, list[CarbonLine]]
@@ -74,31 +74,31 @@ class _Booked:
 def allot_member_carbon(
     call: Call, body: AllotMemberCarbon, payload: MemberCarbonPayload
 ) -> Verdict:
-    """Ask to keep a member's part.
+    """Submit a member's carbon part.
 
-    Refusals: UNKNOWN_MARKET, RANGE_WRONG, then as of `apply_member_carbon`.
+    Rejections: UNKNOWN_MARKET, RANGE_WRONG, then those of `apply_member_carbon`.
     """
     market = call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
     if slots_of_range(call.rules, market, body.first_start_s, len(payload.slots)) is None:
         return Verdict.RANGE_WRONG
-    return _judge_member(call.draft, market, body, payload)
+    return _validate_member(call.draft, market, body, payload)
 
 
 def apply_member_carbon(
     claimed: Claimed, body: AllotMemberCarbon, payload: MemberCarbonPayload
 ) -> Verdict:
-    """Keep the part, in place of an earlier one, until the slots' carbon comes.
+    """Store the part, replacing any earlier one, until the slot totals arrive.
 
-    A part of who has no meter in these slots would keep the others' parts from ever counting, so
-    it is not kept.
+    A part for a member without a meter in these slots is rejected, because it would block the
+    allocation for all other members permanently.
 
-    Refusals: UNKNOWN_SLOT, UNKNOWN_PARTY, CARBON_UNRULED, NOT_SETTLED, CARBON_ALLOTTED,
+    Rejections: UNKNOWN_SLOT, UNKNOWN_PARTY, CARBON_UNRULED, NOT_SETTLED, CARBON_ALLOTTED,
     CARBON_MEMBERS_WRONG, CARBON_WITHOUT_ENERGY.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
-    verdict = _judge_member(draft, market, body, payload)
+    verdict = _validate_member(draft, market, body, payload)
     if verdict == Verdict.ACCEPTED:
         key = position_key("parts", body.participant, market.market, body.first_start_s)
         draft.put(key, MemberParts(payload.slots))
@@ -106,36 +106,36 @@ def apply_member_carbon(
 
 
 def allot_slot_carbon(call: Call, body: AllotSlotCarbon, _: None) -> Verdict:
-    """Ask to allot what the members' parts say, which may still be on their way.
+    """Submit the slot totals; the members' parts may arrive later in the same phase.
 
-    Refusals: UNKNOWN_MARKET, RANGE_WRONG, then as of `apply_slot_carbon`, but for those about
-    parts.
+    Rejections: UNKNOWN_MARKET, RANGE_WRONG, then those of `apply_slot_carbon` that do not depend on
+    the parts.
     """
     market = call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
     if slots_of_range(call.rules, market, body.first_start_s, len(body.slots)) is None:
         return Verdict.RANGE_WRONG
-    return _judge_slots(call.draft, market, body)
+    return _validate_slots(call.draft, market, body)
 
 
 def apply_slot_carbon(claimed: Claimed, body: AllotSlotCarbon, _: None) -> Verdict:
-    """Write every member's statement and the slots' sums; the parts are used up.
+    """Write every member's carbon statement and the slot totals, and delete the parts.
 
-    Corrections of these slots are over: later readings are refused.
+    This ends the correction period of these slots: later readings are rejected.
 
-    Refusals: UNKNOWN_SLOT, CARBON_UNRULED, NOT_SETTLED, CARBON_ALLOTTED; of the sums alone
+    Rejections: UNKNOWN_SLOT, CARBON_UNRULED, NOT_SETTLED, CARBON_ALLOTTED; for the totals alone
     CARBON_ENERGY_WRONG, CARBON_UNBALANCED, CARBON_WITHOUT_ENERGY; with the parts
     CARBON_MEMBERS_WRONG, CARBON_ENERGY_WRONG, CARBON_UNBALANCED, CARBON_STORE_SHORT; OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
-    verdict = _judge_slots(draft, market, body)
+    verdict = _validate_slots(draft, market, body)
     if verdict != Verdict.ACCEPTED:
         return verdict
     starts = _starts(market, body.first_start_s, len(body.slots))
     group = position_group("parts", market.market, body.first_start_s)
     parts = {owner_of(key): draft.require(key, MemberParts).slots for key in draft.group(group)}
-    verdict = _judge_parts(claimed, market, starts, body.slots, parts)
+    verdict = _validate_parts(claimed, market, starts, body.slots, parts)
     if verdict != Verdict.ACCEPTED:
         return verdict
     states = [draft.require(slot_key(market.market, start_s), SlotState) for start_s in starts]
@@ -148,19 +148,20 @@ def apply_slot_carbon(claimed: Claimed, body: AllotSlotCarbon, _: None) -> Verdi
         }
         for start_s, state in zip(starts, states, strict=True)
     ]
-    booked = {
-        participant: _Booked(
-            _held_after(draft, market, participant, slots),
-            _by_day(market, starts, states, participant, slots, purchases),
+    updates = {
+        participant: _MemberUpdate(
+            _store_after(draft, market, participant, slots),
+            _lines_by_day(market, starts, states, participant, slots, purchases),
         )
         for participant, slots in parts.items()
     }
-    if not all(_fits(draft, participant, mine) for participant, mine in booked.items()):
+    # A barrier does not roll back a rejected effect, so check for overflow before the first write.
+    if not all(_fits(draft, participant, update) for participant, update in updates.items()):
         return Verdict.OVERFLOW
     for key in draft.group(group):
         draft.delete(key)
-    for participant, mine in booked.items():
-        _book(draft, market, participant, mine)
+    for participant, update in updates.items():
+        _book(draft, market, participant, update)
     for start_s, slot in zip(starts, body.slots, strict=True):
         draft.put(slot_carbon_key(market.market, start_s), slot)
     return Verdict.ACCEPTED
@@ -171,8 +172,8 @@ def _starts(market: Market, first_start_s: int, slots: int) -> range:
     return range(first_start_s, first_start_s + slots * length_s, length_s)
 
 
-def _judge_range(draft: Draft, market: Market, starts: range) -> Verdict:
-    """Whether carbon may be allotted to these slots; barriers alone change the answer."""
+def _validate_range(draft: Draft, market: Market, starts: range) -> Verdict:
+    """Check that carbon may be allocated to these slots; the result changes only at barriers."""
     slots = [draft.get(slot_key(market.market, start_s), SlotState) for start_s in starts]
     if any(slot is None for slot in slots):
         return Verdict.UNKNOWN_SLOT
@@ -185,11 +186,11 @@ def _judge_range(draft: Draft, market: Market, starts: range) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _judge_member(
+def _validate_member(
     draft: Draft, market: Market, body: AllotMemberCarbon, payload: MemberCarbonPayload
 ) -> Verdict:
     starts = _starts(market, body.first_start_s, len(payload.slots))
-    verdict = _judge_range(draft, market, starts)
+    verdict = _validate_range(draft, market, starts)
     known = draft.entry(metering_key(body.participant)) is not None
     if not known and verdict != Verdict.UNKNOWN_SLOT:
         return Verdict.UNKNOWN_PARTY
@@ -210,91 +211,91 @@ def _pairs(parts: Iterable[MemberCarbon]) -> Iterable[tuple[int, int]]:
         yield part.discharged_wh, part.discharged_ug
 
 
-def _judge_slots(draft: Draft, market: Market, body: AllotSlotCarbon) -> Verdict:
-    """Judge the slots' sums without the members' parts."""
-    verdict = _judge_range(draft, market, _starts(market, body.first_start_s, len(body.slots)))
+def _validate_slots(draft: Draft, market: Market, body: AllotSlotCarbon) -> Verdict:
+    """Validate the slot totals without the members' parts."""
+    verdict = _validate_range(draft, market, _starts(market, body.first_start_s, len(body.slots)))
     rules = market.carbon
     if verdict != Verdict.ACCEPTED or rules is None:
         return verdict
     if any(slot.residual_wh for slot in body.slots):
         return Verdict.CARBON_ENERGY_WRONG
-    if any(slot.residual_ug or not _emitted(rules, slot) for slot in body.slots):
+    if any(slot.residual_ug or not _emissions_match(rules, slot) for slot in body.slots):
         return Verdict.CARBON_UNBALANCED
-    pairs = ((slot.lost_wh, slot.lost_ug) for slot in body.slots)
-    beyond = ((slot.exported_wh, slot.exported_ug) for slot in body.slots)
-    if any(wh <= 0 < ug for wh, ug in (*pairs, *beyond)):
+    losses = ((slot.lost_wh, slot.lost_ug) for slot in body.slots)
+    exports = ((slot.exported_wh, slot.exported_ug) for slot in body.slots)
+    if any(wh <= 0 < ug for wh, ug in (*losses, *exports)):
         return Verdict.CARBON_WITHOUT_ENERGY
     return Verdict.ACCEPTED
 
 
-def _emitted(rules: CarbonRules, slot: SlotCarbon) -> bool:
+def _emissions_match(rules: CarbonRules, slot: SlotCarbon) -> bool:
     """Whether the emissions are factor times energy."""
     imported_ug = slot.import_mg_per_kwh * slot.imported_wh
     generated_ug = rules.generation_mg_per_kwh * slot.generated_wh
     return (slot.imported_ug, slot.generated_ug) == (imported_ug, generated_ug)
 
 
-def _judge_parts(
+def _validate_parts(
     claimed: Claimed, market: Market, starts: range, slots: Sequence[SlotCarbon], parts: _Parts
 ) -> Verdict:
-    """Whether the members' parts are all there, true to the meters, and sum to the slots."""
+    """Check that the members' parts are complete, match the readings and sum to the totals."""
     draft = claimed.draft
     states = [draft.require(slot_key(market.market, start_s), SlotState) for start_s in starts]
     first_by_opening = {state.opened_phase: state for state in states}.values()
     if any(set(metered_owners(draft, state)) != set(parts) for state in first_by_opening) or any(
-        len(mine) != len(slots) for mine in parts.values()
+        len(member_parts) != len(slots) for member_parts in parts.values()
     ):
         return Verdict.CARBON_MEMBERS_WRONG
-    for owner, mine in parts.items():
-        for start_s, part in zip(starts, mine, strict=True):
+    for owner, member_parts in parts.items():
+        for start_s, part in zip(starts, member_parts, strict=True):
             if part.net_wh != _net_wh(claimed, market, start_s, owner):
                 return Verdict.CARBON_ENERGY_WRONG
-    for place, slot in enumerate(slots):
-        of_slot = [mine[place] for mine in parts.values()]
-        if _summed(of_slot, ENERGIES) != attrgetter(*ENERGIES)(slot):
+    for index, slot in enumerate(slots):
+        slot_parts = [member_parts[index] for member_parts in parts.values()]
+        if _sum_fields(slot_parts, ENERGIES) != attrgetter(*ENERGIES)(slot):
             return Verdict.CARBON_ENERGY_WRONG
-    for place, slot in enumerate(slots):
-        of_slot = [mine[place] for mine in parts.values()]
-        if _summed(of_slot, CARBONS) != attrgetter(*CARBONS)(slot):
+    for index, slot in enumerate(slots):
+        slot_parts = [member_parts[index] for member_parts in parts.values()]
+        if _sum_fields(slot_parts, CARBONS) != attrgetter(*CARBONS)(slot):
             return Verdict.CARBON_UNBALANCED
-    for owner, mine in parts.items():
-        held_ug = _held_ug(draft, market, owner)
-        for part in mine:
-            if part.discharged_ug > held_ug:
+    for owner, member_parts in parts.items():
+        stored_ug = _stored_ug(draft, market, owner)
+        for part in member_parts:
+            if part.discharged_ug > stored_ug:
                 return Verdict.CARBON_STORE_SHORT
-            held_ug += part.charged_ug - part.discharged_ug
+            stored_ug += part.charged_ug - part.discharged_ug
     return Verdict.ACCEPTED
 
 
-def _summed(parts: Sequence[MemberCarbon], names: Sequence[str]) -> tuple[int, ...]:
+def _sum_fields(parts: Sequence[MemberCarbon], names: Sequence[str]) -> tuple[int, ...]:
     return tuple(sum(map(attrgetter(name), parts)) for name in names)
 
 
 def _net_wh(claimed: Claimed, market: Market, start_s: int, owner: str) -> int:
-    """Return what a member fed in: as its meters saw it, and what was agreed without a meter."""
+    """Return a member's net injection: metered energy plus contracted unmetered energy."""
     draft, name = claimed.draft, market.market
-    held = draft.require(position_key("readings", owner, name, start_s), SlotReadings)
-    chosen = choose_readings(held.readings)
+    stored = draft.require(position_key("readings", owner, name, start_s), SlotReadings)
+    chosen = choose_readings(stored.readings)
     unmetered_wh = claimed.rules.mechanism(name).unmetered_wh
     return metered_net_wh(chosen) + unmetered_wh(draft, name, start_s, owner, chosen)
 
 
-def _held_ug(draft: Draft, market: Market, owner: str) -> int:
-    held = draft.get(carbon_store_key(owner, market.market), CarbonStore)
-    return held.held_ug if held is not None else 0
+def _stored_ug(draft: Draft, market: Market, owner: str) -> int:
+    store = draft.get(carbon_store_key(owner, market.market), CarbonStore)
+    return store.held_ug if store is not None else 0
 
 
-def _held_after(
+def _store_after(
     draft: Draft, market: Market, owner: str, slots: Sequence[MemberCarbon]
 ) -> CarbonStore | None:
-    """Return what the member's storage holds after the range; None when nothing went in or out."""
+    """Return the carbon in the member's storage after these slots, or None if none moved."""
     if not any(part.charged_ug or part.discharged_ug for part in slots):
         return None
     change_ug = sum(part.charged_ug - part.discharged_ug for part in slots)
-    return CarbonStore(_held_ug(draft, market, owner) + change_ug)
+    return CarbonStore(_stored_ug(draft, market, owner) + change_ug)
 
 
-def _by_day(
+def _lines_by_day(
     market: Market,
     starts: range,
     states: Sequence[SlotState],
@@ -309,13 +310,14 @@ def _by_day(
     return by_day
 
 
-def _fits(draft: Draft, owner: str, booked: _Booked) -> bool:
-    """Whether all that would be written stays within 64 bits; asked before anything is.
+def _fits(draft: Draft, owner: str, update: _MemberUpdate) -> bool:
+    """Return whether every value to be written fits in 64 bits.
 
-    No number is below 0, so a line that does not fit makes a sum that does not.
+    Checking the sums is enough: all terms are non-negative, so a line that overflows also overflows
+    its sum.
     """
-    values: list[Wire] = [] if booked.store is None else [booked.store]
-    for day, lines in booked.by_day.items():
+    values: list[Wire] = [] if update.store is None else [update.store]
+    for day, lines in update.by_day.items():
         values.append(add_carbon(_statement(draft, owner, day), lines, []))
     try:
         for value in values:
@@ -329,10 +331,10 @@ def _statement(draft: Draft, owner: str, day: str) -> CarbonStatement:
     return draft.get(carbon_key(owner, day), CarbonStatement) or NO_CARBON
 
 
-def _book(draft: Draft, market: Market, owner: str, booked: _Booked) -> None:
-    if booked.store is not None:
-        draft.put(carbon_store_key(owner, market.market), booked.store)
-    for day, lines in booked.by_day.items():
+def _book(draft: Draft, market: Market, owner: str, update: _MemberUpdate) -> None:
+    if update.store is not None:
+        draft.put(carbon_store_key(owner, market.market), update.store)
+    for day, lines in update.by_day.items():
         key, statement = carbon_key(owner, day), _statement(draft, owner, day)
         frontier = draft.extend(owner, key, statement.lines, statement.frontier, lines)
         draft.put(key, add_carbon(statement, lines, frontier))
@@ -341,7 +343,7 @@ def _book(draft: Draft, market: Market, owner: str, booked: _Booked) -> None:
 def _line(
     market: Market, start_s: int, part: MemberCarbon, purchases_wh: tuple[int, int]
 ) -> CarbonLine:
-    """Physical carbon as allotted, contractual carbon by what was bought."""
+    """Build a statement line with the flow-traced and the market-based carbon of one slot."""
     rules = market.carbon or CarbonRules(0, 0)
     bought, supplied = purchases_wh
     bought_ug, supplied_ug = contractual_ug(bought, supplied, rules)

@@ -1,4 +1,4 @@
-"""What carbon must come to at every barrier, computed from the state alone."""
+"""Carbon conservation invariants, checked from the state alone at every barrier."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ SUMMED = (
     "charged_ug",
     "discharged_ug",
 )
-"""What slots say over all members and statements say of each."""
+"""Fields that both slot totals and member statements contain."""
 
 
 def carbon_residuals(state: State) -> list[str]:
-    """Every way in which the carbon allotted so far does not add up, in words; empty when it does.
+    """Return a message for each violated carbon balance.
 
-    Each slot balances; what members' statements of a day say is what its slots say; what storages
-    hold is what they took less what they gave. Members who left took their statements and storages
-    with them: then what is here may be less than the slots' sums, never more.
+    Each slot must balance, the members' statements of a day must sum to its slot totals, and stored
+    carbon must equal charged minus discharged carbon. Closing an account deletes the member's
+    statements and storage, so after any closure the members' sums may be below the slot totals.
     """
-    found = []
+    problems = []
     by_day: dict[str, list[int]] = defaultdict(lambda: [0] * len(SUMMED))
     stored: dict[str, int] = defaultdict(int)
     for key in sorted(state.group("slot-carbon")):
@@ -36,7 +36,9 @@ def carbon_residuals(state: State) -> list[str]:
         if not isinstance(carbon, SlotCarbon) or not isinstance(slot, SlotState):
             continue
         if carbon.residual_wh or carbon.residual_ug:
-            found.append(f"{key}: {carbon.residual_wh} Wh, {carbon.residual_ug} ug from balancing")
+            problems.append(
+                f"{key}: {carbon.residual_wh} Wh, {carbon.residual_ug} ug from balancing"
+            )
         _add(by_day[slot.tariff.billing_day], carbon)
         stored[market] += carbon.charged_ug - carbon.discharged_ug
     stated: dict[str, list[int]] = defaultdict(lambda: [0] * len(SUMMED))
@@ -44,28 +46,30 @@ def carbon_residuals(state: State) -> list[str]:
         if isinstance(entry.value, CarbonStatement):
             _add(stated[key.split("/")[2]], entry.value)
     for day in sorted(by_day.keys() | stated.keys()):
-        for name, here, there in zip(SUMMED, stated[day], by_day[day], strict=True):
-            if not _agree(state, here, there):
-                found.append(f"carbon of {day}: statements say {name} {here}, slots {there}")
-    held: dict[str, int] = defaultdict(int)
+        for name, members_sum, slots_sum in zip(SUMMED, stated[day], by_day[day], strict=True):
+            if not _agree(state, members_sum, slots_sum):
+                problems.append(
+                    f"carbon of {day}: statements say {name} {members_sum}, slots {slots_sum}"
+                )
+    in_storage: dict[str, int] = defaultdict(int)
     for key in state.group("carbon-store"):
         store = state.entries[key].value
         if isinstance(store, CarbonStore):
-            held[key.split("/")[2]] += store.held_ug
-    for market in sorted(stored.keys() | held.keys()):
-        if not _agree(state, held[market], stored[market]):
-            text = f"storages hold {held[market]} ug, slots say {stored[market]} ug"
-            found.append(f"carbon of {market}: {text}")
-    return found
+            in_storage[key.split("/")[2]] += store.held_ug
+    for market in sorted(stored.keys() | in_storage.keys()):
+        if not _agree(state, in_storage[market], stored[market]):
+            text = f"storages hold {in_storage[market]} ug, slots say {stored[market]} ug"
+            problems.append(f"carbon of {market}: {text}")
+    return problems
 
 
 def _add(sums: list[int], value: SlotCarbon | CarbonStatement) -> None:
-    for place, name in enumerate(SUMMED):
-        sums[place] += getattr(value, name)
+    for index, name in enumerate(SUMMED):
+        sums[index] += getattr(value, name)
 
 
-def _agree(state: State, here: int, there: int) -> bool:
-    if here == there:
+def _agree(state: State, members_sum: int, slots_sum: int) -> bool:
+    if members_sum == slots_sum:
         return True
-    left = any(key.startswith("closure/") for key in state.entries)
-    return left and here <= there
+    any_closure = any(key.startswith("closure/") for key in state.entries)
+    return any_closure and members_sum <= slots_sum

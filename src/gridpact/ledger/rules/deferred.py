@@ -1,7 +1,7 @@
-"""Let what waits take effect at a barrier, in one order whatever the order of arrival.
+"""Execution of deferred transactions (`Claim`) at a barrier, independent of arrival order.
 
-Claims apply by the rank of their kind, then by signed submission time, then by id. An earlier place
-in a block gains nothing, so transactions of different senders commute inside a phase.
+They apply by the rank of their type, then signed submission time, sender and nonce. A position in a
+block confers no advantage, so transactions of different senders commute within a phase.
 """
 
 from __future__ import annotations
@@ -14,22 +14,25 @@ from gridpact.ledger.rules.interfaces import Claimed, Rules
 from gridpact.ledger.rules.transactions import Claim
 
 Place = tuple[int, int, str, int]
-"""Where a claim comes at its barrier: rank of its kind, signed time, sender, nonce."""
+"""Sort key at a barrier: rank of the transaction type, signed time, sender and nonce."""
 
 
 def place_of(rules: Rules, key: str, kind: int, submitted_ms: int) -> Place:
-    """Return where a claim comes among those of its barrier."""
+    """Return the sort key of a deferred transaction at its barrier."""
     _, sender, nonce = key.split("/")
     return (rules.kinds[kind].rank, submitted_ms, sender, int(nonce))
 
 
 def apply_claims(draft: Draft, rules: Rules) -> None:
-    """Apply every claim, each whole or not at all; events say which."""
-    waiting = []
+    """Apply and remove all deferred transactions, and emit an event with each result."""
+    pending = []
     for key in draft.group("claim"):
         claim = draft.require(key, Claim)
-        waiting.append((place_of(rules, key, claim.kind, claim.submitted_ms), key, claim))
-    for (_, _, sender, nonce), key, claim in sorted(waiting, key=lambda row: row[0]):
+        pending.append((place_of(rules, key, claim.kind, claim.submitted_ms), key, claim))
+    # (sender, nonce) is unique, so the order is total and identical on every replica. A rejected
+    # effect does not fail the barrier. All effects share one draft and nothing is rolled back, so
+    # an effect that rejects may write nothing except the release of its own escrow or locks.
+    for (_, _, sender, nonce), key, claim in sorted(pending, key=lambda row: row[0]):
         entry = draft.entry(key)
         salt = entry.salt if entry is not None else b""
         claimed = Claimed(rules, draft, sender, salt, nonce)

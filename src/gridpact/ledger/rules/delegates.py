@@ -1,6 +1,6 @@
-"""Delegates by votes that weigh what those who give them have delivered.
+"""Delegate election with votes weighted by the voters' scores.
 
-Source: [WANG24], 3.3.2. Ours: what breaks ties, and how many are elected.
+Source: [WANG24], 3.3.2. Ours: the tie-break and the number of delegates.
 """
 
 from __future__ import annotations
@@ -19,36 +19,36 @@ CANDIDATES_A_DELEGATE = 3
 """Source: [WANG24], 4.2, 50 delegates of 150 nodes."""
 
 
-def chosen(
+def elect_by_score(
     ballots: Mapping[str, Collection[str]],
     scores: Mapping[str, int],
     candidates: Collection[str],
     count: int,
 ) -> list[str]:
-    """Return the candidates with most votes, by name.
+    """Return the candidates with the most votes, sorted by name.
 
-    Each voter gives its score to all whom it names; who names nobody gives it to the candidates
-    with the highest scores. Of equal votes the higher score counts, then the name.
+    Each voter gives its score to every candidate on its ballot. A voter without a ballot supports
+    the candidates with the highest scores. Ties are broken by higher score, then by name.
 
-    >>> chosen({"ann": ["cyd"]}, {"ann": 5, "bob": 3, "cyd": 1}, ["bob", "cyd", "dan"], 1)
+    >>> elect_by_score({"ann": ["cyd"]}, {"ann": 5, "bob": 3, "cyd": 1}, ["bob", "cyd", "dan"], 1)
     ['cyd']
 
     Args:
-        candidates: who can be elected; fewer than `count` are all elected.
+        candidates: eligible parties; if there are fewer than `count`, all are elected.
     """
 
-    def place(name: str) -> tuple[int, int, str]:
+    def rank(name: str) -> tuple[int, int, str]:
         return -votes[name], -scores.get(name, 0), name
 
     votes: Counter[str] = Counter()
-    best = sorted(candidates, key=place)[:count]
+    best = sorted(candidates, key=rank)[:count]
     for voter, score in scores.items():
         votes.update(dict.fromkeys(ballots.get(voter) or best, score))
-    return sorted(sorted(candidates, key=place)[:count])
+    return sorted(sorted(candidates, key=rank)[:count])
 
 
-def elect_delegates(least: int, rules: Rules, draft: Draft) -> dict[str, int]:
-    """Let a third of the validators decide, but at least `least`, all alike."""
+def elect_delegates(minimum: int, rules: Rules, draft: Draft) -> dict[str, int]:
+    """Elect a third of the validators, but at least `minimum`, with equal weights."""
     members = [
         owner_of(key)
         for key in draft.group("account")
@@ -60,6 +60,6 @@ def elect_delegates(least: int, rules: Rules, draft: Draft) -> dict[str, int]:
         if (ballot := draft.get(ballot_key(name), Ballot)) is not None
     }
     candidates = [validator.party for validator in rules.genesis.validators]
-    count = max(least, len(candidates) // CANDIDATES_A_DELEGATE)
+    count = max(minimum, len(candidates) // CANDIDATES_A_DELEGATE)
     scores = {name: score_of(rules, draft, name) for name in members}
-    return dict.fromkeys(chosen(ballots, scores, candidates, count), 1)
+    return dict.fromkeys(elect_by_score(ballots, scores, candidates, count), 1)

@@ -1,4 +1,4 @@
-"""Trades within what the registered devices of a member can do: [XIONG23], (4) and (5)."""
+"""Trade limits from the rated power of a member's devices: [XIONG23], (4) and (5)."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ SECONDS_PER_HOUR = 3600
 
 
 def most_wh(limits: PowerLimits, side: Side, length_s: int) -> int | None:
-    """Return the most that devices can give or take in a slot; None where nothing is known.
+    """Return the maximum export or import of the devices in a slot, or None if it is unknown.
 
-    A meter counts whole Wh, so one that has begun counts.
+    The result is rounded up because meters count whole Wh.
     """
     power_w = limits.gives_w if side == Side.OFFER else limits.takes_w
     return None if power_w is None else ceil_divide(power_w * length_s, SECONDS_PER_HOUR)
@@ -25,9 +25,9 @@ def most_wh(limits: PowerLimits, side: Side, length_s: int) -> int | None:
 def can_do(
     draft: Draft, market: Market, owner: str, start_s: int, side: Side, energy_wh: int
 ) -> bool:
-    """Tell whether a member's devices can give, or take, so much energy in a slot."""
+    """Return whether a member's devices can export or import this much energy in a slot."""
     limits = draft.get(power_key(owner), PowerLimits)
     if limits is None:
         return True
-    most = most_wh(limits, side, end_of_slot_s(draft, market, start_s) - start_s)
-    return most is None or energy_wh <= most
+    limit_wh = most_wh(limits, side, end_of_slot_s(draft, market, start_s) - start_s)
+    return limit_wh is None or energy_wh <= limit_wh

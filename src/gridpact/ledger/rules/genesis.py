@@ -1,7 +1,7 @@
-"""What a chain starts from, in the one form that everything works with.
+"""The version-independent, in-memory form of a chain's genesis.
 
-Files of each version are read and written by `ledger.app.genesis_files`; the shapes that released
-files have are in `genesis3` and `genesis4`.
+`ledger.app.genesis_files` reads and writes the files; `genesis3` and `genesis4` define the released
+file schemas.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from gridpact.ledger.settlement.scores import PAPER_RULES
 
 
 class GenesisParty(Wire, frozen=True):
-    """A party that is there from the start."""
+    """A party registered at genesis."""
 
     party: Name
     public_key: PublicKey
@@ -33,37 +33,37 @@ class GenesisParty(Wire, frozen=True):
 
 
 class Validator(Wire, frozen=True):
-    """A party that decides, with its voting weight in the first settlement round."""
+    """A validator with its voting weight in the first settlement round."""
 
     party: Name
     weight: PositiveQuantity
 
 
 class Limits(Wire, frozen=True):
-    """Caps that keep one sender from filling everybody's disk."""
+    """Size limits that prevent one sender from filling the replicas' disks."""
 
     envelope_bytes: PositiveQuantity
     payload_bytes: PositiveQuantity
     block_transactions: PositiveQuantity
     slots_per_phase: PositiveQuantity
-    """Most slots that one phase or tariff transaction may cover."""
+    """Maximum number of slots in one phase or tariff transaction."""
 
 
 class FallbackRule(Wire, frozen=True):
-    """When validators may move a phase although the operator is silent."""
+    """Conditions under which validators may advance a phase without the operator."""
 
     quorum: PositiveQuantity
-    """This many validators must ask for the same."""
+    """Number of validators that must send identical requests."""
     delay_s: Natural
-    """`not_before` of such a phase lies at least this long after the slot's end."""
+    """Minimum time between the end of the slot and `not_before_s` of such a phase."""
 
 
 PARTICIPATION_MAX = GENERATOR_FACTORS.participation_permille
-"""Thousandths: all factors sum to 1 then."""
+"""Maximum participation weight in permille, at which all score factors sum to 1."""
 
 
 class Scoring(Wire, frozen=True):
-    """Numbers of the formulas of scores; `ledger.settlement.scores.ScoreRules` explains each."""
+    """Parameters of the score formulas, documented in `ledger.settlement.scores.ScoreRules`."""
 
     smallest_permille: Annotated[int, Meta(ge=0, le=PERMILLE - 1)]
     step_micro: PartMicro
@@ -71,7 +71,7 @@ class Scoring(Wire, frozen=True):
     decay_micro: Annotated[int, Meta(ge=0, le=POINT_MICRO)]
     tolerance_permille: Annotated[int, Meta(ge=0, le=PERMILLE)]
     participation_permille: Annotated[int, Meta(ge=0, le=PARTICIPATION_MAX)]
-    """gamma, how much taking part in decisions counts; 0: nobody reports it."""
+    """Weight gamma of consensus participation; with 0, participation is not reported."""
 
 
 PAPER_SCORING = Scoring(**dataclasses.asdict(PAPER_RULES), participation_permille=0)
@@ -83,37 +83,37 @@ class Market(msgspec.Struct, frozen=True):
     market: str
     slot_length_s: int
     mechanism: str
-    """Name of a folder of `mechanisms`."""
+    """Name of the market mechanism."""
     rules: Wire
-    """Of that mechanism."""
+    """Parameters of the mechanism."""
     carbon: CarbonRules | None = None
-    """None: no carbon is allotted."""
+    """Emission factors, or None if the market allocates no carbon."""
     scores: Scoring | None = None
-    """None: members have no scores."""
+    """Score parameters, or None if members are not scored."""
 
 
 class Genesis(msgspec.Struct, frozen=True):
     """Everything that all replicas must agree on before the first block."""
 
     version: int
-    """Of the file: 3 or 4."""
+    """Version of the file format: 3 or 4."""
     app_version: int
-    """Of the rules that hold from the first block on."""
+    """Version of the rules in force from the first block."""
     chain: str
     currency: str
     network: str
     """Reference of the network model; empty without one."""
     previous: bytes
-    """Record hash that an older chain ended with; empty for a new one."""
+    """Final block hash of the predecessor chain; empty if there is none."""
     markets: list[Market]
     parties: list[GenesisParty]
     validators: list[Validator]
     limits: Limits
     fallback: FallbackRule
     voting: str = "fixed"
-    """One of `voting.POLICIES`: what a settlement round does to the weights of the validators."""
+    """Key of `voting.POLICIES`: the policy that updates voting weights after each round."""
     released: Wire | None = None
-    """The file as it was read, where an older version wrote it: its hash names the chain."""
+    """The original file if it has an older format, kept because its hash is the chain id."""
 
 
 Currency = Annotated[str, Meta(pattern=r"^[A-Z]{3}\Z")]

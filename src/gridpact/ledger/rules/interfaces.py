@@ -25,33 +25,33 @@ from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
 
 RULES_VERSION = 5
-"""Newest version of the rules: what kinds, mechanisms and effects there are."""
+"""Latest version of the rules, which determines the available transactions and mechanisms."""
 RELEASED_RULES = 4
-"""Version of the rules that chains with a genesis file of version 3 keep for ever."""
+"""Version of the rules that chains with a version 3 genesis file keep permanently."""
 KNOWN_RULES = range(RELEASED_RULES, RULES_VERSION + 1)
 """Versions of the rules that this gridpact can run."""
 
 
 @dataclass(slots=True)
 class Rules:
-    """What holds on a chain, in the form that handlers ask for."""
+    """A chain's genesis, transaction types, mechanisms and namespaces, indexed for handlers."""
 
     genesis: Genesis
     kinds: Mapping[int, KindRule]
     mechanisms: Mapping[str, Mechanism]
     leaves: Mapping[str, Leaf]
     before_final: tuple[BeforeFinal, ...] = ()
-    """What registers keep of slots that are about to become final."""
+    """Registry hooks that read slots just before they become final."""
     score_parts: tuple[ScorePart, ...] = ()
-    """What registers give to members' scores at the end of a settlement round."""
+    """Registry hooks that update members' scores at the end of a settlement round."""
     markets: dict[str, Market] = field(init=False)
     places: dict[str, int] = field(init=False)
-    """Of each market in the genesis file, as the clock counts them."""
+    """Index of each market in the genesis file, and therefore in `Clock.closed_s`."""
 
     def __post_init__(self) -> None:
-        """Look everything up once."""
+        """Build the market indexes."""
         self.markets = {market.market: market for market in self.genesis.markets}
-        self.places = {name: place for place, name in enumerate(self.markets)}
+        self.places = {name: index for index, name in enumerate(self.markets)}
 
     @property
     def aligned(self) -> bool:
@@ -59,12 +59,12 @@ class Rules:
         return self.genesis.version == 3
 
     def mechanism(self, market: str) -> Mechanism:
-        """Return what kind of market this is."""
+        """Return the mechanism of a market."""
         return self.mechanisms[self.markets[market].mechanism]
 
 
 class Call(msgspec.Struct):
-    """One transaction being executed."""
+    """The execution context that a transaction handler receives."""
 
     rules: Rules
     draft: Draft
@@ -77,21 +77,21 @@ class Call(msgspec.Struct):
     body: Wire
     payload: Wire | None
     sealed: bytes
-    """salt || payload, or empty."""
+    """Sealed payload (salt || payload); empty if there is none."""
     chain: bytes
     """Genesis hash."""
     signed: Callable[[bytes, bytes, bytes], bool]
-    """Tell whether a public key has signed some data, given its signature."""
+    """Signature verifier, called with a public key, the signed data and the signature."""
 
     def countersigned(self, public_key: bytes, statement: bytes, signature: bytes) -> bool:
-        """Tell whether a public key has signed a statement for this chain."""
+        """Return whether `signature` is a valid countersignature of a statement on this chain."""
         return self.signed(public_key, countersign_digest(self.chain, statement), signature)
 
     def wait(self) -> None:
-        """Put the transaction among the claims that the next barrier decides.
+        """Defer the transaction to the next barrier by storing it as a `Claim`.
 
-        Registrations, keys, roles, deposits and tariffs would let the order of transactions
-        inside a phase matter; as claims they do not.
+        Registrations, keys, roles, deposits and tariffs affect other senders. Applying them
+        immediately would make the state depend on the order of transactions within a phase.
         """
         claim = Claim(
             self.envelope.kind,
@@ -105,60 +105,61 @@ class Call(msgspec.Struct):
 
 @dataclass(frozen=True, slots=True)
 class Claimed:
-    """One claim taking effect at a barrier."""
+    """The execution context of a deferred transaction at its barrier."""
 
     rules: Rules
     draft: Draft
     sender: str
     salt: bytes
-    """Of the claim's payload."""
+    """Salt of the deferred transaction's payload."""
     nonce: int = 0
-    """Of the transaction that waited."""
+    """Nonce of the deferred transaction."""
 
 
 BeforeFinal = Callable[[Draft, Rules, Market, range], None]
-"""Read slots, given their starts, while readings and contracts are still in the state."""
+"""Hook that reads slots, given their starts, before readings and contracts are archived."""
 ScorePart = Callable[[Draft, Rules, Board], Mapping[str, ScoreParts]]
-"""Return the board with one part of each member's score as the register has it."""
+"""Hook that returns all members' scores with the registry's own component updated."""
 Handler = Callable[[Call, Any, Any], Verdict]
-"""Judge a transaction with its body and payload, and write what it changes."""
+"""Function that validates a transaction's body and payload and stages its writes."""
 Effect = Callable[[Claimed, Any, Any], Verdict]
-"""Apply a claim with its body and payload; it may still be refused."""
+"""Function that applies or rejects a deferred transaction; its writes are never rolled back."""
 Entering = Callable[[Draft, str, Any], None]
-"""Write what an accepted claim, given its sender and body, changes about parties and meters."""
+"""Function that applies an accepted deferred transaction's public changes to parties and meters."""
 
 
 def nobody(_: Wire) -> tuple[str, ...]:
-    """Say that a payload is about its sender alone."""
+    """Return no members, for payloads that concern only their sender."""
     return ()
 
 
 @dataclass(frozen=True, slots=True)
 class KindRule:
-    """One kind of transaction: who may send it, what it does and when."""
+    """The definition of a transaction type: permitted roles, handler and deferred effect."""
 
     roles: Role
-    """The sender holds at least one of these; no role: any registered party."""
+    """Roles of which the sender needs at least one; if empty, any registered party may send."""
     handler: Handler
-    """The types of its parameters are the shapes of body and payload."""
+    """Handler, whose parameter annotations define the types of the body and the payload."""
     effect: Effect | None = None
-    """With one, what the handler accepts waits for the next barrier, and this is done there."""
+    """Deferred effect. If set, an accepted transaction is applied by it at the next barrier."""
     rank: int = 0
-    """Order of effects at a barrier. Ranks of released kinds never change."""
+    """Order of the effect at a barrier, lowest first. Ranks of released types never change."""
     enters: Entering | None = None
-    """Of kinds that change parties or meters; replayed by itself where payloads are gone."""
+    """Public part of the effect on parties or meters, replayed alone once payloads are erased."""
     since: int = RELEASED_RULES
-    """Version of the rules from which on the kind exists."""
+    """Version of the rules that introduced the type."""
     contradicts: Callable[[Draft, Rules, Any, Any], bool] | None = None
-    """Whether the state, with body and payload, shows that an honest sender would have sent
-    something else: no honest replica votes for a block with it."""
+    """Predicate that is true if the state shows that an honest sender would not have sent this
+    body and payload. Honest replicas do not vote for a block with such a transaction.
+    """
     names: Callable[[Any], Collection[str]] = nobody
-    """Members whom a payload is about besides the sender: it goes when any of them is forgotten."""
+    """Returns the other members that a payload concerns; erasing any of them erases the payload."""
     body: type[Wire] = field(init=False)
     payload: type[Wire] | None = field(init=False)
 
     def __post_init__(self) -> None:
-        """Read the shapes off the handler."""
+        """Derive the body and payload types from the handler's annotations."""
         _, body, payload, _ = get_type_hints(self.handler).values()
         object.__setattr__(self, "body", body)
         object.__setattr__(self, "payload", None if payload is NoneType else payload)
@@ -171,18 +172,18 @@ def rules_version(rules: Rules, draft: Draft) -> int:
 
 
 def latest_closed_s(rules: Rules, clock: Clock, body: Wire) -> int:
-    """Start of the latest slot whose gate has closed: in the body's market, or in any."""
+    """Return the start of the latest closed slot in the body's market, or else in any market."""
     market = getattr(body, "market", "")
-    place = rules.places.get(market)
-    return max(clock.closed_s) if place is None else clock.closed_s[place]
+    index = rules.places.get(market)
+    return max(clock.closed_s) if index is None else clock.closed_s[index]
 
 
 def slots_of_range(rules: Rules, market: Market, first_start_s: int, slots: int) -> range | None:
-    """Return the starts of a range of slots.
+    """Return the start times of a range of slots.
 
     Returns:
-        None when it is misaligned where slots are aligned, longer than the limits allow, or ends
-        beyond 64 bits.
+        None if the range is misaligned on a chain with aligned slots, exceeds the genesis limit, or
+        ends beyond 64 bits.
     """
     length_s = market.slot_length_s
     end_s = first_start_s + slots * length_s
@@ -193,71 +194,73 @@ def slots_of_range(rules: Rules, market: Market, first_start_s: int, slots: int)
 
 
 Step = Callable[[Draft, Market, int, SlotState], SlotState]
-"""Move a slot, given its start, one phase on and return its new public state."""
+"""Function that advances a slot, given its start, by one phase and returns its public state."""
 Steps = Mapping[tuple[Phase, Phase], Step]
-"""(phase before, phase asked for) -> step. A pair that goes back, such as from `cleared` to `open`,
-gives a slot another gate."""
+"""Phase transitions by (current phase, requested phase). A backward transition, such as from
+`cleared` to `open`, reopens the slot's gate.
+"""
 
 
 class Sale(NamedTuple):
     """Energy that one member sold to another in a slot."""
 
     trade: int | None
-    """Number of the trade in its slot, as bills name it; None where energy is shared without."""
+    """Trade number within the slot, as on bills; None for energy shared without a trade."""
     seller: str
     buyer: str
     energy_wh: int
 
 
 class EndedRound(NamedTuple):
-    """A billing day whose last slot is final, where members have scores."""
+    """A scored settlement round: a billing day whose last slot is final."""
 
     tariff: SlotTariff
-    """Of one of its slots: names day and region."""
+    """Tariff of one of the round's slots, which identifies the day and the region."""
     before: Board
     after: Board
-    """Once its contracts have moved scores."""
+    """Scores after the round's deliveries have been applied."""
     traders: Collection[str]
-    """Who had contracts in it."""
+    """Members with contracts in the round."""
     defaulters: Collection[str]
-    """Who of them kept less than the tolerance excuses."""
+    """Traders whose delivery shortfall exceeded the tolerance."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mechanism:
-    """One kind of market, as every replica computes it."""
+    """The deterministic ledger side of a market mechanism."""
 
     name: str
-    """As in genesis files and on the command line."""
+    """Name used in genesis files and on the command line."""
     rules: type[Wire]
-    """What a genesis file fixes about such a market."""
+    """Type of the mechanism's parameters in the genesis file."""
     steps: Callable[[Market], Steps]
-    """All ways from `open` to `final`."""
+    """Returns all phase transitions from `open` to `final`."""
     cancel: Callable[[Call, CancelOrder], bool]
-    """Take back the sender's order of this nonce; False when there is none."""
+    """Cancels the sender's order with the given nonce; returns False if there is none."""
     residual_wh: Callable[[Draft, str, int, SlotState], int]
-    """How far a slot, given market and start, is from every traded Wh having two sides."""
+    """Returns a slot's energy mismatch, given market and start; 0 if every Wh has two sides."""
     purchases_wh: Callable[[Draft, Market, int, SlotState], Mapping[str, tuple[int, int]]]
-    """(from members, from outside): what each member bought and used in a slot, given its start,
-    by the latest readings. Contractual carbon follows it."""
+    """Returns the energy (from members, external) that each member bought and used in a slot,
+    according to the latest readings. Market-based carbon is computed from it.
+    """
     sales: Callable[[Draft, Market, int, SlotState], Sequence[Sale]] = lambda *_: ()
-    """What members sold to each other in a settled slot, given its start, by the latest readings,
-    in the order of trades. Certificates follow it, and money of corrections after `final`."""
+    """Returns the sales between members in a settled slot, in trade order, according to the latest
+    readings. Certificate transfers and payments for corrections after `final` are based on them.
+    """
     unmetered_wh: Callable[[Draft, str, int, str, list[Reading]], int] = lambda *_: 0
-    """Net injection of a member in a slot that its meters do not see."""
+    """Returns a member's unmetered net injection in a slot."""
     kinds: Mapping[int, KindRule] = field(default_factory=dict)
     leaves: tuple[Leaf, ...] = ()
-    """What it holds in the state besides what all markets have."""
+    """State namespaces that the mechanism adds to the core ones."""
     deliveries: Callable[[Draft, Market, int, SlotState], Sequence[Delivery]] = lambda *_: ()
-    """What came of each contract of a slot, given its start, by the latest readings; scores follow
-    it."""
+    """Returns each contract's delivery in a slot according to the latest readings, for scoring."""
     end_round: Callable[[Draft, Market, EndedRound], None] = lambda *_: None
-    """Settle what is owed for a whole billing day."""
+    """Settles the amounts that are due per billing day."""
     problems: Callable[[Market], list[str]] = lambda _: []
-    """What does not fit together in its rules."""
+    """Returns the validation errors of a market's parameters."""
     audit: Callable[[State, Iterable[str]], list[str]] = lambda *_: []
-    """Return the violations of the market's own invariants, given the keys that a block changed."""
+    """Returns the violations of the mechanism's invariants, given the keys changed by a block."""
     any_tariff: Callable[[Market], bool] = lambda _: False
-    """Whether slots may have prices that leave members no room to trade."""
+    """Returns whether tariffs without a price spread for local trading are allowed."""
     since: int = 5
-    """Version of the rules from which on it exists."""
+    """Version of the rules that introduced the mechanism."""

@@ -1,6 +1,7 @@
-"""Names of everything in the state: readable paths, since a member asks for them by hand.
+"""State keys and core namespaces. Keys are readable paths because members type them.
 
-Ids contain no slash, so a key is never ambiguous. The second part of an owned key is its owner.
+Ids contain no slash, so a key is never ambiguous. The second segment of an owned key is its owner.
+Keys are hashed into the state root, so their spelling never changes.
 """
 
 from __future__ import annotations
@@ -42,226 +43,224 @@ PREFERENCE = "preference"
 
 
 class RulesInForce(Wire, frozen=True):
-    """Version of the rules; absent while it is that of the genesis file."""
+    """The current version of the rules; absent until it differs from the genesis version."""
 
     version: Natural
 
 
 class VotingWeights(Wire, frozen=True):
-    """Who decides the next block; absent while it is those of the genesis file.
+    """The validator set for the next block; absent until it differs from the genesis set.
 
-    Validators that are not in it have no vote.
+    Validators that are not listed have no vote.
     """
 
     epoch: PositiveQuantity
-    """How often the weights have changed."""
+    """Number of times the weights have changed."""
     weights: list[tuple[str, int]]
-    """(party, voting weight), by party."""
+    """Pairs of party and voting weight, sorted by party."""
 
 
 class RoundDeal(Wire, frozen=True):
-    """What a participant contracted with another one in a settlement round, and kept of it."""
+    """A participant's contracted and delivered energy with one counterparty in a round."""
 
     counterparty: Name
     side: Side
     contracted_wh: Natural
-    """Less what the grid could not carry."""
+    """Contracted energy, net of curtailment."""
     kept_wh: Natural
-    """What the participant's own meters gave or took of it."""
+    """Part of the contracted energy that the participant's own meters exported or imported."""
     failed: Natural
-    """1 when a line failed under it."""
+    """1 if a line fault affected the delivery, otherwise 0."""
 
 
 class RoundDeals(Wire, frozen=True):
-    """All of a participant's, by counterparty and side."""
+    """A participant's deals in one round, sorted by counterparty and side."""
 
     deals: list[RoundDeal]
 
 
 class Rounds(Wire, frozen=True):
-    """Settlement rounds of a market that have ended, counted where members have scores."""
+    """The number of completed settlement rounds of a market with scores."""
 
     ended: Natural
 
 
 class Participation(Wire, frozen=True):
-    """Validators that took part in the last decision of a settlement round."""
+    """The validators that took part in the last commit of a settlement round."""
 
     number: PositiveQuantity
-    """Of the round."""
+    """Number of the round."""
     weights: list[tuple[Name, PositiveQuantity]]
-    """Of those who could decide, by name."""
+    """Voting weights of the eligible validators, sorted by name."""
     leader: str
-    """Empty until it is reported."""
+    """Leader of the commit; empty until it is reported."""
     acknowledged: list[Name]
-    """Validators whose acknowledgements the decision waited for, by name."""
+    """Validators whose acknowledgements formed the quorum, sorted by name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leaf(Namespace):
-    """One kind of state entry, and what barriers and auditors have to know about it."""
+    """A state namespace with the metadata that barriers and auditors need."""
 
     of_a_slot: bool = False
-    """What a member has in a slot until it is final; while there is any, its account stays open."""
+    """Whether entries are a member's position in a non-final slot, which blocks account closure."""
     held_nano: Callable[[Any, Phase], int] | None = None
-    """Of what holds money: escrow of a value in a slot of this phase; outside slots the phase is
-    `open`."""
+    """Returns the escrow that a value reserves, given its slot's phase (`open` outside slots)."""
     keeps_open: Callable[[Any], bool] | None = None
-    """Whether this value keeps its owner's account open."""
+    """Returns whether a value blocks the closure of its owner's account."""
     leave: Callable[[Draft, str], None] | None = None
-    """Called with the key when the value leaves the state with its owner's account: changes sums
-    that it is part of."""
+    """Hook called with the key before account closure deletes the entry, to update aggregates."""
 
 
 def party_key(party: str) -> str:
-    """Name the key of a party: its public key, roles and nonce."""
+    """Return the key of a party's public key, roles and nonce."""
     return f"party/{party}"
 
 
 def metering_key(owner: str) -> str:
-    """Name the key of a participant's meters."""
+    """Return the key of a participant's meters."""
     return f"metering/{owner}"
 
 
 def slot_key(market: str, start_s: int) -> str:
-    """Name the key of a slot's public state."""
+    """Return the key of a slot's public state."""
     return f"slot/{market}/{start_s}"
 
 
 def tariff_key(market: str, start_s: int) -> str:
-    """Name the key of the tariff of a slot that is not open yet."""
+    """Return the key of the tariff of a slot that is not yet open."""
     return f"tariff/{market}/{start_s}"
 
 
-def position_key(what: str, owner: str, market: str, start_s: int) -> str:
-    """Name the key of a participant's orders, contracts or readings in one slot."""
-    return f"{what}/{owner}/{market}/{start_s}"
+def position_key(namespace: str, owner: str, market: str, start_s: int) -> str:
+    """Return the key of a participant's orders, contracts or readings in one slot."""
+    return f"{namespace}/{owner}/{market}/{start_s}"
 
 
-def position_group(what: str, market: str, start_s: int) -> str:
-    """Name the set of all participants' such keys of one slot."""
-    return f"{what}/{market}/{start_s}"
+def position_group(namespace: str, market: str, start_s: int) -> str:
+    """Return the group of all participants' position keys of one type in one slot."""
+    return f"{namespace}/{market}/{start_s}"
 
 
 def bill_key(owner: str, billing_day: str) -> str:
-    """Name the key of a participant's bill of one day."""
+    """Return the key of a participant's daily bill."""
     return f"bill/{owner}/{billing_day}"
 
 
 def credit_key(owner: str, billing_day: str) -> str:
-    """Name the key of the credit note to a participant's bill of one day."""
+    """Return the key of the credit note for a participant's daily bill."""
     return f"credit/{owner}/{billing_day}"
 
 
 def shared_key(market: str, start_s: int) -> str:
-    """Name the key of what all members shared in a slot."""
+    """Return the key of a slot's total shared energy."""
     return f"shared/{market}/{start_s}"
 
 
 def slot_carbon_key(market: str, start_s: int) -> str:
-    """Name the key of a slot's carbon over all members."""
+    """Return the key of a slot's carbon totals."""
     return f"slot-carbon/{market}/{start_s}"
 
 
 def carbon_key(owner: str, billing_day: str) -> str:
-    """Name the key of a participant's carbon statement of one day."""
+    """Return the key of a participant's daily carbon statement."""
     return f"carbon/{owner}/{billing_day}"
 
 
 def carbon_store_key(owner: str, market: str) -> str:
-    """Name the key of the carbon in a participant's storage."""
+    """Return the key of the carbon in a participant's storage."""
     return f"carbon-store/{owner}/{market}"
 
 
 def score_key(owner: str, market: str) -> str:
-    """Name the key of the parts of a participant's score in a market."""
+    """Return the key of a participant's score components in a market."""
     return f"score/{owner}/{market}"
 
 
 def dealt_key(owner: str, market: str, billing_day: str) -> str:
-    """Name the key of a participant's deals in a settlement round that has not ended."""
+    """Return the key of a participant's deals in an unfinished settlement round."""
     return f"dealt/{owner}/{market}/{billing_day}"
 
 
 def rounds_key(market: str) -> str:
-    """Name the key of the number of a market's ended settlement rounds."""
+    """Return the key of a market's count of completed settlement rounds."""
     return f"rounds/{market}"
 
 
 def participation_key(market: str) -> str:
-    """Name the key of who took part in the last decision of a market's last settlement round."""
+    """Return the key of the validator participation in a market's last settlement round."""
     return f"participation/{market}"
 
 
 def closure_key(party: str) -> str:
-    """Name the key of what stays of a member that has left."""
+    """Return the key of the record of a closed account."""
     return f"closure/{party}"
 
 
 def power_key(owner: str) -> str:
-    """Name the key of what a participant's devices can give and take; absent without any."""
+    """Return the key of a participant's power limits; it is absent without devices."""
     return f"power/{owner}"
 
 
 def ballot_key(member: str) -> str:
-    """Name the key of a member's ballot on validators."""
+    """Return the key of a member's ballot in validator elections."""
     return f"ballot/{member}"
 
 
 def preference_key(member: str) -> str:
-    """Name the key of a member's preference for sellers; absent without one."""
+    """Return the key of a member's seller preference; it is absent without a preference."""
     return f"{PREFERENCE}/{member}"
 
 
 def claim_key(sender: str, nonce: int) -> str:
-    """Name the key of a transaction that waits for the next barrier."""
+    """Return the key of a transaction deferred to the next barrier."""
     return f"claim/{sender}/{nonce}"
 
 
 def endorsement_key(number: int) -> str:
-    """Name the key of validators' requests for a phase."""
+    """Return the key of validators' requests to advance to a phase."""
     return f"endorsement/{number}"
 
 
 def open_job_key(grid_company: str, nonce: int) -> str:
-    """Name the key of a trace job that has not ended."""
+    """Return the key of an open trace job."""
     return f"tracing/{grid_company}/{nonce}"
 
 
 def ended_job_key(grid_company: str, nonce: int) -> str:
-    """Name the key of an ended trace job, which barriers skip."""
+    """Return the key of a finished trace job, which barriers skip."""
     return f"traced/{grid_company}/{nonce}"
 
 
 def provider_key(provider: str) -> str:
-    """Name the key of a trace provider's strikes; absent until its first wrong result."""
+    """Return the key of a trace provider's strikes; it is absent until the first wrong result."""
     return f"provider/{provider}"
 
 
 def of_slot(key: str) -> str:
-    """Name the set of all members' such keys of one slot or day."""
-    what, _, rest = key.split("/", 2)
-    return f"{what}/{rest}"
+    """Group a key by slot or day, by dropping its owner segment."""
+    namespace, _, rest = key.split("/", 2)
+    return f"{namespace}/{rest}"
 
 
 def of_kind(key: str) -> str:
-    """Name the set of all keys of one kind."""
+    """Group a key by its namespace."""
     return key.partition("/")[0]
 
 
 def of_zone(key: str) -> str:
-    """Name the set of all zones of a market; it is empty where nothing is certified."""
-    what, market, _ = key.split("/")
-    return f"{what}/{market}"
+    """Group a zone key by market; the group is empty in markets without certificates."""
+    namespace, market, _ = key.split("/")
+    return f"{namespace}/{market}"
 
 
 def _withdrawn_nano(claim: Claim, _: Phase) -> int:
-    """Return what a claim holds: the amount, if it is a withdrawal."""
+    """Return the escrow of a deferred transaction, which is nonzero only for withdrawals."""
     return decode(MoneyPayload, claim.payload).amount_nano if claim.kind == Kind.WITHDRAW else 0
 
 
 def _hired_nano(job: TraceJob, _: Phase) -> int:
-    """Return what a grid company has set aside for a job."""
+    """Return the grid operator's escrow for a trace job."""
     return job.escrow_nano
 
 
@@ -298,4 +297,4 @@ CORE_LEAVES = (
     Leaf("traced", TraceJob, Privacy.PUBLIC, held_nano=_hired_nano),
     Leaf("provider", ProviderStanding, Privacy.PUBLIC),
 )
-"""Of every chain; mechanisms add theirs."""
+"""Namespaces of every chain; mechanisms add their own."""

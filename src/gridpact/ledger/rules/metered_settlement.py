@@ -1,7 +1,7 @@
-"""Markets whose members pay by what their meters saw: a slot is settled whole, from registers.
+"""Settlement of markets that bill by metered energy, one whole slot at a time.
 
-A mechanism says how the energy of a slot is divided; the rest is with the grid. One late reading
-changes everybody's share, so at `final` the whole slot is settled again.
+A mechanism divides a slot's energy among members, and the remainder is settled with the grid. One
+late reading changes every member's share, so the whole slot is settled again at `final`.
 """
 
 from __future__ import annotations
@@ -29,19 +29,20 @@ from gridpact.ledger.settlement.readings import reading_reference
 from gridpact.ledger.settlement.sharing import exchanged_wh, with_grid
 
 Readings = Mapping[str, Sequence[Reading]]
-"""Those that count, by member in id order."""
+"""Effective readings of each member, in id order."""
 
 
 class Division(NamedTuple):
     """How a slot's energy is divided among members."""
 
     lines: Mapping[str, list[BillLine]]
-    """Purchases, sales and fees of each member: at most what its registers saw, each Wh with two
-    sides. Who shares nothing may be missing."""
+    """Purchases, sales and fees of each member. They never exceed its metered energy, and every Wh
+    has a buyer and a seller. Members that share nothing may be omitted.
+    """
     contracted_wh: int
-    """Part of it that follows from contracts."""
+    """Part of the shared energy that is covered by contracts."""
     price_micro_per_kwh: int | None
-    """Of the rest; None where members have no room for a price."""
+    """Price of the remaining shared energy; None if the tariff leaves no price spread."""
 
 
 Divide = Callable[[Draft, Market, int, SlotState, Readings], Division]
@@ -49,21 +50,21 @@ Divide = Callable[[Draft, Market, int, SlotState, Readings], Division]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settling(ABC):
-    """The steps to `settled` and `final` of a market whose bills follow from readings."""
+    """Base class for the `settled` and `final` transitions of markets billed by readings."""
 
     archived: tuple[str, ...]
-    """Names of what leaves the state at `final`."""
+    """Namespaces that are archived at `final`."""
     held_nano: Callable[[Draft, str, str, int], int] = lambda *_: 0
-    """Escrow that settlement frees, given member, market and start."""
+    """Returns the escrow that settlement releases, given member, market and slot start."""
 
     @abstractmethod
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> tuple[dict[str, list[BillLine]], SharedEnergy | None]:
-        """Return all lines of every member, and what everybody may know of energy it shared."""
+        """Return every member's bill lines and the public totals of shared energy."""
 
     def steps(self, *until_cleared: tuple[Phase, Step]) -> Steps:
-        """Return all steps of a slot, given the first ones."""
+        """Return all phase transitions, given those up to `cleared`."""
         steps = (
             *until_cleared,
             (Phase.DELIVERED, advance(Phase.DELIVERED)),
@@ -72,15 +73,19 @@ class Settling(ABC):
             (Phase.FINAL, self.finalize),
         )
         before = (Phase.OPEN, *(phase for phase, _ in steps))
-        return {(one, phase): step for one, (phase, step) in zip(before, steps, strict=False)}
+        return {
+            (previous, phase): step for previous, (phase, step) in zip(before, steps, strict=False)
+        }
 
     def settle(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Write everybody's lines and the public totals; return the slot in phase `settled`."""
+        """Post all bill lines and the public totals, and return the slot in phase `settled`."""
         postings = SlotPostings(draft, slot.tariff)
         readings = latest_readings(draft, market, start_s)
         lines, shared = self.bills(draft, market, start_s, slot, readings)
-        for owner, mine in lines.items():
-            postings.enter(owner, self.held_nano(draft, owner, market.market, start_s), mine)
+        for owner, member_lines in lines.items():
+            postings.enter(
+                owner, self.held_nano(draft, owner, market.market, start_s), member_lines
+            )
         postings.close()
         if shared is not None:
             draft.put(shared_key(market.market, start_s), shared)
@@ -92,19 +97,19 @@ class Settling(ABC):
         )
 
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """End corrections: whose lines differ after late readings gets them on a credit note."""
+        """Finalize the slot and issue credit notes for lines that late readings have changed."""
         postings = SlotPostings(draft, slot.tariff)
         latest = latest_readings(draft, market, start_s)
         used = {
-            owner: held.settled or latest[owner]
-            for owner, held in readings_of(draft, market.market, start_s).items()
+            owner: stored.settled or latest[owner]
+            for owner, stored in readings_of(draft, market.market, start_s).items()
         }
         if latest != used:
             before, _ = self.bills(draft, market, start_s, slot, used)
             after, shared = self.bills(draft, market, start_s, slot, latest)
-            for owner, mine in before.items():
-                if mine != after[owner]:
-                    postings.replace(owner, mine, after[owner])
+            for owner, member_lines in before.items():
+                if member_lines != after[owner]:
+                    postings.replace(owner, member_lines, after[owner])
             if shared is not None:
                 draft.put(shared_key(market.market, start_s), shared)
         postings.close()
@@ -113,25 +118,28 @@ class Settling(ABC):
 
 @dataclass(frozen=True, slots=True)
 class MeteredMarket(Settling):
-    """Settles what members share by their registers; the rest is with the grid."""
+    """Settlement that shares metered energy among members and the remainder with the grid."""
 
     divide: Divide
-    """Divide a slot, given its start. A function of the state and the readings alone."""
+    """Divides a slot's energy. It must depend only on the state and the readings."""
 
     def purchases_wh(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState
     ) -> dict[str, tuple[int, int]]:
-        """Return what each member took from others and from the grid, by the latest readings."""
+        """Return each member's energy from other members and from the grid, by latest readings."""
         readings = latest_readings(draft, market, start_s)
         lines = self.divide(draft, market, start_s, slot, readings).lines
         purchases = {}
-        for owner, seen in readings.items():
+        for owner, member_readings in readings.items():
             from_members_wh = exchanged_wh(lines.get(owner, ()), LineKind.PURCHASE)
-            purchases[owner] = from_members_wh, registers_of(seen).need_wh - from_members_wh
+            purchases[owner] = (
+                from_members_wh,
+                registers_of(member_readings).need_wh - from_members_wh,
+            )
         return purchases
 
     def sales(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> list[Sale]:
-        """Return what members sold to each other, by the latest readings."""
+        """Return the sales between members according to the latest readings."""
         readings = latest_readings(draft, market, start_s)
         lines = self.divide(draft, market, start_s, slot, readings).lines
         return sales_of(lines, standings(draft, lines))
@@ -139,26 +147,26 @@ class MeteredMarket(Settling):
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
-        """Add what is with the grid to each member's part of the division."""
+        """Complete each member's share of the division with its grid import and export."""
         division = self.divide(draft, market, start_s, slot, readings)
         lines: dict[str, list[BillLine]] = {}
         surplus_wh = need_wh = shared_wh = turnover_nano = 0
         purchase, sale = LineKind.PURCHASE, LineKind.SALE
-        for owner, seen in readings.items():
-            mine = division.lines.get(owner, [])
-            export_wh, import_wh = registers_of(seen)
+        for owner, member_readings in readings.items():
+            member_lines = division.lines.get(owner, [])
+            export_wh, import_wh = registers_of(member_readings)
             surplus_wh += export_wh
             need_wh += import_wh
-            for line in mine:
+            for line in member_lines:
                 if line.kind == purchase:
                     import_wh -= line.energy_wh
                     shared_wh += line.energy_wh
                     turnover_nano -= line.amount_nano
                 elif line.kind == sale:
                     export_wh -= line.energy_wh
-            reference = reading_reference(seen)
-            rest = with_grid(start_s, reference, import_wh, export_wh, slot.tariff)
-            lines[owner] = [*mine, *rest]
+            reference = reading_reference(member_readings)
+            grid_lines = with_grid(start_s, reference, import_wh, export_wh, slot.tariff)
+            lines[owner] = [*member_lines, *grid_lines]
         return lines, SharedEnergy(
             surplus_wh,
             need_wh,
@@ -172,9 +180,9 @@ class MeteredMarket(Settling):
 def sales_of(
     lines: Mapping[str, Sequence[BillLine]], members: Mapping[str, SellerChoice]
 ) -> list[Sale]:
-    """Find the two sides of what a slot's bills say was sold, trades first, by number.
+    """Pair the sale and purchase lines of a slot; trades come first, ordered by number.
 
-    A trade has one of each. Shared energy goes to `partners`, members in the order of their ids.
+    A trade has one seller and one buyer. Shared energy is paired by `partners`, in member id order.
     """
     sides: dict[LineKind, dict[str, list[tuple[str, int]]]] = {
         LineKind.SALE: defaultdict(list),
@@ -184,36 +192,36 @@ def sales_of(
         for line in lines[owner]:
             if line.kind in sides:
                 sides[line.kind][line.reference].append((owner, line.energy_wh))
-    found = [
+    sales = [
         Sale(trade_number(reference), sold[seller][0], bought[buyer][0], energy_wh)
         for reference, sold in sides[LineKind.SALE].items()
         for bought in (sides[LineKind.PURCHASE][reference],)
         for seller, buyer, energy_wh in partners(sold, bought, members)
     ]
-    return sorted(found, key=lambda sale: (sale.trade is None, sale.trade or 0))
+    return sorted(sales, key=lambda sale: (sale.trade is None, sale.trade or 0))
 
 
 def latest_readings(draft: Draft, market: Market, start_s: int) -> dict[str, list[Reading]]:
-    """Return the readings of a slot that count now."""
+    """Return the currently effective readings of a slot."""
     return {
-        owner: choose_readings(held.readings)
-        for owner, held in readings_of(draft, market.market, start_s).items()
+        owner: choose_readings(stored.readings)
+        for owner, stored in readings_of(draft, market.market, start_s).items()
     }
 
 
 def shared_residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
-    """Tell how far a slot is from every shared Wh having left one meter and entered another.
+    """Return the mismatch between a slot's metered, shared and grid energy; 0 if it balances.
 
-    0 in a slot that is not settled, or not by meters.
+    The result is also 0 unless the slot is in phase `settled` and was settled by meter.
     """
     shared = draft.get(shared_key(market, start_s), SharedEnergy)
     if shared is None or slot.phase != Phase.SETTLED:
         return 0
     surplus_wh = need_wh = 0
-    for held in readings_of(draft, market, start_s).values():
-        seen = registers_of(held.settled or choose_readings(held.readings))
-        surplus_wh += seen.surplus_wh
-        need_wh += seen.need_wh
+    for stored in readings_of(draft, market, start_s).values():
+        registers = registers_of(stored.settled or choose_readings(stored.readings))
+        surplus_wh += registers.surplus_wh
+        need_wh += registers.need_wh
     return (
         abs(surplus_wh - shared.surplus_wh)
         + abs(need_wh - shared.need_wh)

@@ -1,4 +1,4 @@
-"""Money in and out: the operator attests what the bank booked, a member takes out what is free."""
+"""Deposits and payouts attested by the operator, and withdrawals by members."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ BANK = system_key("bank")
 
 
 def deposit(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
-    """Ask to credit a participant. Refusals: none before the barrier."""
+    """Request a credit to a participant. Rejections: none before the barrier."""
     return Verdict.ACCEPTED
 
 
 def apply_deposit(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Credit the participant against the bank. Refusals: UNKNOWN_PARTY."""
+    """Credit the participant against the bank. Rejections: UNKNOWN_PARTY."""
     draft = claimed.draft
     account = account_key(body.participant)
     if draft.get(account, Account) is None:
@@ -27,12 +27,12 @@ def apply_deposit(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Ver
 
 
 def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
-    """Ask to charge a participant for what left the bank. Refusals: none before the barrier."""
+    """Request a debit for a bank transfer to a participant. Rejections: none before the barrier."""
     return Verdict.ACCEPTED
 
 
 def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Charge the participant, also beyond what it has. Refusals: UNKNOWN_PARTY."""
+    """Debit the participant, even below zero. Rejections: UNKNOWN_PARTY."""
     draft, account = claimed.draft, account_key(body.participant)
     if draft.get(account, Account) is None:
         return Verdict.UNKNOWN_PARTY
@@ -42,9 +42,9 @@ def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verd
 
 
 def withdraw(call: Call, body: Withdraw, payload: MoneyPayload) -> Verdict:
-    """Hold the amount at once. Credit serves for trading only: what is paid out must be there.
+    """Move the amount to escrow immediately. A credit limit does not cover withdrawals.
 
-    Refusals: UNKNOWN_PARTY, INSUFFICIENT_FUNDS.
+    Rejections: UNKNOWN_PARTY, INSUFFICIENT_FUNDS.
     """
     key = account_key(call.sender)
     account = call.draft.get(key, Account)
@@ -58,12 +58,13 @@ def withdraw(call: Call, body: Withdraw, payload: MoneyPayload) -> Verdict:
 
 
 def apply_withdraw(claimed: Claimed, body: Withdraw, payload: MoneyPayload) -> Verdict:
-    """Pay what was held, or give it back. Refusals: OVERFLOW of the bank's balance."""
+    """Pay out the escrowed amount, or refund it. Rejections: OVERFLOW of the bank's balance."""
     draft = claimed.draft
     account, amount = account_key(claimed.sender), payload.amount_nano
     try:
         draft.post(Leg(account, 0, -amount), Leg(BANK, amount, 0))
     except AmountOverflowError:
         draft.post(Leg(account, amount, -amount))
+        # The deferred transaction is deleted either way, so its escrow had to be released.
         return Verdict.OVERFLOW
     return Verdict.ACCEPTED

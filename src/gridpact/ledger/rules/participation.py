@@ -1,8 +1,8 @@
-"""Taking part in decisions: what validators sign, and how it reaches their scores.
+"""Signed reports of consensus participation, which contribute to validators' scores.
 
-Only the leader of a decision knows whose acknowledgements it waited for. So the leader signs the
-list, and each validator on it has signed that it followed this leader at the end of this settlement
-round. A leader can leave validators out; it cannot add any that did not sign.
+Only the leader knows which acknowledgements formed its quorum. It therefore signs the list, and
+each listed validator signs that it followed this leader at the end of this settlement round. A
+leader can omit validators but cannot add one that did not sign.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ from gridpact.ledger.rules.keys import (
 )
 
 Signature = Annotated[bytes, Meta(min_length=64, max_length=64)]
-"""Ed25519 over `envelope.countersign_digest` of a statement, which names the chain."""
+"""Ed25519 signature over `envelope.countersign_digest`, which binds it to one chain."""
 
 
 class ReportParticipation(Wire, frozen=True):
-    """Whose acknowledgements the last decision of a settlement round waited for."""
+    """A report of the quorum behind the last commit of a settlement round."""
 
     market: Name
     number: PositiveQuantity
-    """Of the last round that has ended, as `rounds/MARKET` counts them."""
+    """Number of the last completed round, as stored under `rounds/MARKET`."""
     leader: Name
     signature: Signature
-    """The leader's, over `waited_for`."""
+    """Leader's signature over `waited_for`."""
     acknowledged: Annotated[list[tuple[Name, Signature]], Meta(min_length=1)]
-    """(validator, signature over `acknowledgement`), by validator; never the leader."""
+    """Validators other than the leader, sorted, with their signatures over `acknowledgement`."""
     submitted_ms: Natural
 
 
@@ -56,30 +56,30 @@ class _WaitedFor(Wire, frozen=True):
 
 
 def acknowledgement(market: str, round_number: int, leader: str) -> bytes:
-    """Return what a validator signs after it has followed a leader at the end of a round."""
+    """Return the statement by which a validator confirms a round's last leader."""
     statement = _Acknowledgement(market, round_number, leader)
     return tagged_hash(b"gridpact/acknowledgement/v1", encode(statement))
 
 
 def waited_for(market: str, round_number: int, validators: list[str]) -> bytes:
-    """Return what the leader signs: the validators whose acknowledgements made the decision."""
+    """Return the statement by which the leader lists the validators of its quorum."""
     statement = _WaitedFor(market, round_number, validators)
     return tagged_hash(b"gridpact/waited-for/v1", encode(statement))
 
 
 def report_participation(call: Call, body: ReportParticipation, _: None) -> Verdict:
-    """Ask to credit those who took part.
+    """Submit a participation report and verify its signatures.
 
-    Refusals: UNKNOWN_MARKET, PARTICIPATION_UNCOUNTED, ROUND_WRONG, PARTICIPATION_KNOWN,
+    Rejections: UNKNOWN_MARKET, PARTICIPATION_UNCOUNTED, ROUND_WRONG, PARTICIPATION_KNOWN,
     ACKNOWLEDGER_WRONG, QUORUM_WRONG, ACKNOWLEDGEMENT_FORGED.
     """
-    verdict = _judge(call.rules, call.draft, body)
+    verdict = _validate(call.rules, call.draft, body)
     if verdict != Verdict.ACCEPTED:
         return verdict
     names = [name for name, _ in body.acknowledged]
-    said = acknowledgement(body.market, body.number, body.leader)
+    acknowledged = acknowledgement(body.market, body.number, body.leader)
     signed = [(body.leader, waited_for(body.market, body.number, names), body.signature)]
-    signed += [(name, said, signature) for name, signature in body.acknowledged]
+    signed += [(name, acknowledged, signature) for name, signature in body.acknowledged]
     for name, statement, signature in signed:
         key = call.draft.require(party_key(name), Party).public_key
         if not call.countersigned(key, statement, signature):
@@ -88,64 +88,70 @@ def report_participation(call: Call, body: ReportParticipation, _: None) -> Verd
 
 
 def apply_report_participation(claimed: Claimed, body: ReportParticipation, _: None) -> Verdict:
-    """Keep the names until the next round ends. Refusals: ROUND_WRONG, PARTICIPATION_KNOWN."""
+    """Store the report until the next round ends. Rejections: ROUND_WRONG, PARTICIPATION_KNOWN."""
     draft = claimed.draft
-    verdict = _judge(claimed.rules, draft, body)
+    verdict = _validate(claimed.rules, draft, body)
     if verdict == Verdict.ACCEPTED:
         key = participation_key(body.market)
-        held = draft.require(key, Participation)
+        stored = draft.require(key, Participation)
         names = [name for name, _ in body.acknowledged]
-        draft.put(key, Participation(held.number, held.weights, body.leader, names))
+        draft.put(key, Participation(stored.number, stored.weights, body.leader, names))
     return verdict
 
 
-def _judge(rules: Rules, draft: Draft, body: ReportParticipation) -> Verdict:
-    """Judge all but the signatures."""
+def _validate(rules: Rules, draft: Draft, body: ReportParticipation) -> Verdict:
+    """Validate everything except the signatures."""
     market = rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
-    if not _counts(market):
+    if not _scores_participation(market):
         return Verdict.PARTICIPATION_UNCOUNTED
-    held = draft.get(participation_key(body.market), Participation)
-    if held is None or held.number != body.number:
+    stored = draft.get(participation_key(body.market), Participation)
+    if stored is None or stored.number != body.number:
         return Verdict.ROUND_WRONG
-    if held.leader:
+    if stored.leader:
         return Verdict.PARTICIPATION_KNOWN
-    names, weights = [name for name, _ in body.acknowledged], dict(held.weights)
+    names, weights = [name for name, _ in body.acknowledged], dict(stored.weights)
     if names != sorted({*names} - {body.leader}) or not weights.keys() >= {*names, body.leader}:
         return Verdict.ACKNOWLEDGER_WRONG
     voted = [weights[name] for name in names]
     total = sum(weights.values())
-    # The leader's own word may come last, when its disk is slow; the others were enough then.
-    decided = majority(sum(voted) + weights[body.leader], total)
-    waited = not majority(sum(voted) - max(voted), total)
-    return Verdict.ACCEPTED if decided and waited else Verdict.QUORUM_WRONG
+    # The list must reach a majority with the leader, but not without the leader and its heaviest
+    # member. The leader is excluded there because a slow disk can make its own vote the last.
+    is_quorum = majority(sum(voted) + weights[body.leader], total)
+    is_minimal = not majority(sum(voted) - max(voted), total)
+    return Verdict.ACCEPTED if is_quorum and is_minimal else Verdict.QUORUM_WRONG
 
 
-def _counts(market: Market) -> bool:
+def _scores_participation(market: Market) -> bool:
     return market.scores is not None and market.scores.participation_permille > 0
 
 
 class TookPart(NamedTuple):
-    """Whom the end of a round credits."""
+    """The validators credited for participation at the end of a round."""
 
     leader: str
     acknowledged: list[str]
 
 
 def end_of_round(draft: Draft, rules: Rules, market: Market, number: int) -> TookPart:
-    """Return who took part in the last decision of the round before, and ask about this one.
+    """Return the participation in the previous round and open the report for this one.
 
-    The block that ends a round is decided before anybody can report who took part in it: so it
+    The block that ends a round is committed before its participation can be reported, so the report
     counts one round later.
     """
-    if not _counts(market):
+    if not _scores_participation(market):
         return TookPart("", [])
     key = participation_key(market.market)
-    held = draft.get(key, Participation)
+    stored = draft.get(key, Participation)
     voting = draft.get(VOTING, VotingWeights)
-    first = [(validator.party, validator.weight) for validator in rules.genesis.validators]
+    genesis_weights = [
+        (validator.party, validator.weight) for validator in rules.genesis.validators
+    ]
     draft.put(
-        key, Participation(number, sorted(first) if voting is None else voting.weights, "", [])
+        key,
+        Participation(
+            number, sorted(genesis_weights) if voting is None else voting.weights, "", []
+        ),
     )
-    return TookPart("", []) if held is None else TookPart(held.leader, held.acknowledged)
+    return TookPart("", []) if stored is None else TookPart(stored.leader, stored.acknowledged)

@@ -1,7 +1,7 @@
-"""Paths of traded energy: the operator states their hash, and every replica works it out itself.
+"""Routing of traded energy: the operator submits a hash, which every replica recomputes.
 
-The hash tells nobody but those who hold its payload anything about a slot's trades. Replicas need
-the branches and who is connected where for it, which come in a transaction of their own.
+The hash is in the private payload, so it reveals nothing about a slot's trades. A separate
+transaction provides the branches and member connections that replicas need to recompute it.
 """
 
 from __future__ import annotations
@@ -19,43 +19,42 @@ from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, slot_key
 from gridpact.ledger.rules.transactions import Curtail
 
-KEPT_MAX = 4
-"""Networks whose ways are kept in memory; they are the same for all slots of a market."""
+CACHED_NETWORKS_MAX = 4
+"""Number of networks whose routes are cached; all slots of a market share one network."""
 
 
 class SetRoutes(Wire, frozen=True):
-    """Over which branches a market's energy can go. In force from the next barrier."""
+    """Sets the network over which a market's energy is routed, from the next barrier."""
 
     market: Name
     submitted_ms: Natural
 
 
 class Routes(Wire, frozen=True):
-    """The branches of a network, and what they join."""
+    """The busbars and branches of a network."""
 
     busbars: list[Natural]
-    """Those with supply."""
+    """Energized busbars."""
     branches: list[tuple[Text, Natural, Natural, Natural, Natural]]
-    """(id, busbar, busbar, W that it may carry in each direction, ppm that it loses for each MW),
-    by id."""
+    """Branches as (id, busbar, busbar, limit in W per direction, losses in ppm per MW), by id."""
 
 
 class Connection(Wire, frozen=True):
-    """Where a member is connected, which is its own affair."""
+    """A member's connection point, which is personal data."""
 
     busbar: Natural
 
 
 class RoutesPayload(Wire, frozen=True):
-    """The branches, and where members are connected."""
+    """The network and the members' connection points."""
 
     routes: Routes
     members: list[tuple[Name, Natural]]
-    """(member, its busbar), by name; who has no supply is missing."""
+    """Pairs of member and busbar, sorted by name; members without supply are omitted."""
 
 
 class PathsPayload(Wire, frozen=True):
-    """What the paths of a slot's trades hash to: see `routing.queue_hash`."""
+    """The `routing.queue_hash` of the paths of a slot's trades."""
 
     queue_hash: Hash
 
@@ -73,32 +72,32 @@ def routes_key(market: str) -> str:
 
 
 def paths_key(market: str, start_s: int) -> str:
-    """Return the key of what a slot's paths hash to."""
+    """Return the key of a slot's path hash."""
     return f"paths/{market}/{start_s}"
 
 
 def connection_key(member: str, market: str) -> str:
-    """Return the key of where a member is connected."""
+    """Return the key of a member's connection point."""
     return f"connection/{member}/{market}"
 
 
 def members_of(payload: RoutesPayload) -> list[str]:
-    """Return whom such a payload is about."""
+    """Return the members that the payload concerns."""
     return [name for name, _ in payload.members]
 
 
 def set_routes(call: Call, body: SetRoutes, payload: RoutesPayload) -> Verdict:
-    """Let other branches count from the next barrier on. Refusals: UNKNOWN_MARKET, ROUTES_WRONG."""
+    """Submit a network for the next barrier. Rejections: UNKNOWN_MARKET, ROUTES_WRONG."""
     if body.market not in call.rules.markets:
         return Verdict.UNKNOWN_MARKET
-    for names in ([one[0] for one in payload.routes.branches], members_of(payload)):
+    for names in ([branch[0] for branch in payload.routes.branches], members_of(payload)):
         if names != sorted(set(names)):
             return Verdict.ROUTES_WRONG
     return Verdict.ACCEPTED
 
 
 def apply_set_routes(claimed: Claimed, body: SetRoutes, payload: RoutesPayload) -> Verdict:
-    """Note branches and connections in place of those before. Refusal: UNKNOWN_PARTY."""
+    """Replace the market's branches and connections. Rejections: UNKNOWN_PARTY."""
     draft, market = claimed.draft, body.market
     if any(draft.entry(account_key(name)) is None for name in members_of(payload)):
         return Verdict.UNKNOWN_PARTY
@@ -111,16 +110,16 @@ def apply_set_routes(claimed: Claimed, body: SetRoutes, payload: RoutesPayload) 
 
 
 def state_paths(call: Call, body: Curtail, payload: PathsPayload) -> Verdict:
-    """State what the paths of a delivered slot hash to. Refusals: as of `apply_state_paths`."""
-    return _judge(call.draft, call.rules, body, payload)
+    """Submit the path hash of a delivered slot. Rejections: those of `apply_state_paths`."""
+    return _validate(call.draft, call.rules, body, payload)
 
 
 def apply_state_paths(claimed: Claimed, body: Curtail, payload: PathsPayload) -> Verdict:
-    """Note the hash.
+    """Store the path hash.
 
-    Refusals: UNKNOWN_SLOT, NOT_DELIVERED, ROUTES_MISSING, PATHS_KNOWN, PATHS_WRONG.
+    Rejections: UNKNOWN_SLOT, NOT_DELIVERED, ROUTES_MISSING, PATHS_KNOWN, PATHS_WRONG.
     """
-    verdict = _judge(claimed.draft, claimed.rules, body, payload)
+    verdict = _validate(claimed.draft, claimed.rules, body, payload)
     if verdict == Verdict.ACCEPTED:
         key = paths_key(body.market, body.slot_start_s)
         claimed.draft.put(key, payload, claimed.salt)
@@ -128,14 +127,14 @@ def apply_state_paths(claimed: Claimed, body: Curtail, payload: PathsPayload) ->
 
 
 def contradicts(draft: Draft, rules: Rules, body: Curtail, payload: PathsPayload) -> bool:
-    """Return whether this replica has worked out another hash, so that it must not vote for this.
+    """Return whether this replica computes a different hash and must therefore withhold its vote.
 
     Source: [WANG24], 3.3.2: a delegate approves a block if its own hash is the same.
     """
-    return _judge(draft, rules, body, payload) == Verdict.PATHS_WRONG
+    return _validate(draft, rules, body, payload) == Verdict.PATHS_WRONG
 
 
-def _judge(draft: Draft, rules: Rules, body: Curtail, payload: PathsPayload) -> Verdict:
+def _validate(draft: Draft, rules: Rules, body: Curtail, payload: PathsPayload) -> Verdict:
     slot = draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
@@ -148,35 +147,35 @@ def _judge(draft: Draft, rules: Rules, body: Curtail, payload: PathsPayload) -> 
         return Verdict.PATHS_KNOWN
     start_s = body.slot_start_s
     length_s = end_of_slot_s(draft, rules.markets[body.market], start_s) - start_s
-    found = route_greedily(_ways(encode(routes)), _trades(draft, body), length_s)
-    same = not found.undelivered and queue_hash(found.queue) == payload.queue_hash
-    return Verdict.ACCEPTED if same else Verdict.PATHS_WRONG
+    routing = route_greedily(_route_table(encode(routes)), _trades(draft, body), length_s)
+    matches = not routing.undelivered and queue_hash(routing.queue) == payload.queue_hash
+    return Verdict.ACCEPTED if matches else Verdict.PATHS_WRONG
 
 
 def _trades(draft: Draft, body: Curtail) -> list[BusTrade]:
-    """Return what was to be delivered of each trade, from its seller's copy."""
+    """Return each trade net of curtailment, read from the seller's contract."""
 
     def bus(member: str) -> str:
-        held = draft.get(connection_key(member, body.market), Connection)
-        return "" if held is None else str(held.busbar)
+        connection = draft.get(connection_key(member, body.market), Connection)
+        return "" if connection is None else str(connection.busbar)
 
     return [
         BusTrade(
-            str(sold.trade),
+            str(contract.trade),
             bus(owner_of(key)),
-            bus(sold.counterparty),
-            sold.energy_wh - sold.curtailed_wh,
-            sold.trade,
+            bus(contract.counterparty),
+            contract.energy_wh - contract.curtailed_wh,
+            contract.trade,
         )
         for key in draft.group(position_group("contracts", body.market, body.slot_start_s))
-        for sold in draft.require(key, SlotContracts).contracts
-        if sold.side == Side.OFFER
+        for contract in draft.require(key, SlotContracts).contracts
+        if contract.side == Side.OFFER
     ]
 
 
-@lru_cache(maxsize=KEPT_MAX)
-def _ways(routes: bytes) -> Ways:
-    """Return the ways over branches; buses are named after their busbars."""
+@lru_cache(maxsize=CACHED_NETWORKS_MAX)
+def _route_table(routes: bytes) -> Ways:
+    """Return the routes of an encoded network, with buses named by busbar number."""
     network = decode(Routes, routes)
     branches = tuple(RouteBranch(*branch) for branch in network.branches)
     return Ways(RouteNetwork({str(busbar): busbar for busbar in network.busbars}, branches))

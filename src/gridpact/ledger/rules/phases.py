@@ -1,4 +1,8 @@
-"""Market time: phase transactions move slots on, and are barriers for everything that waits."""
+"""Market time: phase transactions advance slots and act as barriers.
+
+A barrier applies all deferred transactions (`deferred.apply_claims`) and increments the phase
+number. Phases are numbered consecutively across all markets, so barriers are totally ordered.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +29,12 @@ from gridpact.ledger.rules.voting import end_round
 
 
 def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
-    """Move a range of slots on, after everything that waited has taken effect.
+    """Apply all deferred transactions, then advance a range of slots by one phase.
 
-    The operator's word is enough. Validators need to be several, and late: their phase carries a
-    `not_before` after the slot's end plus the delay of the genesis file.
+    The operator can do this alone. Validators need a quorum of identical requests whose
+    `not_before_s` is at least the genesis fallback delay after the end of the last slot.
 
-    Refusals: UNKNOWN_MARKET, PHASE_NUMBER_WRONG, RANGE_WRONG, PHASE_STEP_WRONG, TOO_EARLY,
+    Rejections: UNKNOWN_MARKET, PHASE_NUMBER_WRONG, RANGE_WRONG, PHASE_STEP_WRONG, TOO_EARLY,
     ALREADY_ENDORSED, READINGS_MISSING, TARIFF_MISSING, OVERFLOW.
     """
     draft, rules = call.draft, call.rules
@@ -52,7 +56,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
         return Verdict.PHASE_STEP_WRONG
     by_validators = Role.OPERATOR not in call.roles
     if by_validators:
-        verdict = _judge_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
+        verdict = _validate_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
         if verdict != Verdict.ACCEPTED:
             return verdict
     if body.phase == Phase.METERED and not all(
@@ -61,9 +65,12 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     ):
         return Verdict.READINGS_MISSING
     if by_validators and not _endorse(call, body):
+        # The endorsement is stored, but without a quorum this is not yet a barrier.
         return Verdict.ACCEPTED
     if bare:
         starts, slots = starts[:0], {}
+    # The barrier begins here. The phase is set first because it enters the salts of all writes
+    # below. A later rejection discards the draft, so the deferred transactions then stay pending.
     draft.phase = body.number
     apply_claims(draft, rules)
     if draft.entry(endorsement_key(body.number)) is not None:
@@ -71,13 +78,14 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     draft.put(CLOCK, _clock_after(clock, body, starts, rules.places[body.market]))
     move_jobs(draft, rules)
     if body.phase == Phase.FINAL:
-        for keep in rules.before_final:
-            keep(draft, rules, market, starts)
+        for hook in rules.before_final:
+            hook(draft, rules, market, starts)
         note_deliveries(draft, rules, market, starts)  # before contracts leave the state
     for start_s in starts:
-        slot = draft.get(slot_key(market.market, start_s), SlotState)  # claims may have changed it
+        # Read the slot again, because a deferred transaction may have changed it.
+        slot = draft.get(slot_key(market.market, start_s), SlotState)
         moved = (
-            _opened(draft, market, start_s)
+            _open_slot(draft, market, start_s)
             if slot is None
             else steps[slot.phase, body.phase](draft, market, start_s, slot)
         )
@@ -91,7 +99,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
 
 
 def pass_barrier(call: Call, body: Barrier, _: None) -> Verdict:
-    """Let everything that waits take effect. Refusals: PHASE_NUMBER_WRONG."""
+    """Apply all deferred transactions without advancing a slot. Rejections: PHASE_NUMBER_WRONG."""
     draft, clock = call.draft, call.draft.require(CLOCK, Clock)
     if body.number != clock.phase + 1:
         return Verdict.PHASE_NUMBER_WRONG
@@ -103,10 +111,10 @@ def pass_barrier(call: Call, body: Barrier, _: None) -> Verdict:
 
 
 def _is_bare_barrier(body: MovePhase, slots: dict[int, SlotState | None]) -> bool:
-    """Whether the slots already are what is asked for, the end of their way.
+    """Return whether the transaction requests `final` for slots that are already final.
 
-    Nothing moves then, and what waited takes effect: without it nothing could on a ledger whose
-    slots are all final.
+    Such a transaction is only a barrier. It lets deferred transactions take effect on a ledger
+    whose slots are all final.
     """
     return body.phase == Phase.FINAL and all(
         slot is not None and slot.phase == Phase.FINAL for slot in slots.values()
@@ -114,12 +122,12 @@ def _is_bare_barrier(body: MovePhase, slots: dict[int, SlotState | None]) -> boo
 
 
 def _may_move(steps: Steps, slot: SlotState | None, phase: Phase) -> bool:
-    """Tell whether a slot may move to this phase; one that is not there yet can only open."""
+    """Return whether a slot may enter this phase; a slot that does not exist can only open."""
     return phase == Phase.OPEN if slot is None else (slot.phase, phase) in steps
 
 
-def _opened(draft: Draft, market: Market, start_s: int) -> SlotState | None:
-    """Return a new slot with its tariff; None when none was set."""
+def _open_slot(draft: Draft, market: Market, start_s: int) -> SlotState | None:
+    """Create a slot from its pending tariff, or return None if no tariff was set."""
     key = tariff_key(market.market, start_s)
     tariff = draft.get(key, SlotTariff)
     if tariff is None:
@@ -142,16 +150,16 @@ def _opened(draft: Draft, market: Market, start_s: int) -> SlotState | None:
     )
 
 
-def _clock_after(clock: Clock, body: MovePhase, starts: range, place: int) -> Clock:
-    """Market time after the phase: only closing a gate moves what transactions expire against."""
+def _clock_after(clock: Clock, body: MovePhase, starts: range, market_index: int) -> Clock:
+    """Return the clock after the phase. Only gate closure advances the expiry reference."""
     closed_s = list(clock.closed_s)
     if body.phase == Phase.CLOSED:
-        closed_s[place] = max(closed_s[place], starts[-1])
+        closed_s[market_index] = max(closed_s[market_index], starts[-1])
     return Clock(body.number, closed_s)
 
 
-def _judge_endorsement(call: Call, body: MovePhase, slots_end_s: int) -> Verdict:
-    """Whether a validator may ask for this. Refusals: TOO_EARLY, ALREADY_ENDORSED."""
+def _validate_endorsement(call: Call, body: MovePhase, slots_end_s: int) -> Verdict:
+    """Validate a validator's phase request. Rejections: TOO_EARLY, ALREADY_ENDORSED."""
     if body.not_before_s < slots_end_s + call.rules.genesis.fallback.delay_s:
         return Verdict.TOO_EARLY
     if [call.sender.encode(), encode(body)] in _endorsements(call, body.number):
@@ -160,17 +168,17 @@ def _judge_endorsement(call: Call, body: MovePhase, slots_end_s: int) -> Verdict
 
 
 def _endorse(call: Call, body: MovePhase) -> bool:
-    """Count a validator's request, in place of its earlier one; whether enough ask for the same."""
+    """Record a validator's request, replacing its earlier one; return whether it has a quorum."""
     sender = call.sender.encode()
-    others = [asked for asked in _endorsements(call, body.number) if asked[0] != sender]
-    asked = [*others, [sender, encode(body)]]
-    same = sum(other == encode(body) for _, other in asked)
-    if same >= call.rules.genesis.fallback.quorum:
+    others = [requests for requests in _endorsements(call, body.number) if requests[0] != sender]
+    requests = [*others, [sender, encode(body)]]
+    matching = sum(other == encode(body) for _, other in requests)
+    if matching >= call.rules.genesis.fallback.quorum:
         return True
-    call.draft.put(endorsement_key(body.number), Endorsement(sorted(asked)))
+    call.draft.put(endorsement_key(body.number), Endorsement(sorted(requests)))
     return False
 
 
 def _endorsements(call: Call, number: int) -> list[list[bytes]]:
-    held = call.draft.get(endorsement_key(number), Endorsement)
-    return held.bodies if held is not None else []
+    endorsement = call.draft.get(endorsement_key(number), Endorsement)
+    return endorsement.bodies if endorsement is not None else []

@@ -1,4 +1,4 @@
-"""One slot's amounts: entered line by line, billed to each participant, posted as one set."""
+"""Billing of one slot's lines and their posting as one balanced set."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gridpact.ledger.settlement import NO_BILL, add_lines
 GRID = system_key("grid")
 FUND = system_key("fund")
 OPERATOR = system_key("operator")
-"""Of handling fees; there from the first one on."""
+"""Account for handling fees, created with the first fee."""
 _TO_FUND = (
     LineKind.PURCHASE,
     LineKind.SALE,
@@ -24,7 +24,7 @@ _TO_FUND = (
     LineKind.FINE,
     LineKind.FINE_SHARE,
 )
-"""Kinds whose other side is the market fund: it keeps half units and what nobody has a right to."""
+"""Line kinds balanced by the market fund, which keeps rounding remainders and unclaimed amounts."""
 
 
 class SlotPostings:
@@ -38,42 +38,42 @@ class SlotPostings:
         self.energy_wh = dict.fromkeys(LineKind, 0)
 
     def enter(self, owner: str, escrow_nano: int, lines: Sequence[BillLine]) -> None:
-        """Book one participant's lines on its bill of the day and free its escrow."""
+        """Add a participant's lines to its daily bill and release its escrow."""
         self._book(owner, escrow_nano, lines)
         if not lines:
             return
         key = bill_key(owner, self.tariff.billing_day)
         bill = self.draft.get(key, Bill) or NO_BILL
-        self.draft.put(key, self._extended(owner, key, bill, lines))
+        self.draft.put(key, self._extend_bill(owner, key, bill, lines))
         note = self.draft.get(credit_key(owner, self.tariff.billing_day), CreditNote)
         if note is not None:  # another slot of the day was corrected before this one was settled
-            self._note(owner, note.change)
+            self._write_credit_note(owner, note.change)
 
     def correct(self, owner: str, lines: Sequence[BillLine]) -> None:
-        """Book one participant's lines on the credit note to its bill of the day.
+        """Add a participant's lines to the credit note of its daily bill.
 
-        The bill stays as it was issued. Who had no bill gets an empty one to refer to.
+        The bill itself is unchanged. A participant without a bill gets an empty one to refer to.
         """
         if not lines:
             return
         self._book(owner, 0, lines)
         day = self.tariff.billing_day
-        of_bill = bill_key(owner, day)
-        if self.draft.entry(of_bill) is None:
-            self.draft.put(of_bill, NO_BILL)
+        key_of_bill = bill_key(owner, day)
+        if self.draft.entry(key_of_bill) is None:
+            self.draft.put(key_of_bill, NO_BILL)
         key = credit_key(owner, day)
         note = self.draft.get(key, CreditNote)
         before = note.change if note is not None else NO_BILL
-        self._note(owner, self._extended(owner, key, before, lines))
+        self._write_credit_note(owner, self._extend_bill(owner, key, before, lines))
 
     def replace(self, owner: str, before: Sequence[BillLine], after: Sequence[BillLine]) -> None:
-        """Correct what differs between the lines that were billed and those that are right now."""
-        gone = [line for line in before if line not in after]
+        """Reverse billed lines that no longer apply and add their replacements."""
+        obsolete = [line for line in before if line not in after]
         new = [line for line in after if line not in before]
-        self.correct(owner, [*map(_taken_back, gone), *map(_put_instead, new)])
+        self.correct(owner, [*map(_reversal, obsolete), *map(_replacement, new)])
 
-    def _note(self, owner: str, change: Bill) -> None:
-        """Write the credit note; it names the bill by the bill's content in the state map."""
+    def _write_credit_note(self, owner: str, change: Bill) -> None:
+        """Write the credit note, which refers to the bill by its commitment in the state map."""
         day = self.tariff.billing_day
         entry = self.draft.entry(bill_key(owner, day))
         invariant(entry is not None, f"{owner} has a credit note for {day} and no bill")
@@ -91,14 +91,16 @@ class SlotPostings:
         if amount or escrow_nano:
             self.legs.append(Leg(account_key(owner), amount + escrow_nano, -escrow_nano))
 
-    def _extended(self, owner: str, key: str, bill: Bill, lines: Sequence[BillLine]) -> Bill:
-        """Return the bill with more lines, which are kept beside the state under the same key."""
+    def _extend_bill(self, owner: str, key: str, bill: Bill, lines: Sequence[BillLine]) -> Bill:
+        """Return the bill with the lines appended; the lines are stored outside the state."""
         frontier = self.draft.extend(owner, key, bill.lines, bill.frontier, lines)
         return add_lines(bill, lines, frontier)
 
     def close(self) -> None:
-        """Post everything: what members pay and get has its other side in a system account."""
+        """Post all legs, balancing the members' amounts against the system accounts."""
         kinds = self.by_kind
+        # No rounding happens here. If buyers paid more than sellers received because their lines
+        # were rounded, the fund takes the difference and the legs still sum to exactly zero.
         fund = sum(kinds[kind] for kind in _TO_FUND)
         between = kinds[LineKind.TRANSFER] + kinds[LineKind.COMPENSATION]
         invariant(between == 0, f"microgrids pay each other {between} nano too much")
@@ -121,9 +123,9 @@ class SlotPostings:
             self.draft.post(*self.legs)
 
 
-def _taken_back(line: BillLine) -> BillLine:
+def _reversal(line: BillLine) -> BillLine:
     return msgspec.structs.replace(line, correction=-1, amount_nano=-line.amount_nano)
 
 
-def _put_instead(line: BillLine) -> BillLine:
+def _replacement(line: BillLine) -> BillLine:
     return msgspec.structs.replace(line, correction=1)

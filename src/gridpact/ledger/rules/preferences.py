@@ -1,6 +1,7 @@
-"""Members say from whom they would rather buy; the operator says who are neighbours.
+"""Members' seller preferences and the neighbourhood areas assigned by the operator.
 
-A preference decides who buys from whom, and never how much: see `ledger.settlement.partners`.
+A preference affects the pairing of buyers and sellers, never the quantities; see
+`ledger.settlement.partners`.
 """
 
 from __future__ import annotations
@@ -17,14 +18,14 @@ from gridpact.ledger.rules.keys import PREFERENCE, preference_key
 
 
 class StatePreference(Wire, frozen=True):
-    """Whose preference it is. In force from the next barrier."""
+    """Sets a participant's seller preference from the next barrier."""
 
     participant: Name
     submitted_ms: Natural
 
 
 def state_preference(call: Call, body: StatePreference, _: Preference) -> Verdict:
-    """Ask for another preference. Refusals: PREFERENCE_FOREIGN."""
+    """Request a change of preference. Rejections: PREFERENCE_FOREIGN."""
     if body.participant != call.sender and Role.OPERATOR not in call.roles:
         return Verdict.PREFERENCE_FOREIGN
     return Verdict.ACCEPTED
@@ -33,29 +34,29 @@ def state_preference(call: Call, body: StatePreference, _: Preference) -> Verdic
 def apply_state_preference(
     claimed: Claimed, body: StatePreference, preference: Preference
 ) -> Verdict:
-    """Write a member's preference, in place of its former one.
+    """Replace a member's preference.
 
-    An area decides whose neighbour one is, so members cannot choose it.
+    The area determines a member's neighbours, so members cannot change their own.
 
-    Refusals: UNKNOWN_PARTY, AREA_FOREIGN.
+    Rejections: UNKNOWN_PARTY, AREA_FOREIGN.
     """
     draft, key = claimed.draft, preference_key(body.participant)
     if draft.get(account_key(body.participant), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    held = draft.get(key, Preference) or NO_PREFERENCE
-    if body.participant == claimed.sender and preference.area != held.area:
+    current = draft.get(key, Preference) or NO_PREFERENCE
+    if body.participant == claimed.sender and preference.area != current.area:
         return Verdict.AREA_FOREIGN
     if preference != NO_PREFERENCE:
         draft.put(key, preference)
-    elif held != NO_PREFERENCE:
+    elif current != NO_PREFERENCE:
         draft.delete(key)
     return Verdict.ACCEPTED
 
 
 def standings(draft: Draft, members: Iterable[str]) -> dict[str, SellerChoice]:
-    """Return what decides who of some members buys from whom; nothing where nobody minds."""
+    """Return the members' pairing criteria; empty if no member has a preference."""
     stated = {owner_of(key): draft.require(key, Preference) for key in draft.group(PREFERENCE)}
-    if not any(one.near or one.green for one in stated.values()):
+    if not any(preference.near or preference.green for preference in stated.values()):
         return {}
     devices = ((owner_of(key), draft.require(key, Device)) for key in draft.group("device"))
     green = green_members(devices)
@@ -66,7 +67,7 @@ def standings(draft: Draft, members: Iterable[str]) -> dict[str, SellerChoice]:
 
 
 def green_members(devices: Iterable[tuple[str, Device]]) -> set[str]:
-    """Return whose devices give energy that certificates go with."""
+    """Return the owners of generators that are eligible for certificates."""
     return {
         owner
         for owner, device in devices

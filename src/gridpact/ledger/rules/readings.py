@@ -1,4 +1,4 @@
-"""Readings: what a meter saw in a slot, signed by the meter or by who operates it."""
+"""Meter readings, signed by the meter or by its metering operator."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ from gridpact.ledger.settlement import choose_readings
 
 
 def report_reading(call: Call, body: ReportReading, payload: ReadingPayload) -> Verdict:
-    """Keep the sender's latest version for this meter and slot.
+    """Store the sender's latest version of the reading for this meter and slot.
 
-    Versions of two senders stand side by side until a barrier chooses, so it does not matter
-    which of them came first.
+    Versions from different senders are kept side by side until a barrier selects one, so their
+    order of arrival does not matter.
 
-    Refusals: UNKNOWN_SLOT, NOT_DELIVERED, METER_FOREIGN, VERSION_STALE, READING_CLOSED.
+    Rejections: UNKNOWN_SLOT, NOT_DELIVERED, METER_FOREIGN, VERSION_STALE, READING_CLOSED.
     """
-    verdict = _judge(call, body, payload.version)
+    verdict = _validate(call, body, payload.version)
     if verdict == Verdict.ACCEPTED:
-        _keep(
+        _store_reading(
             call,
             body,
             Reading(
@@ -50,10 +50,10 @@ def report_reading(call: Call, body: ReportReading, payload: ReadingPayload) -> 
 
 
 def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdict:
-    """Keep one version for a run of slots, all of them or none.
+    """Store one version of the readings of consecutive slots, atomically.
 
-    Refusals: UNKNOWN_MARKET, RANGE_WRONG, then as `report_reading`: of several slots' reasons the
-    one with the smallest number.
+    Rejections: UNKNOWN_MARKET, RANGE_WRONG, then those of `report_reading`. If several slots fail,
+    the lowest code is returned.
     """
     market = call.rules.markets.get(body.market)
     if market is None:
@@ -62,20 +62,22 @@ def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdic
     if starts is None:
         return Verdict.RANGE_WRONG
     slots = [ReportReading(body.market, start_s, body.owner, body.meter) for start_s in starts]
-    verdicts = [_judge(call, slot, payload.version) for slot in slots]
-    refused = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
-    if refused:
-        return min(refused)
-    for slot, seen in zip(slots, payload.readings, strict=True):
-        _keep(call, slot, _reading_of(call, body, payload.version, seen))
+    verdicts = [_validate(call, slot, payload.version) for slot in slots]
+    rejections = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
+    if rejections:
+        return min(rejections)
+    for slot, measured in zip(slots, payload.readings, strict=True):
+        _store_reading(call, slot, _reading_of(call, body, payload.version, measured))
     return Verdict.ACCEPTED
 
 
-def _reading_of(call: Call, body: ReportBatch, version: int, seen: SlotReading) -> Reading:
-    return Reading(body.meter, call.sender, version, seen.quality, seen.import_wh, seen.export_wh)
+def _reading_of(call: Call, body: ReportBatch, version: int, measured: SlotReading) -> Reading:
+    return Reading(
+        body.meter, call.sender, version, measured.quality, measured.import_wh, measured.export_wh
+    )
 
 
-def _judge(call: Call, body: ReportReading, version: int) -> Verdict:
+def _validate(call: Call, body: ReportReading, version: int) -> Verdict:
     slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
@@ -83,9 +85,9 @@ def _judge(call: Call, body: ReportReading, version: int) -> Verdict:
         return Verdict.NOT_DELIVERED
     if not may_report(call, body.owner, body.meter, slot.opened_phase):
         return Verdict.METER_FOREIGN
-    for reading in _held(call, body).readings:
-        mine = reading.meter == body.meter and reading.sender == call.sender
-        if mine and reading.version >= version:
+    for reading in _stored_readings(call, body).readings:
+        same_source = reading.meter == body.meter and reading.sender == call.sender
+        if same_source and reading.version >= version:
             return Verdict.VERSION_STALE
     allotted = call.draft.entry(slot_carbon_key(body.market, body.slot_start_s)) is not None
     closed = allotted or slot.phase >= Phase.FINAL
@@ -93,10 +95,10 @@ def _judge(call: Call, body: ReportReading, version: int) -> Verdict:
 
 
 def may_report(call: Call, owner: str, name: str, phase: int = INT64_MAX) -> bool:
-    """Tell whether the sender is the owner's meter, or the metering operator that it names.
+    """Return whether the sender is the owner's meter or that meter's metering operator.
 
     Args:
-        phase: the meter has to be there by then.
+        phase: latest phase in which the meter may have been registered.
     """
     metering = call.draft.get(metering_key(owner), Metering)
     return metering is not None and any(
@@ -110,20 +112,22 @@ def may_report(call: Call, owner: str, name: str, phase: int = INT64_MAX) -> boo
     )
 
 
-def _held(call: Call, body: ReportReading) -> SlotReadings:
+def _stored_readings(call: Call, body: ReportReading) -> SlotReadings:
     key = position_key("readings", body.owner, body.market, body.slot_start_s)
     return call.draft.get(key, SlotReadings) or SlotReadings([], [])
 
 
-def _keep(call: Call, body: ReportReading, reading: Reading) -> None:
-    """Put one reading in the place of the sender's earlier version."""
-    held = _held(call, body)
+def _store_reading(call: Call, body: ReportReading, reading: Reading) -> None:
+    """Store a reading, replacing the sender's earlier version."""
+    stored = _stored_readings(call, body)
     slot = call.draft.require(slot_key(body.market, body.slot_start_s), SlotState)
-    settled = held.settled
+    settled = stored.settled
+    # The first late reading preserves the readings that were billed, so that `final` can compute
+    # the correction against them.
     if slot.phase == Phase.SETTLED and not settled:
-        settled = choose_readings(held.readings)
-    mine = (reading.meter, reading.sender)
-    others = [other for other in held.readings if (other.meter, other.sender) != mine]
+        settled = choose_readings(stored.readings)
+    source = (reading.meter, reading.sender)
+    others = [other for other in stored.readings if (other.meter, other.sender) != source]
     readings = sorted([*others, reading], key=lambda r: (r.meter, r.sender))
     key = position_key("readings", body.owner, body.market, body.slot_start_s)
     call.draft.put(key, SlotReadings(readings, settled))

@@ -1,8 +1,8 @@
-"""Register participants and meters, grant roles, rotate keys.
+"""Registration of participants and meters, role grants and key rotation.
 
-Each kind has three functions: the handler judges the transaction when it is executed, `apply_...`
-lets the claim take effect at the next barrier and may still refuse it there, and `enter_...` writes
-the public part of that. Auditors replay `enter_...` alone where payloads are gone.
+Each transaction type has three functions. The handler validates the transaction on execution,
+`apply_...` applies or rejects it at the next barrier, and `enter_...` writes the public part of
+that effect. Auditors replay only `enter_...` once payloads have been erased.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ from gridpact.ledger.rules.transactions import (
 )
 
 VALIDATORS_TRADE_SINCE = 5
-"""Version of the rules."""
+"""First version of the rules in which a validator can also register as a member."""
 
 
 def register_participant(call: Call, body: RegisterParticipant, _: ParticipantPayload) -> Verdict:
-    """Ask for a new member. Refusals: ALREADY_REGISTERED."""
+    """Request the registration of a member. Rejections: ALREADY_REGISTERED."""
     if not _may_join(call.rules, call.draft, body):
         return Verdict.ALREADY_REGISTERED
     return Verdict.ACCEPTED
 
 
 def _may_join(rules: Rules, draft: Draft, body: RegisterParticipant) -> bool:
-    """Whether the id is free, or that of a validator who wants to trade too, with the same key."""
+    """Return whether the id is free or belongs to a non-member validator with the same key."""
     party = draft.get(party_key(body.participant), Party)
     return party is None or (
         rules_version(rules, draft) >= VALIDATORS_TRADE_SINCE
@@ -45,7 +45,7 @@ def _may_join(rules: Rules, draft: Draft, body: RegisterParticipant) -> bool:
 def apply_register_participant(
     claimed: Claimed, body: RegisterParticipant, payload: ParticipantPayload
 ) -> Verdict:
-    """Create the member with its account and secret. Refusals: ALREADY_REGISTERED."""
+    """Create the member with its account and secret. Rejections: ALREADY_REGISTERED."""
     draft = claimed.draft
     if not _may_join(claimed.rules, draft, body):
         return Verdict.ALREADY_REGISTERED
@@ -61,7 +61,7 @@ def apply_register_participant(
 
 
 def enter_participant(draft: Draft, sender: str, body: RegisterParticipant) -> None:
-    """Write the new party, or the new role of a validator, without meters."""
+    """Write the new party, or add the member role to a validator, with an empty meter list."""
     key = party_key(body.participant)
     party = draft.get(key, Party) or Party(body.public_key, 0, 0, draft.phase)
     draft.put(key, msgspec.structs.replace(party, roles=party.roles | int(Role.MEMBER)))
@@ -69,7 +69,7 @@ def enter_participant(draft: Draft, sender: str, body: RegisterParticipant) -> N
 
 
 def register_meter(call: Call, body: RegisterMeter, _: None) -> Verdict:
-    """Ask for a new meter. Refusals: ALREADY_REGISTERED."""
+    """Request the registration of a meter. Rejections: ALREADY_REGISTERED."""
     if call.draft.get(party_key(body.meter), Party) is not None:
         return Verdict.ALREADY_REGISTERED
     return Verdict.ACCEPTED
@@ -78,7 +78,7 @@ def register_meter(call: Call, body: RegisterMeter, _: None) -> Verdict:
 def apply_register_meter(claimed: Claimed, body: RegisterMeter, _: None) -> Verdict:
     """Make the meter a party of its own and list it with its owner.
 
-    Refusals: UNKNOWN_PARTY, ALREADY_REGISTERED.
+    Rejections: UNKNOWN_PARTY, ALREADY_REGISTERED.
     """
     draft = claimed.draft
     reporter_known = body.reporter == body.meter or (
@@ -93,20 +93,20 @@ def apply_register_meter(claimed: Claimed, body: RegisterMeter, _: None) -> Verd
 
 
 def enter_meter(draft: Draft, sender: str, body: RegisterMeter) -> None:
-    """Write the meter's party and its place among its owner's meters."""
+    """Write the meter's party and add the meter to its owner's list."""
     draft.put(party_key(body.meter), Party(body.public_key, int(Role.METER), 0, draft.phase))
-    held = draft.require(metering_key(body.owner), Metering)
-    meters = [*held.meters, Meter(body.meter, body.reporter, draft.phase)]
+    metering = draft.require(metering_key(body.owner), Metering)
+    meters = [*metering.meters, Meter(body.meter, body.reporter, draft.phase)]
     draft.put(metering_key(body.owner), Metering(sorted(meters, key=lambda m: m.meter)))
 
 
 def grant_role(call: Call, body: GrantRole, _: None) -> Verdict:
-    """Ask to give or take a role. Refusals: none before the barrier."""
+    """Request that a role be granted or revoked. Rejections: none before the barrier."""
     return Verdict.ACCEPTED
 
 
 def apply_grant_role(claimed: Claimed, body: GrantRole, _: None) -> Verdict:
-    """Give or take the role. Refusals: UNKNOWN_PARTY."""
+    """Grant or revoke the role. Rejections: UNKNOWN_PARTY."""
     if claimed.draft.get(party_key(body.party), Party) is None:
         return Verdict.UNKNOWN_PARTY
     enter_role(claimed.draft, claimed.sender, body)
@@ -122,14 +122,14 @@ def enter_role(draft: Draft, sender: str, body: GrantRole) -> None:
 
 
 def rotate_key(call: Call, body: RotateKey, _: None) -> Verdict:
-    """Ask for a new key. Refusals: ROLE_MISSING to a party without any, such as one that left."""
+    """Request a key rotation. Rejections: ROLE_MISSING for a party without roles (closed account)."""
     if not call.roles:
         return Verdict.ROLE_MISSING
     return Verdict.ACCEPTED
 
 
 def apply_rotate_key(claimed: Claimed, body: RotateKey, _: None) -> Verdict:
-    """Replace the key; the id stays. Refusals: none."""
+    """Replace the key; the id stays. Rejections: none."""
     enter_key(claimed.draft, claimed.sender, body)
     return Verdict.ACCEPTED
 

@@ -11,30 +11,30 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 
 DAY_MAX_S = 25 * 3600
-"""Length of the longest billing day: the one on which clocks go back."""
+"""Length of the longest billing day, on which daylight saving time ends."""
 
 
 def ended_days(draft: Draft, market: Market, starts: range) -> list[SlotTariff]:
-    """Return a tariff of each billing day that ended with these slots, which are final now."""
+    """Return one tariff for each billing day that these newly final slots complete."""
     ended: dict[str, SlotTariff] = {}
-    waiting = set()
+    unfinished = set()
     for start_s in _slots_near(draft, market, starts):
         slot = draft.get(slot_key(market.market, start_s), SlotState)
         if slot is None:
             tariff = draft.get(tariff_key(market.market, start_s), SlotTariff)
-            waiting.add("" if tariff is None else tariff.billing_day)
+            unfinished.add("" if tariff is None else tariff.billing_day)
         elif slot.phase != Phase.FINAL:
-            waiting.add(slot.tariff.billing_day)
+            unfinished.add(slot.tariff.billing_day)
         elif start_s in starts:
             ended[slot.tariff.billing_day] = slot.tariff
-    return [ended[day] for day in sorted(ended.keys() - waiting)]
+    return [ended[day] for day in sorted(ended.keys() - unfinished)]
 
 
 def _slots_near(draft: Draft, market: Market, starts: range) -> Iterator[int]:
     """Return the starts of all slots that may share a billing day with these."""
-    held = draft.get(calendar_key(market.market), Calendar)
+    calendar = draft.get(calendar_key(market.market), Calendar)
     length_s = market.slot_length_s
-    for run in held.runs if held is not None and starts else []:
+    for run in calendar.runs if calendar is not None and starts else []:
         first = max(0, (starts[0] - DAY_MAX_S - run.first_start_s) // length_s)
         end = min(run.slots, (starts[-1] + DAY_MAX_S - run.first_start_s) // length_s + 1)
         for number in range(first, end):

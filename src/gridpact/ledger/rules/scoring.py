@@ -1,8 +1,7 @@
-"""Scores on the ledger: how members of a market kept their contracts, round by round.
+"""On-ledger scores, which rate how well members fulfil their contracts in each round.
 
-Deliveries are noted when a slot becomes final, since readings may change until then. At the end of
-a settlement round all of them together move the scores, by the functions of
-`ledger.settlement.scores`.
+Deliveries are recorded when a slot becomes final, since readings may change until then. At the end
+of a settlement round, `ledger.settlement.scores` updates the scores from all of them together.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ NEW_MEMBER = first_parts(has_quota=False)
 
 
 def scores_of(draft: Draft, market: str) -> dict[str, ScoreParts]:
-    """Return the parts of every member's score in a market; who never traded has none yet."""
+    """Return every member's score components in a market; unscored members get `NEW_MEMBER`."""
     members = [owner_of(key) for key in draft.group("metering")]
     return {
         member: draft.get(score_key(member, market), ScoreParts) or NEW_MEMBER for member in members
@@ -49,54 +48,54 @@ def scores_of(draft: Draft, market: str) -> dict[str, ScoreParts]:
 
 
 def note_deliveries(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
-    """Add up what both sides kept of the contracts of slots that become final."""
+    """Accumulate both sides' deliveries for slots that are becoming final."""
     if market.scores is None:
         return
     by_day: dict[str, list[Delivery]] = defaultdict(list)
     for start_s in starts:
         slot = draft.require(slot_key(market.market, start_s), SlotState)
-        found = rules.mechanism(market.market).deliveries(draft, market, start_s, slot)
-        by_day[slot.tariff.billing_day] += found
+        slot_deliveries = rules.mechanism(market.market).deliveries(draft, market, start_s, slot)
+        by_day[slot.tariff.billing_day] += slot_deliveries
     for day, deliveries in by_day.items():
-        for owner, deals in added_up(deliveries).items():
+        for owner, deals in aggregate_deals(deliveries).items():
             key = dealt_key(owner, market.market, day)
-            held = draft.get(key, RoundDeals)
-            draft.put(key, RoundDeals(_together([*deals, *(held.deals if held else [])])))
+            stored = draft.get(key, RoundDeals)
+            draft.put(key, RoundDeals(_merge_deals([*deals, *(stored.deals if stored else [])])))
 
 
-def added_up(deliveries: Iterable[Delivery]) -> dict[str, list[RoundDeal]]:
-    """Return what each member contracted with each other one, and kept of it."""
-    noted: dict[str, list[RoundDeal]] = defaultdict(list)
-    for each in deliveries:
+def aggregate_deals(deliveries: Iterable[Delivery]) -> dict[str, list[RoundDeal]]:
+    """Aggregate contracted and delivered energy per member and counterparty."""
+    by_owner: dict[str, list[RoundDeal]] = defaultdict(list)
+    for delivery in deliveries:
         for owner, other, side, kept_wh in (
-            (each.seller, each.buyer, Side.OFFER, each.given_wh),
-            (each.buyer, each.seller, Side.BID, each.taken_wh),
+            (delivery.seller, delivery.buyer, Side.OFFER, delivery.given_wh),
+            (delivery.buyer, delivery.seller, Side.BID, delivery.taken_wh),
         ):
-            new = RoundDeal(other, side, each.contracted_wh, kept_wh, int(each.failed))
-            noted[owner].append(new)
-    return {owner: _together(deals) for owner, deals in noted.items()}
+            new = RoundDeal(other, side, delivery.contracted_wh, kept_wh, int(delivery.failed))
+            by_owner[owner].append(new)
+    return {owner: _merge_deals(deals) for owner, deals in by_owner.items()}
 
 
-def _together(deals: Iterable[RoundDeal]) -> list[RoundDeal]:
-    found: dict[tuple[str, Side], RoundDeal] = {}
+def _merge_deals(deals: Iterable[RoundDeal]) -> list[RoundDeal]:
+    merged: dict[tuple[str, Side], RoundDeal] = {}
     for new in deals:
         pair = new.counterparty, new.side
-        held = found.get(pair)
-        found[pair] = (
+        previous = merged.get(pair)
+        merged[pair] = (
             new
-            if held is None
+            if previous is None
             else RoundDeal(
                 *pair,
-                held.contracted_wh + new.contracted_wh,
-                held.kept_wh + new.kept_wh,
-                max(held.failed, new.failed),
+                previous.contracted_wh + new.contracted_wh,
+                previous.kept_wh + new.kept_wh,
+                max(previous.failed, new.failed),
             )
         )
-    return [found[pair] for pair in sorted(found)]
+    return [merged[pair] for pair in sorted(merged)]
 
 
 def score_rounds(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
-    """Move the scores at the end of each settlement round that these slots end."""
+    """Update the scores for each settlement round that these slots complete."""
     if market.scores is None:
         return
     for tariff in ended_days(draft, market, starts):
@@ -107,18 +106,18 @@ def _end_round(
     draft: Draft, rules: Rules, market: Market, scoring: Scoring, tariff: SlotTariff
 ) -> None:
     *formulas, _participation = msgspec.structs.astuple(scoring)
-    numbers = ScoreRules(*formulas)
+    score_rules = ScoreRules(*formulas)
     keys = draft.group(f"dealt/{market.market}/{tariff.billing_day}")
     dealt = {owner_of(key): draft.require(key, RoundDeals).deals for key in keys}
-    ended = judged(tariff, scores_of(draft, market.market), dealt, numbers)
+    ended = evaluate_round(tariff, scores_of(draft, market.market), dealt, score_rules)
     rules.mechanism(market.market).end_round(draft, market, ended)
-    held = draft.get(rounds_key(market.market), Rounds)
-    number = 1 if held is None else held.ended + 1
+    rounds = draft.get(rounds_key(market.market), Rounds)
+    number = 1 if rounds is None else rounds.ended + 1
     board: Board = ended.after
     for score_part in rules.score_parts:
         board = score_part(draft, rules, board)
     took_part = end_of_round(draft, rules, market, number)
-    after = after_round(board, round_number=number, rules=numbers, **took_part._asdict())
+    after = after_round(board, round_number=number, rules=score_rules, **took_part._asdict())
     for member, parts in after.items():
         if parts != ended.before[member]:
             draft.put(score_key(member, market.market), parts)
@@ -127,28 +126,28 @@ def _end_round(
         draft.delete(key)
 
 
-def judged(
+def evaluate_round(
     tariff: SlotTariff,
     before: Board,
     dealt: Mapping[str, Sequence[RoundDeal]],
     numbers: ScoreRules,
 ) -> EndedRound:
-    """Return a round with the scores that its contracts lead to, and who did not keep them."""
-    kept = {
+    """Evaluate a round: the scores after its deliveries, and the members in default."""
+    totals_wh = {
         owner: (sum(deal.contracted_wh for deal in deals), sum(deal.kept_wh for deal in deals))
         for owner, deals in dealt.items()
     }
     return EndedRound(
         tariff,
         before,
-        after_trades(before, _metered(dealt), _line_faults(dealt), numbers),
+        after_trades(before, _join_deliveries(dealt), _line_faults(dealt), numbers),
         dealt.keys(),
-        {owner for owner, volumes in kept.items() if is_default(*volumes, numbers)},
+        {owner for owner, volumes in totals_wh.items() if is_default(*volumes, numbers)},
     )
 
 
-def _metered(dealt: Mapping[str, Sequence[RoundDeal]]) -> list[Delivery]:
-    """Join both sides' notes of what they dealt with each other."""
+def _join_deliveries(dealt: Mapping[str, Sequence[RoundDeal]]) -> list[Delivery]:
+    """Join the sellers' and buyers' deal records into deliveries."""
     taken_wh = {
         (deal.counterparty, buyer): deal.kept_wh
         for buyer, deals in dealt.items()

@@ -1,4 +1,4 @@
-"""What every market does with its slots: who owes readings, and what goes into the archive."""
+"""Slot operations common to all markets: required readings and archiving."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.postings import SlotPostings
 
 NO_REFERENCE_PRICE = -1
-"""Of a slot without a trade that sets one."""
+"""Reference price of a slot in which no trade has set one."""
 
 
 def advance(phase: Phase) -> Callable[[Draft, Market, int, SlotState], SlotState]:
-    """Return a step that only says how far the slot is."""
+    """Return a transition that changes only the slot's phase."""
 
     def step(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
         return msgspec.structs.replace(slot, phase=phase)
@@ -43,8 +43,8 @@ def metered_owners(draft: Draft, slot: SlotState) -> dict[str, set[str]]:
 def all_have_reported(draft: Draft, market: str, start_s: int, slot: SlotState) -> bool:
     """Tell whether every meter that was active when the slot opened has a reading."""
     for owner, meters in metered_owners(draft, slot).items():
-        held = draft.get(position_key("readings", owner, market, start_s), SlotReadings)
-        if held is None or {reading.meter for reading in held.readings} != meters:
+        stored = draft.get(position_key("readings", owner, market, start_s), SlotReadings)
+        if stored is None or {reading.meter for reading in stored.readings} != meters:
             return False
     return True
 
@@ -63,14 +63,18 @@ def archived(
     postings: SlotPostings,
     leaves: Sequence[str],
 ) -> SlotState:
-    """Return the slot in phase `final`, with what its corrections exchanged with the grid.
+    """Archive the members' positions and return the slot in phase `final`.
 
-    Takes what members held in it out of the state; a root over the commitments stays.
+    The positions are replaced by a Merkle root of their commitments, and the grid totals are
+    updated with the corrections.
 
     Args:
-        leaves: names of what is archived. Their order is in the root, so released markets keep it.
+        leaves: namespaces to archive. Their order affects the root, so it is fixed for released
+            markets.
     """
-    groups = [draft.group(position_group(what, market.market, start_s)) for what in leaves]
+    groups = [
+        draft.group(position_group(namespace, market.market, start_s)) for namespace in leaves
+    ]
     return msgspec.structs.replace(
         slot,
         phase=Phase.FINAL,

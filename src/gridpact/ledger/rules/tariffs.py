@@ -1,4 +1,4 @@
-"""Prices outside the market, slot by slot, set by the price authority before a slot opens."""
+"""Grid tariffs per slot, set by the price authority before the slot opens."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def network_account(region: str) -> str:
 
 
 def leaves_room(tariff: SlotTariff) -> bool:
-    """Whether a trade between feed-in and retail can serve both sides after the network fee.
+    """Return whether the retail price exceeds the feed-in price plus the network fee.
 
     Source: [XIONG23], settlement is valid for S < U < B - G.
     """
@@ -28,16 +28,16 @@ def leaves_room(tariff: SlotTariff) -> bool:
 
 
 def set_tariff(call: Call, body: SetTariff, _: None) -> Verdict:
-    """Ask for prices. Refusals: UNKNOWN_MARKET, RANGE_WRONG, TARIFF_WRONG."""
-    return _judge(call, body)
+    """Submit a tariff. Rejections: UNKNOWN_MARKET, RANGE_WRONG, TARIFF_WRONG."""
+    return _validate(call, body)
 
 
 def set_day_tariff(call: Call, body: SetDayTariff, _: None) -> Verdict:
-    """Ask for the prices of a day. Refusals: as of `set_tariff`."""
-    return _judge(call, body)
+    """Submit a tariff for one day. Rejections: those of `set_tariff`."""
+    return _validate(call, body)
 
 
-def _judge(call: Call, body: SetTariff | SetDayTariff) -> Verdict:
+def _validate(call: Call, body: SetTariff | SetDayTariff) -> Verdict:
     market = call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
@@ -47,12 +47,14 @@ def _judge(call: Call, body: SetTariff | SetDayTariff) -> Verdict:
     already_open = any(
         call.draft.entry(slot_key(body.market, start_s)) is not None for start_s in starts
     )
-    if already_open or not (leaves_room(body.tariff) or _takes_any(call.rules, market, body)):
+    if already_open or not (
+        leaves_room(body.tariff) or _allows_any_tariff(call.rules, market, body)
+    ):
         return Verdict.TARIFF_WRONG
     return Verdict.ACCEPTED
 
 
-def _takes_any(rules: Rules, market: Market, body: SetTariff | SetDayTariff) -> bool:
+def _allows_any_tariff(rules: Rules, market: Market, body: SetTariff | SetDayTariff) -> bool:
     return isinstance(body, SetDayTariff) and rules.mechanism(market.market).any_tariff(market)
 
 
@@ -63,7 +65,7 @@ def _last_length_s(market: Market, body: SetTariff | SetDayTariff) -> int:
 def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) -> Verdict:
     """Put the prices in force for slots that have not opened.
 
-    Refusals: TARIFF_WRONG, SLOTS_OVERLAP.
+    Rejections: TARIFF_WRONG, SLOTS_OVERLAP.
     """
     draft, rules = claimed.draft, claimed.rules
     market = rules.markets[body.market]

@@ -1,10 +1,10 @@
-"""Traces that are handed out: who asks, packages, answers, judges and publishes.
+"""Transactions of outsourced carbon tracing: request, package, result, judgement and rates.
 
-Everything is noted at once in a place that only its sender writes, and decided at the next barrier
-(`tracing_moves`). A job can be answered from the barrier after its request on.
+Each transaction immediately writes a field that only its sender may write; `tracing_steps` advances
+the job at the next barrier. A job accepts responses from the first barrier after its request.
 
-The grid company is trusted with its judgements: replicas cannot solve or compare what they only
-have hashes of. They hold it to what it has said once.
+The grid operator's judgements are trusted, because replicas have only hashes and cannot recompute
+or compare results. They ensure that a judgement is never revised.
 
 Source: [SUN23], sections 3.1 and 4.3.
 """
@@ -27,7 +27,12 @@ from gridpact.ledger.kernel import Account, Draft, Leg, account_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Rules, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, open_job_key, party_key
-from gridpact.ledger.rules.tracing_steps import cycle_of, escrow_nano, replayed, standings_of
+from gridpact.ledger.rules.tracing_steps import (
+    cycle_of,
+    escrow_nano,
+    replay_arbitration,
+    standings_of,
+)
 from gridpact.ledger.rules.transactions import (
     JudgeResults,
     PublishRates,
@@ -39,9 +44,9 @@ from gridpact.ledger.settlement.arbitration import CENTRE, GRID
 
 
 def request_trace(call: Call, body: RequestTrace, _: None) -> Verdict:
-    """Open a job and hold the most that it can cost the sender.
+    """Open a job and move its maximum cost to the sender's escrow.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_PARTY, RANGE_WRONG, INSUFFICIENT_FUNDS, TRACE_TERMS_WRONG,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_PARTY, RANGE_WRONG, INSUFFICIENT_FUNDS, TRACE_TERMS_WRONG,
     TRACE_ROLE_MISSING, PROVIDER_BLACKLISTED.
     """
     draft, terms = call.draft, body.terms
@@ -53,20 +58,20 @@ def request_trace(call: Call, body: RequestTrace, _: None) -> Verdict:
         return Verdict.UNKNOWN_PARTY
     if slots_of_range(call.rules, market, terms.first_start_s, terms.slots) is None:
         return Verdict.RANGE_WRONG
-    held = escrow_nano(terms)
-    if not account.can_hold(held):
+    reserved_nano = escrow_nano(terms)
+    if not account.can_hold(reserved_nano):
         return Verdict.INSUFFICIENT_FUNDS
     clock = draft.require(CLOCK, Clock)
     closed_s = clock.closed_s[call.rules.places[body.market]]
-    if not _are_sound(call.rules, terms, market, call.sender, closed_s):
+    if not _are_valid(call.rules, terms, market, call.sender, closed_s):
         return Verdict.TRACE_TERMS_WRONG
     if not _have_roles(draft, terms):
         return Verdict.TRACE_ROLE_MISSING
     standings, cycle = standings_of(draft, terms.providers), cycle_of(clock)
     if not all(standings.may_hire(name, cycle) for name in terms.providers):
         return Verdict.PROVIDER_BLACKLISTED
-    if held:
-        draft.post(Leg(account_key(call.sender), -held, held))
+    if reserved_nano:
+        draft.post(Leg(account_key(call.sender), -reserved_nano, reserved_nano))
     draft.put(
         open_job_key(call.sender, call.envelope.nonce),
         TraceJob(
@@ -78,7 +83,7 @@ def request_trace(call: Call, body: RequestTrace, _: None) -> Verdict:
             state=TraceState.REQUESTED,
             need=TraceNeed.PACKAGES,
             due_s=terms.packages_by_s,
-            escrow_nano=held,
+            escrow_nano=reserved_nano,
             packages=[b""] * len(terms.substations),
             runs=[],
             same=[],
@@ -95,9 +100,9 @@ def request_trace(call: Call, body: RequestTrace, _: None) -> Verdict:
 
 
 def send_package(call: Call, body: SendPackage, _: None) -> Verdict:
-    """Note a substation's package.
+    """Record the hash of a substation's package.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, NOT_ASKED, ALREADY_SENT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, NOT_ASKED, ALREADY_SENT.
     """
     job = _open_job(call.draft, body.grid_company, body.job)
     if job is None:
@@ -106,19 +111,19 @@ def send_package(call: Call, body: SendPackage, _: None) -> Verdict:
         return Verdict.TRACE_STATE_WRONG
     if call.sender not in job.terms.substations:
         return Verdict.NOT_ASKED
-    place = job.terms.substations.index(call.sender)
-    if job.packages[place]:
+    index = job.terms.substations.index(call.sender)
+    if job.packages[index]:
         return Verdict.ALREADY_SENT
-    packages = [*job.packages[:place], body.package, *job.packages[place + 1 :]]
+    packages = [*job.packages[:index], body.package, *job.packages[index + 1 :]]
     key = open_job_key(body.grid_company, body.job)
     call.draft.put(key, replace(job, packages=packages))
     return Verdict.ACCEPTED
 
 
 def send_result(call: Call, body: SendResult, _: None) -> Verdict:
-    """Note the result of a hired provider; the grid company answers for its data centre.
+    """Record a hired provider's result; the grid operator sends that of its own data centre.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, NOT_ASKED, ALREADY_SENT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, NOT_ASKED, ALREADY_SENT.
     """
     job = _open_job(call.draft, body.grid_company, body.job)
     if job is None:
@@ -126,52 +131,52 @@ def send_result(call: Call, body: SendResult, _: None) -> Verdict:
     if job.need is not TraceNeed.RESULTS:
         return Verdict.TRACE_STATE_WRONG
     name = CENTRE if call.sender == body.grid_company else call.sender
-    # Of several runs of one provider only the last can be of this stage.
-    place = max((i for i, run in enumerate(job.runs) if run.provider == name), default=-1)
-    if place < 0 or job.runs[place].absent:
+    # If a provider has several runs, only the last can belong to the current stage.
+    index = max((i for i, run in enumerate(job.runs) if run.provider == name), default=-1)
+    if index < 0 or job.runs[index].absent:
         return Verdict.NOT_ASKED
-    if job.runs[place].result:
+    if job.runs[index].result:
         return Verdict.ALREADY_SENT
     run = TraceRun(name, body.task, body.result, 0)
-    runs = [*job.runs[:place], run, *job.runs[place + 1 :]]
+    runs = [*job.runs[:index], run, *job.runs[index + 1 :]]
     call.draft.put(open_job_key(body.grid_company, body.job), replace(job, runs=runs))
     return Verdict.ACCEPTED
 
 
 def judge_results(call: Call, body: JudgeResults, _: None) -> Verdict:
-    """Note what the sender's checks found, once for each run or pair.
+    """Record the outcome of the sender's checks, once per run or pair of runs.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, JUDGEMENT_WRONG, JUDGEMENT_SHORT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, JUDGEMENT_WRONG, JUDGEMENT_SHORT.
     """
     job = _open_job(call.draft, call.sender, body.job)
     if job is None:
         return Verdict.UNKNOWN_TRACE_JOB
     if job.need is not TraceNeed.JUDGEMENT:
         return Verdict.TRACE_STATE_WRONG
-    if replayed(job).judged:
+    if replay_arbitration(job).judged:
         return Verdict.ALREADY_SENT
     same, right = [*job.same, *body.same], [*job.right, *body.right]
-    named = {*chain.from_iterable((each.one, each.other) for each in same)}
-    named |= {each.run for each in right}
-    answered = {place for place, run in enumerate(job.runs) if run.result}
+    named = {*chain.from_iterable((check.one, check.other) for check in same)}
+    named |= {check.run for check in right}
+    answered = {index for index, run in enumerate(job.runs) if run.result}
     if (
         not named <= answered
-        or any(each.one >= each.other for each in same)
-        or len({(each.one, each.other) for each in same}) < len(same)
-        or len({each.run for each in right}) < len(right)
+        or any(check.one >= check.other for check in same)
+        or len({(check.one, check.other) for check in same}) < len(same)
+        or len({check.run for check in right}) < len(right)
     ):
         return Verdict.JUDGEMENT_WRONG
     judged = replace(job, same=same, right=right)
-    if not replayed(judged).judged:
+    if not replay_arbitration(judged).judged:
         return Verdict.JUDGEMENT_SHORT
     call.draft.put(open_job_key(call.sender, body.job), judged)
     return Verdict.ACCEPTED
 
 
 def publish_rates(call: Call, body: PublishRates, _: None) -> Verdict:
-    """Note the hashes of a job's rates, with one share for each substation.
+    """Record the hashes of a job's rates and of each substation's share.
 
-    Refusals: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, SHARES_WRONG.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, SHARES_WRONG.
     """
     job = _open_job(call.draft, call.sender, body.job)
     if job is None:
@@ -188,22 +193,22 @@ def publish_rates(call: Call, body: PublishRates, _: None) -> Verdict:
 
 
 def _open_job(draft: Draft, grid_company: str, nonce: int) -> TraceJob | None:
-    """Return a job that was opened before the last barrier, so that others could see it."""
+    """Return an open job only if it predates the last barrier, so responses cannot race it."""
     job = draft.get(open_job_key(grid_company, nonce), TraceJob)
     return job if job is not None and job.requested_phase < draft.phase else None
 
 
 def _are_known(draft: Draft, terms: TraceTerms) -> bool:
-    """Whether substations are parties, and providers participants, who have accounts."""
+    """Return whether all substations are registered and all providers have accounts."""
     return all(draft.entry(party_key(name)) is not None for name in terms.substations) and all(
         draft.entry(account_key(name)) is not None for name in terms.providers
     )
 
 
-def _are_sound(
+def _are_valid(
     rules: Rules, terms: TraceTerms, market: Market, grid_company: str, closed_s: int
 ) -> bool:
-    """Whether names and deadlines make sense together."""
+    """Return whether the names are distinct and the deadlines are valid."""
     names = {GRID, CENTRE, grid_company, *terms.providers}
     return (
         len(names) == 3 + len(terms.providers)
@@ -214,7 +219,7 @@ def _are_sound(
 
 
 def _are_between_slots(terms: TraceTerms, slot_length_s: int) -> bool:
-    """Tell whether a deadline is no start of a slot, where those are multiples of their length."""
+    """Return whether either deadline is not a multiple of the slot length."""
     return any(at_s % slot_length_s for at_s in (terms.packages_by_s, terms.results_by_s))
 
 

@@ -1,14 +1,14 @@
-"""Where traces that are handed out go on: at barriers, by market time.
+"""State machine of outsourced trace jobs, advanced at barriers by market time.
 
-Transactions only note something in a place of their sender's own: a package, a result, a
-judgement. What follows from it is decided here, so it does not matter who was first in a phase.
+Transactions only record a package, result or judgement in their sender's own field. All
+consequences follow here, so the order of transactions within a phase does not matter.
 
-`ledger.settlement.arbitration` decides; what stands on the ledger is what it was told. At each
-barrier it is told again from the start, in the order of hiring, and only what it says beyond the
-last time is carried out. Nothing that is noted ever changes, so it says the same until there.
+The ledger stores the inputs of `ledger.settlement.arbitration`, not its state. Each barrier replays
+all inputs in hiring order and executes only the new effects. Recorded inputs never change, so the
+effects of an earlier replay are always a prefix of those of a later one.
 
-Source: [SUN23], section 4.3. Ours: the deadlines; whoever is on the blacklist by the time of its
-turn counts as absent; a grid company that does not judge pays everybody who answered.
+Source: [SUN23], section 4.3. Ours: the deadlines; a provider that is blacklisted when its turn
+comes counts as absent; a grid operator that fails to judge pays every provider that responded.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ from gridpact.ledger.settlement.arbitration import (
 from gridpact.ledger.settlement.provider_reputation import Standings
 
 CYCLE_S = 86_400
-"""A cycle of the blacklist is a day of market time, in UTC."""
+"""Length of a blacklist cycle: one UTC day of market time."""
 _MODES = {TraceMode.DOUBLE: Mode.DOUBLE, TraceMode.RESIDUAL: Mode.RESIDUAL}
 _STATES = {
     Stage.FIRST: TraceState.FIRST,
@@ -65,54 +65,58 @@ _STATES = {
 
 
 class Now(NamedTuple):
-    """What a barrier knows."""
+    """The market time and provider standings at a barrier."""
 
     closed_s: int
     """Market time: start of the latest slot of the job's market whose gate has closed."""
     phase: int
     """Number of the barrier."""
     standings: Standings
-    """Of the job's providers."""
+    """Strikes and blacklisting of the job's providers."""
     cycle: int
 
 
-class Replayed(NamedTuple):
-    """How far the arbitration comes with what is noted."""
+class ReplayResult(NamedTuple):
+    """The result of replaying the arbitration over the recorded inputs."""
 
     job: Job[int]
     effects: tuple[Effect, ...]
     judged: bool
-    """False when it wants to know something that nobody has said."""
+    """False if the arbitration stopped at a judgement that has not been submitted."""
 
 
 def escrow_nano(terms: TraceTerms) -> int:
-    """Most that a job can cost the grid company."""
+    """Return the maximum cost of a job to the grid operator."""
     return exposure(_MODES[terms.mode], terms.fee_nano, terms.centre_cost_nano)
 
 
 def cycle_of(clock: Clock) -> int:
-    """Return the cycle that strikes and the blacklist are counted in: the latest of all markets."""
+    """Return the current blacklist cycle, according to the market that is furthest ahead."""
     return max(clock.closed_s) // CYCLE_S
 
 
 def standings_of(draft: Draft, providers: Sequence[str]) -> Standings:
     """Return strikes and blacklisting of some providers."""
-    found = {
-        name: held
+    stored = {
+        name: standing
         for name in providers
-        if (held := draft.get(provider_key(name), ProviderStanding)) is not None
+        if (standing := draft.get(provider_key(name), ProviderStanding)) is not None
     }
     return Standings(
-        {name: held.strikes for name, held in found.items() if held.strikes},
-        {name: held.back_in_cycle for name, held in found.items() if held.back_in_cycle},
+        {name: standing.strikes for name, standing in stored.items() if standing.strikes},
+        {
+            name: standing.back_in_cycle
+            for name, standing in stored.items()
+            if standing.back_in_cycle
+        },
     )
 
 
 def move_jobs(draft: Draft, rules: Rules) -> None:
-    """Let every open job go as far as it can, in the order of their ids.
+    """Advance every open job as far as possible, in key order.
 
-    A job whose money would leave 64 bits stays where it is until the next barrier: no account can
-    stop a phase.
+    A job whose payments would overflow 64 bits is left unchanged until the next barrier, so that no
+    account balance can block a phase.
     """
     clock = draft.require(CLOCK, Clock)
     cycle = cycle_of(clock)
@@ -130,10 +134,10 @@ def move_jobs(draft: Draft, rules: Rules) -> None:
             continue
         for name in moved.strikes[len(job.strikes) :]:
             standings = standings.struck(name, cycle)
-            held = ProviderStanding(
+            standing = ProviderStanding(
                 standings.strikes.get(name, 0), standings.back_in_cycle.get(name, 0)
             )
-            draft.put(provider_key(name), held)
+            draft.put(provider_key(name), standing)
         if moved.need is TraceNeed.NOTHING:
             draft.delete(key)
             draft.put(ended_job_key(grid_company, int(nonce)), moved)
@@ -142,98 +146,100 @@ def move_jobs(draft: Draft, rules: Rules) -> None:
 
 
 def advance(job: TraceJob, now: Now) -> TraceJob:
-    """Return the job after a barrier. Pure: money and strikes are what its lists have grown by."""
+    """Return the job after a barrier; the caller applies the appended payments and strikes."""
     late = now.closed_s > job.due_s
     match job.need:
         case TraceNeed.PACKAGES if all(job.packages):
-            return _arbitrated(replace(job, packaged_phase=now.phase), now)
+            return _arbitrate(replace(job, packaged_phase=now.phase), now)
         case TraceNeed.PACKAGES if late:
-            return _ended(job, TraceState.NO_PACKAGES, now)
+            return _end_job(job, TraceState.NO_PACKAGES, now)
         case TraceNeed.RESULTS if late or not any(map(_is_open, job.runs)):
-            gone = [replace(run, absent=1) if _is_open(run) else run for run in job.runs]
-            return _arbitrated(replace(job, runs=gone), now)
-        case TraceNeed.JUDGEMENT if replayed(job).judged:
-            return _arbitrated(job, now)
+            runs = [replace(run, absent=1) if _is_open(run) else run for run in job.runs]
+            return _arbitrate(replace(job, runs=runs), now)
+        case TraceNeed.JUDGEMENT if replay_arbitration(job).judged:
+            return _arbitrate(job, now)
         case TraceNeed.JUDGEMENT if late:
-            return _ended(_paid_unjudged(job), TraceState.NOT_JUDGED, now)
+            return _end_job(_pay_unjudged(job), TraceState.NOT_JUDGED, now)
         case TraceNeed.RATES if job.rates:
-            return _ended(job, TraceState.DONE, now)
+            return _end_job(job, TraceState.DONE, now)
         case TraceNeed.RATES if late:
-            return _ended(job, TraceState.NOT_PUBLISHED, now)
+            return _end_job(job, TraceState.NOT_PUBLISHED, now)
     return job
 
 
-def replayed(job: TraceJob) -> Replayed:
-    """Arbitrate over all runs that have ended."""
-    terms, judge = job.terms, _Anchored(job)
+def replay_arbitration(job: TraceJob) -> ReplayResult:
+    """Replay the arbitration over all finished runs."""
+    terms, judge = job.terms, _RecordedJudge(job)
     machine: Job[int]
     machine, effects = start(
         _MODES[terms.mode], terms.providers, terms.fee_nano, terms.centre_cost_nano
     )
-    for place, run in enumerate(job.runs):
+    for index, run in enumerate(job.runs):
         if _is_open(run):
             break
         name = run.provider
-        event = NotAnswered(name) if run.absent else Answered(name, place)
+        event = NotAnswered(name) if run.absent else Answered(name, index)
         try:
             machine, more = step(machine, event, judge)
         except _UnjudgedError:
-            return Replayed(machine, effects, judged=False)
+            return ReplayResult(machine, effects, judged=False)
         effects += more
-    return Replayed(machine, effects, judged=True)
+    return ReplayResult(machine, effects, judged=True)
 
 
 class _UnjudgedError(Exception):
-    """The arbitration wants to know what no judgement says."""
+    """The arbitration needs a judgement that has not been submitted."""
 
 
-class _Anchored:
-    """Answers from the judgements that the grid company has sent."""
+class _RecordedJudge:
+    """A judge that looks up the judgements submitted by the grid operator."""
 
     def __init__(self, job: TraceJob) -> None:
-        self._same = {(each.one, each.other): bool(each.same) for each in job.same}
-        self._right = {each.run: bool(each.right) for each in job.right}
+        self._same = {(check.one, check.other): bool(check.same) for check in job.same}
+        self._right = {check.run: bool(check.right) for check in job.right}
 
     def same(self, one: int, other: int) -> bool:
         if one == other:
             return True
-        return self._said(self._same.get((min(one, other), max(one, other))))
+        return self._require(self._same.get((min(one, other), max(one, other))))
 
     def right(self, answer: int) -> bool:
-        return self._said(self._right.get(answer))
+        return self._require(self._right.get(answer))
 
-    def _said(self, found: bool | None) -> bool:
-        if found is None:
+    def _require(self, judgement: bool | None) -> bool:
+        if judgement is None:
             raise _UnjudgedError
-        return found
+        return judgement
 
 
-def _arbitrated(job: TraceJob, now: Now) -> TraceJob:
-    """Carry out what the arbitration says now: hires, payments, strikes, or the end."""
+def _arbitrate(job: TraceJob, now: Now) -> TraceJob:
+    """Execute the arbitration's new effects (hires, payments, strikes) and set the next state."""
     while True:
-        said = replayed(job)
-        job = _carried_out(job, said.effects[job.steps :], now)
-        if not said.judged:
-            return replace(job, need=TraceNeed.JUDGEMENT, due_s=_later(job, now))
-        state = _STATES[said.job.stage]
+        replay_result = replay_arbitration(job)
+        job = _apply_effects(job, replay_result.effects[job.steps :], now)
+        if not replay_result.judged:
+            return replace(job, need=TraceNeed.JUDGEMENT, due_s=_next_deadline_s(job, now))
+        state = _STATES[replay_result.job.stage]
         job = replace(job, state=state)
         if state is TraceState.NO_RESULT:
-            return _ended(job, state, now)
+            return _end_job(job, state, now)
         if state is TraceState.ACCEPTED:
-            stands = -1 if said.job.stands is None else said.job.stands
-            accepted = replace(job, need=TraceNeed.RATES, due_s=_later(job, now), stands=stands)
+            stands = -1 if replay_result.job.stands is None else replay_result.job.stands
+            accepted = replace(
+                job, need=TraceNeed.RATES, due_s=_next_deadline_s(job, now), stands=stands
+            )
             return replace(accepted, escrow_nano=0)
         if any(map(_is_open, job.runs)):
-            return replace(job, need=TraceNeed.RESULTS, due_s=_later(job, now))
+            return replace(job, need=TraceNeed.RESULTS, due_s=_next_deadline_s(job, now))
 
 
-def _carried_out(job: TraceJob, effects: Sequence[Effect], now: Now) -> TraceJob:
+def _apply_effects(job: TraceJob, effects: Sequence[Effect], now: Now) -> TraceJob:
     runs, payments, strikes = list(job.runs), list(job.payments), list(job.strikes)
     for effect in effects:
         match effect:
             case Hire(name):
-                gone = not now.standings.may_hire(name, now.cycle)
-                runs.append(TraceRun(name, b"", b"", int(gone)))
+                blacklisted = not now.standings.may_hire(name, now.cycle)
+                runs.append(TraceRun(name, b"", b"", int(blacklisted)))
             case Pay(payer, payee, amount):
                 payments.append(TracePayment(payer, payee, amount))
             case Strike(name):
@@ -242,8 +248,8 @@ def _carried_out(job: TraceJob, effects: Sequence[Effect], now: Now) -> TraceJob
     return replace(job, runs=runs, payments=payments, strikes=strikes, steps=done)
 
 
-def _paid_unjudged(job: TraceJob) -> TraceJob:
-    """One fee for each result of a provider that has not been struck."""
+def _pay_unjudged(job: TraceJob) -> TraceJob:
+    """Add one fee for each result from a provider without a strike in this job."""
     fee = job.terms.fee_nano
     owed = [
         TracePayment(GRID, run.provider, fee)
@@ -253,13 +259,13 @@ def _paid_unjudged(job: TraceJob) -> TraceJob:
     return replace(job, payments=[*job.payments, *owed])
 
 
-def _ended(job: TraceJob, state: TraceState, now: Now) -> TraceJob:
+def _end_job(job: TraceJob, state: TraceState, now: Now) -> TraceJob:
     need = TraceNeed.NOTHING
     return replace(job, state=state, need=need, ended_phase=now.phase, escrow_nano=0)
 
 
-def _later(job: TraceJob, now: Now) -> int:
-    """Until when the next step has time: as long as the first results had, and not less."""
+def _next_deadline_s(job: TraceJob, now: Now) -> int:
+    """Return the next deadline, which allows as much time as the first results had."""
     length_s = job.terms.results_by_s - job.terms.packages_by_s
     return min(max(job.terms.results_by_s, now.closed_s + length_s), INT64_MAX)
 
@@ -269,21 +275,27 @@ def _is_open(run: TraceRun) -> bool:
 
 
 def _legs(grid_company: str, before: TraceJob, after: TraceJob) -> list[Leg]:
-    """Post the payments of one move, and release the rest of the escrow.
+    """Return the legs for a job's new payments and for the release of unused escrow.
 
-    The grid company pays from what is held; a provider from its account, which may go below zero.
-    The data centre is the grid company's own, so what it is paid goes to the same account.
+    The grid operator pays from escrow, and a provider from its balance, which may become negative.
+    The data centre belongs to the grid operator, so its fees return to that account.
     """
-    own = account_key(grid_company)
+    operator_account = account_key(grid_company)
     legs, freed = [], before.escrow_nano - after.escrow_nano
-    for paid in after.payments[len(before.payments) :]:
-        amount = paid.amount_nano
-        if paid.payer == GRID:
+    for payment in after.payments[len(before.payments) :]:
+        amount = payment.amount_nano
+        if payment.payer == GRID:
             freed -= amount
-            legs.append(Leg(own, 0, -amount))
+            legs.append(Leg(operator_account, 0, -amount))
         else:
-            legs.append(Leg(account_key(paid.payer), -amount, 0))
-        legs.append(Leg(own if paid.payee == CENTRE else account_key(paid.payee), amount, 0))
+            legs.append(Leg(account_key(payment.payer), -amount, 0))
+        legs.append(
+            Leg(
+                operator_account if payment.payee == CENTRE else account_key(payment.payee),
+                amount,
+                0,
+            )
+        )
     if freed:
-        legs.append(Leg(own, freed, -freed))
+        legs.append(Leg(operator_account, freed, -freed))
     return legs

@@ -1,7 +1,7 @@
-"""Shapes of all transactions: public bodies, private payloads, integer kind tags.
+"""Transaction types: public bodies, private payloads and integer type tags.
 
-A tag never changes its meaning and a shape never changes under its tag: a new shape is a new kind.
-`tests/golden/ledger` keeps the bytes of each.
+A tag never changes its meaning or its schema; a new schema needs a new tag. `tests/golden/ledger`
+pins the encoding of each.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from gridpact.core.model.trace_jobs import SUBSTATIONS_MAX, TraceRight, TraceSam
 
 
 class Kind(IntEnum):
-    """What a transaction is."""
+    """The type tag of a transaction."""
 
     REGISTER_PARTICIPANT = 1
     REGISTER_METER = 2
@@ -133,10 +133,10 @@ class RegisterParticipant(Wire, frozen=True):
 
 
 class ParticipantPayload(Wire, frozen=True):
-    """What concerns only the new member and those who keep its books."""
+    """A new member's private data, visible only to the member and to executing replicas."""
 
     secret: Hash
-    """Salts of everything derived about the member come from it."""
+    """Secret from which the salts of the member's entries are derived."""
     mode: AccountMode
     limit_nano: Annotated[int, Meta(ge=0, le=2**62)]
     """Credit limit; 0 unless the mode is `credit_limit`."""
@@ -154,7 +154,7 @@ class RegisterMeter(Wire, frozen=True):
 
 
 class GrantRole(Wire, frozen=True):
-    """Gives a party a role, or takes it. In force from the next barrier."""
+    """Grants or revokes a party's role from the next barrier."""
 
     party: Name
     role: Literal[1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048]
@@ -171,9 +171,9 @@ class RotateKey(Wire, frozen=True):
 
 
 class CloseAccount(Wire, frozen=True):
-    """A member leaves: at the next barrier its balance is paid out and its personal state goes.
+    """Closes an account: the next barrier pays out the balance and deletes the personal state.
 
-    The id stays taken for ever.
+    The id can never be reused.
     """
 
     participant: Name
@@ -184,19 +184,19 @@ class RaiseRules(Wire, frozen=True):
     """Puts the next version of the rules in force from the next barrier on."""
 
     version: Natural
-    """One above the version in force."""
+    """New version, which must be the current version plus one."""
     submitted_ms: Natural
 
 
 class CastBallot(Wire, frozen=True):
-    """The sender votes on who decides; all that it says is in the payload."""
+    """Casts the sender's vote in the validator election; the ballot is the payload."""
 
 
 class Ballot(Wire, frozen=True):
-    """The validators that a member wants to decide. Its last ballot counts."""
+    """A member's vote in the validator election. Only its latest ballot counts."""
 
     validators: list[Name]
-    """None: the member takes back what it has said."""
+    """Validators that the member supports; an empty list withdraws the ballot."""
 
 
 class Deposit(Wire, frozen=True):
@@ -207,7 +207,7 @@ class Deposit(Wire, frozen=True):
 
 
 class Withdraw(Wire, frozen=True):
-    """Money back to the sender; held at once, paid at the next barrier."""
+    """A withdrawal by the sender: escrowed immediately and paid at the next barrier."""
 
     submitted_ms: Natural
 
@@ -229,15 +229,15 @@ class SetTariff(Wire, frozen=True):
     submitted_ms: Natural
 
     def __post_init__(self) -> None:
-        """Refuse what this kind of transaction has never taken; `SetDayTariff` does."""
+        """Reject negative feed-in prices, which only `SetDayTariff` supports."""
         if self.tariff.feed_in_micro_per_kwh < 0:
             raise ValueError("feed_in_micro_per_kwh is below 0; set prices by day")
 
 
 class SetDayTariff(Wire, frozen=True):
-    """As `SetTariff`, where the last slot has a length of its own: it ends with its day.
+    """Like `SetTariff`, but the last slot has its own length so that it ends with the day.
 
-    Where members pay by meter any prices will do: slots in which they have no room to trade are
+    Markets that bill by meter accept any prices; slots without a price spread are settled entirely
     with the grid.
     """
 
@@ -250,14 +250,14 @@ class SetDayTariff(Wire, frozen=True):
 
 
 class PlaceOrder(Wire, frozen=True):
-    """An order in an open slot; what it says is in the payload."""
+    """Places an order in an open slot; its terms are in the payload."""
 
     market: Name
     slot_start_s: Natural
 
 
 class OrderPayload(Wire, frozen=True):
-    """The order itself."""
+    """The private terms of an order."""
 
     side: Side
     price_micro_per_kwh: Quantity
@@ -281,7 +281,7 @@ class BidPayload(Wire, frozen=True):
 
 
 class SteppedBidPayload(Wire, frozen=True):
-    """The same with green demand in steps, each with its own loss."""
+    """A microgrid bid whose green demand is given in steps, each with its own loss."""
 
     bid: SteppedBid
 
@@ -292,12 +292,13 @@ class ProposeClearing(Wire, frozen=True):
     market: Name
     slot_start_s: Natural
     left_out: list[Name]
-    """Microgrids whose bids cannot be cleared with the others, sorted; nothing is agreed with
-    them, and what they deposited is freed."""
+    """Sorted microgrids whose bids cannot be cleared with the others. They get no contracts, and
+    their deposits are released.
+    """
 
 
 class SealOrder(Wire, frozen=True):
-    """A sealed order in an open slot: only that there is one, and what it must hash to."""
+    """Places a sealed order in an open slot, disclosing only a commitment to it."""
 
     market: Name
     slot_start_s: Natural
@@ -306,7 +307,7 @@ class SealOrder(Wire, frozen=True):
 
 
 class _SealedIdentity(Wire, frozen=True):
-    """What a commitment binds an order to, so that nobody can seal a copy of another's."""
+    """The preimage of an order commitment. It includes the sender to prevent copying."""
 
     sender: Name
     market: Name
@@ -315,13 +316,13 @@ class _SealedIdentity(Wire, frozen=True):
 
 
 def order_commitment(sender: str, market: str, slot_start_s: int, payload_hash: bytes) -> bytes:
-    """Compute what a sealed order shows, from the payload hash that its reveal will name."""
+    """Compute a sealed order's commitment from the payload hash of its later reveal."""
     identity = _SealedIdentity(sender, market, slot_start_s, payload_hash)
     return tagged_hash(b"gridpact/seal/v1", encode(identity))
 
 
 class RevealOrder(Wire, frozen=True):
-    """Opens one of the sender's sealed orders; the payload is the order."""
+    """Reveals one of the sender's sealed orders; the payload is the order."""
 
     market: Name
     slot_start_s: Natural
@@ -329,7 +330,7 @@ class RevealOrder(Wire, frozen=True):
 
 
 class CancelOrder(Wire, frozen=True):
-    """Takes back one of the sender's open orders."""
+    """Cancels one of the sender's open orders."""
 
     market: Name
     slot_start_s: Natural
@@ -337,27 +338,27 @@ class CancelOrder(Wire, frozen=True):
 
 
 class MovePhase(Wire, frozen=True):
-    """Moves a range of slots one phase on. A barrier: what waited takes effect first."""
+    """Advances a range of slots by one phase, after applying the deferred transactions."""
 
     market: Name
     number: Natural
-    """One above the last phase's number, over all markets."""
+    """Previous phase number plus one, counted across all markets."""
     phase: Phase
     first_start_s: Natural
     slots: PositiveQuantity
     not_before_s: Natural
-    """No block with an earlier header time may contain it; 0 in simulated runs."""
+    """Earliest header time of a block that may include the transaction; 0 in simulations."""
 
 
 class Barrier(Wire, frozen=True):
-    """Lets what waits take effect without moving a slot, also where there is none."""
+    """Applies the deferred transactions without advancing a slot, even if no slot exists."""
 
     number: Natural
-    """As of a phase."""
+    """Previous phase number plus one, in the same sequence as `MovePhase.number`."""
 
 
 class Curtail(Wire, frozen=True):
-    """What the grid cannot carry of a cleared slot's trades. In force from the next barrier."""
+    """Curtails trades of a cleared slot that exceed grid limits, from the next barrier."""
 
     market: Name
     slot_start_s: Natural
@@ -365,16 +366,16 @@ class Curtail(Wire, frozen=True):
 
 
 class CurtailedTrade(Wire, frozen=True):
-    """One trade with what it loses."""
+    """The curtailment of one trade."""
 
     trade: Natural
     curtailed_wh: PositiveQuantity
     bound_by: Annotated[str, Meta(min_length=1, max_length=100, pattern=r"^[ -~]*\Z")]
-    """Branch or bus whose limit took it."""
+    """Branch or bus whose limit caused the curtailment."""
 
 
 class CurtailmentPayload(Wire, frozen=True):
-    """The trades, each once."""
+    """The curtailed trades, each listed once."""
 
     trades: Annotated[list[CurtailedTrade], Meta(min_length=1)]
 
@@ -398,7 +399,7 @@ class ReadingPayload(Wire, frozen=True):
 
 
 class ReportBatch(Wire, frozen=True):
-    """A meter's readings of consecutive slots, such as a day, by whoever operates the meter."""
+    """A meter's readings for consecutive slots, such as one day."""
 
     market: Name
     first_start_s: Natural
@@ -422,7 +423,7 @@ class BatchPayload(Wire, frozen=True):
 
 
 class AllotMemberCarbon(Wire, frozen=True):
-    """A member's carbon of consecutive settled slots; it waits for that of all slots."""
+    """A member's carbon for consecutive settled slots, pending until `AllotSlotCarbon`."""
 
     market: Name
     first_start_s: Natural
@@ -437,49 +438,49 @@ class MemberCarbonPayload(Wire, frozen=True):
 
 
 class AllotSlotCarbon(Wire, frozen=True):
-    """Carbon of consecutive settled slots over all members: allots what the members' parts say.
+    """Carbon totals of consecutive settled slots, which activate the members' parts.
 
-    In force from the next barrier, whole or not at all.
+    The allocation is applied atomically at the next barrier.
     """
 
     market: Name
     first_start_s: Natural
     slots: Annotated[list[SlotCarbon], Meta(min_length=1)]
     connections: Hash
-    """Of the network and of who is connected where: with the parts all that tracing needs."""
+    """Hash of the network and connection points; with the parts, these determine the trace."""
     submitted_ms: Natural
 
 
 class RequestTrace(Wire, frozen=True):
-    """A job for providers who are not trusted; the sender is the grid company that pays."""
+    """Outsources a carbon trace to untrusted providers, paid for by the sending grid operator."""
 
     market: Name
-    """Whose clock its deadlines are of."""
+    """Market whose clock the deadlines refer to."""
     terms: TraceTerms
 
 
 class SendPackage(Wire, frozen=True):
-    """A substation has packaged what it knows of its own part of the network."""
+    """A substation's commitment to the data of its part of the network."""
 
     grid_company: Name
     job: Natural
     """Nonce of the request."""
     package: Hash
-    """Of the encrypted package: load, P and Q, topology, r and x."""
+    """Hash of the encrypted package: load, P and Q, topology, r and x."""
 
 
 class SendResult(Wire, frozen=True):
-    """Who was hired has a result; the hash binds it before anybody compares."""
+    """A hired provider's commitment to its result, made before results are compared."""
 
     grid_company: Name
     job: Natural
     task: Hash
-    """Of what it was given."""
+    """Hash of the provider's input."""
     result: Hash
 
 
 class JudgeResults(Wire, frozen=True):
-    """What the sender's checks say of the results of its own job."""
+    """The grid operator's verification of the results of its job."""
 
     job: Natural
     same: Annotated[list[TraceSame], Meta(max_length=64)]
@@ -487,26 +488,26 @@ class JudgeResults(Wire, frozen=True):
 
 
 class PublishRates(Wire, frozen=True):
-    """What came of the sender's own job: hashes of the carbon rates and of each one's share."""
+    """Publishes the hashes of a job's carbon rates and of each substation's share."""
 
     job: Natural
     rates: Hash
     shares: Annotated[list[Hash], Meta(min_length=1, max_length=SUBSTATIONS_MAX)]
-    """By substation, in the order of the request."""
+    """One hash per substation, in the order of the request."""
 
 
 class Claim(Wire, frozen=True):
-    """A transaction whose effect waits for the next barrier."""
+    """A deferred transaction, stored until the next barrier."""
 
     kind: Natural
     submitted_ms: Natural
     body: bytes
     payload: bytes
-    """Canonical payload without its salt; the claim's own leaf is salted with it."""
+    """Canonical payload without its salt, which instead salts this state entry."""
 
 
 class Endorsement(Wire, frozen=True):
-    """Validators who ask for a phase while the operator is silent."""
+    """Validators' requests to advance a phase without the operator."""
 
     bodies: list[Annotated[list[bytes], Meta(min_length=2, max_length=2)]]
-    """(validator id, canonical body), by validator."""
+    """Pairs of validator id and canonical body, sorted by validator."""

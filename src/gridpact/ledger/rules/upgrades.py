@@ -1,7 +1,7 @@
-"""Raise the version of the rules on a running chain, so that it gets the kinds of newer releases.
+"""Upgrades of the rules on a running chain, which enable the transactions of newer releases.
 
-Every replica needs a release that knows the new version: those that do not neither propose nor vote
-for the transaction, and stop with a message if the others decide it.
+Every replica needs a release that supports the new version. A replica without one neither proposes
+nor votes for the upgrade, and stops with an error if the others commit it.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from gridpact.ledger.rules.transactions import RaiseRules
 
 
 def raise_rules(call: Call, body: RaiseRules, _: None) -> Verdict:
-    """Ask for the next version of the rules. Refusals: RULES_VERSION_WRONG."""
+    """Request the next version of the rules. Rejections: RULES_VERSION_WRONG."""
     if body.version != rules_version(call.rules, call.draft) + 1:
         return Verdict.RULES_VERSION_WRONG
     return Verdict.ACCEPTED
 
 
 def apply_raise_rules(claimed: Claimed, body: RaiseRules, _: None) -> Verdict:
-    """Put the version in force. Refusals: RULES_VERSION_WRONG, when it was raised twice."""
+    """Put the version in force. Rejections: RULES_VERSION_WRONG, when it was raised twice."""
     if body.version != rules_version(claimed.rules, claimed.draft) + 1:
         return Verdict.RULES_VERSION_WRONG
     claimed.draft.put(RULES, RulesInForce(body.version))
@@ -30,7 +30,7 @@ def apply_raise_rules(claimed: Claimed, body: RaiseRules, _: None) -> Verdict:
 
 
 def rules_problem(stored: object, writer: str = "") -> str:
-    """Return why this gridpact cannot go on under the rules in force; empty when it can.
+    """Return an error message if this release does not support the rules in force, else "".
 
     Args:
         stored: canonical value of the state key `rules`; None while the genesis file's rules hold.

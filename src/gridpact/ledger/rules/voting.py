@@ -1,8 +1,8 @@
-"""Voting weights: the ledger's own rules give them, at the end of a settlement round.
+"""Voting weights, which the ledger recomputes at the end of each settlement round.
 
-Engines ask for them and make none, so every engine counts the same weights, and an auditor works
-them out again. A policy sees the state alone: neither an engine nor a validator can report a weight
-for itself. Validators to which a policy gives no weight follow the others.
+Engines read the weights from the ledger, so all engines use the same ones and an auditor can
+recompute them. A policy sees only the state, so no engine or validator can report its own weight.
+Validators without a weight follow the chain but do not vote.
 """
 
 from __future__ import annotations
@@ -31,37 +31,39 @@ from gridpact.ledger.rules.voting_by_score import weigh_by_score
 Weights = Mapping[str, int]
 """Voting weight by party."""
 Policy = Callable[[Rules, Draft, Weights], Weights]
-"""Give the weights of the next settlement round, from the state at its end and those held."""
+"""Function that returns the next round's weights from the state and the current weights."""
 WEIGHT_MAX = 1_000_000
-"""So that the sum stays far below what any engine can count."""
+"""Maximum voting weight, which keeps the total far below the limit of any engine."""
 ELECTED_MIN = 4
-"""Fewest validators that an election lets decide. One of them may then lie or fail on every engine:
-PBFT and CometBFT need more than two thirds, so three could not spare one, as they could on SDBFT.
-The state is the same on all engines, and so is this number."""
+"""Minimum size of an elected validator set, which tolerates one fault on every engine.
+
+PBFT and CometBFT need more than two thirds of the votes, so three validators tolerate no fault
+there, although they would on SDBFT. The state is engine-independent, so this number must be too.
+"""
 
 
-def keep(_rules: Rules, _draft: Draft, held: Weights) -> Weights:
+def keep(_rules: Rules, _draft: Draft, current: Weights) -> Weights:
     """Leave the weights as the genesis file has them."""
-    return held
+    return current
 
 
-def take_turns(_rules: Rules, _draft: Draft, held: Weights) -> Weights:
-    """Let the next validator weigh a quarter more than the others: a drill for engines.
+def take_turns(_rules: Rules, _draft: Draft, current: Weights) -> Weights:
+    """Rotate a 25 % higher weight through the validators, to exercise weight changes in engines.
 
-    With four validators two of them may then be a majority, and another two in the next round.
+    With four validators, two can then form a majority, and the pair changes every round.
     """
-    names = sorted(held)
-    heaviest = max(names, key=lambda name: (held[name], name))
+    names = sorted(current)
+    heaviest = max(names, key=lambda name: (current[name], name))
     following = names[(names.index(heaviest) + 1) % len(names)]
     return {name: 5 if name == following else 4 for name in names}
 
 
-def elect(_rules: Rules, draft: Draft, held: Weights) -> Weights:
-    """Let those decide, all alike, whom more than half of the members who voted have named.
+def elect(_rules: Rules, draft: Draft, current: Weights) -> Weights:
+    """Elect, with equal weights, the validators named on more than half of the ballots.
 
-    Where these are too few, those who decide go on.
+    If too few are elected, the current set remains.
 
-    Source: [AEPS22], 2.2, a set of delegates that is elected beforehand. Ours: how.
+    Source: [AEPS22], 2.2, a set of delegates elected in advance. Ours: the election procedure.
     """
     ballots = [
         draft.require(key, Ballot)
@@ -70,11 +72,11 @@ def elect(_rules: Rules, draft: Draft, held: Weights) -> Weights:
     ]
     named = Counter(name for ballot in ballots for name in ballot.validators)
     elected = [name for name, count in named.items() if majority(count, len(ballots))]
-    return dict.fromkeys(elected, 1) if len(elected) >= ELECTED_MIN else held
+    return dict.fromkeys(elected, 1) if len(elected) >= ELECTED_MIN else current
 
 
-def delegate(rules: Rules, draft: Draft, _held: Weights) -> Weights:
-    """Let those decide who have most votes, each vote weighing its member's score."""
+def delegate(rules: Rules, draft: Draft, _current: Weights) -> Weights:
+    """Elect the validators with the most votes, weighting each vote by the member's score."""
     return elect_delegates(ELECTED_MIN, rules, draft)
 
 
@@ -88,7 +90,7 @@ POLICIES: dict[str, Policy] = {
     BY_SCORE: weigh_by_score,
     DELEGATED: delegate,
 }
-"""By the name that genesis files have under `voting`."""
+"""Policies by their name under `voting` in the genesis file."""
 
 
 def first_weights(genesis: Genesis) -> dict[str, int]:
@@ -97,7 +99,7 @@ def first_weights(genesis: Genesis) -> dict[str, int]:
 
 
 def are_safe(weights: Weights) -> bool:
-    """Whether no minority that may fail can stop or fool the others, on any engine.
+    """Return whether the weights tolerate any minority of crashes and under a third Byzantine.
 
     >>> are_safe({"a": 5, "b": 4, "c": 4, "d": 4}), are_safe({"a": 2, "b": 1, "c": 1})
     (True, False)
@@ -109,9 +111,9 @@ def are_safe(weights: Weights) -> bool:
 
 
 def cast_ballot(call: Call, _: CastBallot, ballot: Ballot) -> Verdict:
-    """Note whom a member wants to decide, in place of what it said before.
+    """Record a member's ballot, replacing its previous one.
 
-    Refusals: UNKNOWN_PARTY, NO_ELECTION, TOO_MANY_NAMED, NAMED_TWICE, NOT_A_VALIDATOR.
+    Rejections: UNKNOWN_PARTY, NO_ELECTION, TOO_MANY_NAMED, NAMED_TWICE, NOT_A_VALIDATOR.
     """
     draft, genesis, named = call.draft, call.rules.genesis, ballot.validators
     if draft.get(account_key(call.sender), Account) is None:
@@ -132,21 +134,21 @@ def cast_ballot(call: Call, _: CastBallot, ballot: Ballot) -> Verdict:
 
 
 def end_round(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
-    """Let the weights change if these slots, which are final now, end a billing day.
+    """Update the voting weights if these newly final slots complete a billing day.
 
-    Weights that are not safe stay out of force, and those held go on.
+    Unsafe weights are discarded, and the current ones remain in force.
     """
     if not ended_days(draft, market, starts):
         return
     stored = draft.get(VOTING, VotingWeights)
     first = first_weights(rules.genesis)
-    held = first if stored is None else dict(stored.weights)
-    wanted = POLICIES[rules.genesis.voting](rules, draft, held)
-    known = wanted.keys() <= first.keys() and all(0 < w <= WEIGHT_MAX for w in wanted.values())
+    current = first if stored is None else dict(stored.weights)
+    proposed = POLICIES[rules.genesis.voting](rules, draft, current)
+    valid = proposed.keys() <= first.keys() and all(0 < w <= WEIGHT_MAX for w in proposed.values())
     invariant(
-        bool(wanted) and known,
-        f"the policy {rules.genesis.voting!r} gave {dict(wanted)} after {held}",
+        bool(proposed) and valid,
+        f"the policy {rules.genesis.voting!r} gave {dict(proposed)} after {current}",
     )
-    if wanted != held and are_safe(wanted):
+    if proposed != current and are_safe(proposed):
         epoch = 1 if stored is None else stored.epoch + 1
-        draft.put(VOTING, VotingWeights(epoch, sorted(wanted.items())))
+        draft.put(VOTING, VotingWeights(epoch, sorted(proposed.items())))

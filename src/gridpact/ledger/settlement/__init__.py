@@ -1,9 +1,8 @@
-"""Money after metering: what each contract and each imbalance comes to, in exact integers.
+"""Settlement of contracts and imbalances after metering, in exact integer arithmetic.
 
-Doors of their own have energy that members share, `ledger.settlement.sharing`; scores of
-participants, `ledger.settlement.scores`; carbon statements, `ledger.settlement.carbon`; fees of
-traces that are handed out, `ledger.settlement.arbitration`; and the providers' strikes,
-`ledger.settlement.provider_reputation`.
+Related modules are imported separately: `sharing` (shared energy), `scores` (participant scores),
+`carbon` (carbon statements), `arbitration` (fees of outsourced traces) and `provider_reputation`
+(strikes against providers).
 """
 
 from gridpact.ledger.settlement.bills import NO_BILL, add_lines

@@ -1,25 +1,26 @@
-"""Who is right when providers differ, who is paid and who pays: a pure state machine.
+"""A pure state machine that arbitrates between providers' results and assigns payments.
 
-`start` and `step` take what happened and give what is to be done, in order. Answers are opaque: a
-`Judge` compares them. Whose last result stands is paid one fee for each of its results that is the
-same; nobody else is paid.
+`start` and `step` consume events and return ordered effects. Results are opaque and are compared by
+a `Judge`. A provider whose last result is accepted earns one fee for each of its results that
+agrees with it; no other provider is paid.
 
 Stages of the double check, [SUN23], section 4.3:
 
-    FIRST   I and II answer. Same: it stands, both are paid.
-    AGAIN   both once more, on fresh masks. Now the same: it stands; who contradicted itself is
-            struck. Still different: the same, and then THIRD.
-    THIRD   III answers. Same as one of the two: that stands; the other is struck and pays III.
-    CENTRE  the grid's own data centre computes in the clear, and its result stands. Who differs
-            from it is struck, and those split its cost and the fees of who was right.
+- FIRST: providers I and II respond. If they agree, the result is accepted and both are paid.
+- AGAIN: both recompute with fresh masks, and a provider that contradicts itself gets a strike. If
+  they now agree, the result is accepted; otherwise THIRD follows.
+- THIRD: provider III responds. If it agrees with one of the two, that result is accepted, and the
+  other provider gets a strike and pays III.
+- CENTRE: the grid operator's data centre computes on unmasked data, and its result is accepted.
+  Providers that disagree get a strike and split its cost and the correct providers' fees.
 
-Ours, where the paper says nothing: if III is the same as both, a residual check of each tells; who
-does not answer is replaced by the next, not paid and not struck; once somebody did not answer, the
-data centre's stage costs the grid alone; when too few are left the data centre computes; when that
-does not answer, the job ends as TIMED_OUT and no money moves.
+Ours, where the paper is silent: if III agrees with both, a residual check of each decides. A
+provider that does not respond is replaced by the next, without fee or strike, and the grid operator
+then bears the cost of the CENTRE stage alone. If too few providers remain, the data centre
+computes; if it does not respond, the job ends as TIMED_OUT and no money moves.
 
-The mode RESIDUAL, which is ours, hires one provider at a time and puts each answer into the
-equations, so it needs no second one. A wrong answer is struck at once.
+The RESIDUAL mode, also ours, hires one provider at a time and substitutes each result into the
+equations, so it needs no second provider. A wrong result earns a strike immediately.
 """
 
 from __future__ import annotations
@@ -37,12 +38,12 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 GRID = "grid"
-"""The account of the grid company, which orders and pays."""
+"""Account of the grid operator, which orders and pays for jobs."""
 CENTRE = "data-centre"
-"""Its own data centre: an account, and a name in events that no provider may have."""
+"""Reserved name of the grid operator's data centre, as an account and in events."""
 
 _RESULTS_MAX = {"double-check": 5, "residual": 1}
-"""Most right results that the grid may have to pay: two of I, two of II, one of III."""
+"""Maximum paid results per mode; in the double check, two each of I and II and one of III."""
 
 A = TypeVar("A")
 A_contra = TypeVar("A_contra", contravariant=True)
@@ -52,10 +53,10 @@ class Judge(Protocol[A_contra]):
     """Compares answers."""
 
     def same(self, one: A_contra, other: A_contra) -> bool:
-        """Tell whether the double check finds two results the same; it need not be transitive."""
+        """Return whether two results agree within tolerance, which need not be transitive."""
 
     def right(self, answer: A_contra) -> bool:
-        """Tell whether the residual check finds a result right."""
+        """Return whether a result passes the residual check."""
 
 
 class Mode(StrEnum):
@@ -66,7 +67,7 @@ class Mode(StrEnum):
 
 
 class Stage(StrEnum):
-    """Where a job stands."""
+    """The arbitration stage of a job."""
 
     FIRST = "first"
     AGAIN = "again"
@@ -78,7 +79,7 @@ class Stage(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Answered(Generic[A]):
-    """Event: a result is in."""
+    """Event: a provider returned a result."""
 
     provider: str
     answer: A
@@ -86,31 +87,31 @@ class Answered(Generic[A]):
 
 @dataclass(frozen=True, slots=True)
 class NotAnswered:
-    """Event: nothing came in time, or the provider is gone."""
+    """Event: a provider missed its deadline or is unavailable."""
 
     provider: str
 
 
 @dataclass(frozen=True, slots=True)
 class Hire:
-    """Effect: ask a provider, on fresh masks; `CENTRE` computes in the clear."""
+    """Effect: request a result with fresh masks; `CENTRE` computes on unmasked data."""
 
     provider: str
 
 
 @dataclass(frozen=True, slots=True)
 class Pay:
-    """Effect: money moves."""
+    """Effect: transfer money."""
 
     payer: str
     payee: str
     amount: int
-    """> 0, in the unit of the fees."""
+    """Positive amount, in the unit of the fees."""
 
 
 @dataclass(frozen=True, slots=True)
 class Strike:
-    """Effect: a wrong result; `Standings.struck` says whether it leads to the blacklist."""
+    """Effect: record a wrong result; `Standings.struck` decides on blacklisting."""
 
     provider: str
 
@@ -120,42 +121,43 @@ Effect = Hire | Pay | Strike
 
 @dataclass(frozen=True, slots=True)
 class Job(Generic[A]):
-    """One job, between two events."""
+    """The state of one job between events."""
 
     mode: Mode
     fee: int
-    """Of a right result."""
+    """Fee for one correct result."""
     centre_cost: int
-    """Of the data centre."""
+    """Cost of a computation by the data centre."""
     reserve: tuple[str, ...]
-    """Who may still be hired, in order."""
+    """Providers that can still be hired, in order."""
     stage: Stage = Stage.FIRST
     waiting: frozenset[str] = frozenset()
-    """Whose answer is awaited."""
+    """Providers whose results are pending."""
     results: Mapping[str, tuple[A, ...]] = field(default_factory=lambda: MappingProxyType({}))
-    """Of each who answered, in order of its answers."""
+    """Each provider's results, in the order received."""
     absent: frozenset[str] = frozenset()
-    """Who did not answer when asked."""
+    """Providers that failed to respond."""
     stands: A | None = None
-    """The result, once the job is ACCEPTED."""
+    """The accepted result, once the stage is ACCEPTED."""
 
 
 Step = tuple[Job[A], tuple[Effect, ...]]
 
 
 def exposure(mode: Mode, fee: int, centre_cost: int) -> int:
-    """Most that a job can cost the grid, its own data centre included; in the unit of the fees."""
+    """Return the maximum cost of a job to the grid operator, including its data centre."""
     return _RESULTS_MAX[mode] * fee + centre_cost
 
 
 def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> Step[A]:
-    """Begin a job.
+    """Start a job.
 
     Args:
-        providers: who may be hired, the first ones first.
-        centre_cost: of the grid's own data centre.
+        providers: available providers, in hiring order.
+        centre_cost: cost of a computation by the grid operator's data centre.
+
     Raises:
-        InputError: a name twice, or of another account; an amount below 0.
+        InputError: a provider name is duplicated or reserved, or an amount is negative.
     """
     problems = [
         Problem(name, f"{amount} is not allowed; allowed: 0 and above; correct it")
@@ -172,7 +174,7 @@ def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> S
 
 
 def step(job: Job[A], event: Answered[A] | NotAnswered, judge: Judge[A]) -> Step[A]:
-    """Return the job after an event. A late one, for which nothing waits, changes nothing."""
+    """Apply an event to a job. An event from a provider that is not pending is ignored."""
     name = event.provider
     if name not in job.waiting:
         return job, ()
@@ -180,20 +182,20 @@ def step(job: Job[A], event: Answered[A] | NotAnswered, judge: Judge[A]) -> Step
     if isinstance(event, NotAnswered):
         job = replace(job, absent=job.absent | {name})
     elif name == CENTRE:
-        return _centre_answered(job, event.answer, judge)
+        return _step_centre(job, event.answer, judge)
     else:
-        mine = (*job.results.get(name, ()), event.answer)
-        job = replace(job, results=MappingProxyType({**job.results, name: mine}))
+        answers = (*job.results.get(name, ()), event.answer)
+        job = replace(job, results=MappingProxyType({**job.results, name: answers}))
     if name == CENTRE:
         return replace(job, stage=Stage.TIMED_OUT), ()
     if job.mode is Mode.RESIDUAL:
-        return _residual(job, name, judge)
+        return _step_residual(job, name, judge)
     if job.stage is Stage.FIRST:
-        return _first(job, judge)
-    return _again(job, judge) if job.stage is Stage.AGAIN else _third(job, name, judge)
+        return _step_first(job, judge)
+    return _step_again(job, judge) if job.stage is Stage.AGAIN else _step_third(job, name, judge)
 
 
-def _first(job: Job[A], judge: Judge[A]) -> Step[A]:
+def _step_first(job: Job[A], judge: Judge[A]) -> Step[A]:
     missing = 2 - len(job.results) - len(job.waiting)
     if missing and job.reserve:
         return _hire(job, missing)
@@ -201,45 +203,45 @@ def _first(job: Job[A], judge: Judge[A]) -> Step[A]:
         return job, ()
     if missing:
         return _to_centre(job)
-    one, other = _pair(job)
-    if judge.same(_last(job, one), _last(job, other)):
-        return _accept(job, _last(job, one), (one, other), judge)
-    asked = frozenset((one, other))
-    return replace(job, stage=Stage.AGAIN, waiting=asked), (Hire(one), Hire(other))
+    first, second = _pair(job)
+    if judge.same(_last(job, first), _last(job, second)):
+        return _accept(job, _last(job, first), (first, second), judge)
+    asked = frozenset((first, second))
+    return replace(job, stage=Stage.AGAIN, waiting=asked), (Hire(first), Hire(second))
 
 
-def _again(job: Job[A], judge: Judge[A]) -> Step[A]:
+def _step_again(job: Job[A], judge: Judge[A]) -> Step[A]:
     if job.waiting:
         return job, ()
-    pair = one, other = _pair(job)
+    pair = first, second = _pair(job)
     strikes = tuple(
         Strike(name) for name in pair if not judge.same(job.results[name][0], _last(job, name))
     )
-    if judge.same(_last(job, one), _last(job, other)):
-        job, paid = _accept(job, _last(job, one), pair, judge)
+    if judge.same(_last(job, first), _last(job, second)):
+        job, paid = _accept(job, _last(job, first), pair, judge)
         return job, (*strikes, *paid)
     job, hired = _hire(replace(job, stage=Stage.THIRD), 1)
     return job, (*strikes, *hired)
 
 
-def _third(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
+def _step_third(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     pair, third = _pair(job), _last(job, name)
-    right = tuple(one for one in pair if judge.same(_last(job, one), third))
-    if len(right) == 2:  # ours: sameness has a tolerance, and III lies between the two
-        right = tuple(one for one in pair if judge.right(_last(job, one)))
+    right = tuple(provider for provider in pair if judge.same(_last(job, provider), third))
+    if len(right) == 2:  # ours: agreement has a tolerance, and III lies between the two
+        right = tuple(provider for provider in pair if judge.right(_last(job, provider)))
     if not right:
         return _to_centre(job)
     answer = _last(job, right[0])
     job, effects = _accept(job, answer, right, judge)
-    wrong = [one for one in pair if one not in right]
+    wrong = [provider for provider in pair if provider not in right]
     payer = wrong[0] if wrong else GRID
-    strikes = tuple(Strike(one) for one in wrong)
-    return job, (*effects, *_paid(payer, name, job.fee), *strikes)
+    strikes = tuple(Strike(provider) for provider in wrong)
+    return job, (*effects, *_payment(payer, name, job.fee), *strikes)
 
 
-def _residual(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
+def _step_residual(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
     if name not in job.results:
         return _hire(job, 1)
     if judge.right(_last(job, name)):
@@ -248,29 +250,29 @@ def _residual(job: Job[A], name: str, judge: Judge[A]) -> Step[A]:
     return job, (Strike(name), *effects)
 
 
-def _centre_answered(job: Job[A], answer: A, judge: Judge[A]) -> Step[A]:
-    double = job.mode is Mode.DOUBLE  # in the other, all who answered were found wrong and struck
+def _step_centre(job: Job[A], answer: A, judge: Judge[A]) -> Step[A]:
+    double = job.mode is Mode.DOUBLE  # in RESIDUAL mode, all respondents already have a strike
     right = tuple(name for name in job.results if double and judge.same(_last(job, name), answer))
     wrong = tuple(name for name in job.results if name not in right)
     job, paid = _accept(job, answer, right, judge)
-    due = (*paid, *_paid(GRID, CENTRE, job.centre_cost))
+    due = (*paid, *_payment(GRID, CENTRE, job.centre_cost))
     if wrong and not job.absent:
         due = tuple(pay for owed in due for pay in _split(owed, wrong))
     return job, (*due, *(Strike(name) for name in wrong if double))
 
 
 def _split(owed: Pay, payers: tuple[str, ...]) -> tuple[Pay, ...]:
-    """Split a payment into equal parts; the first ones bear what is left over."""
+    """Split a payment equally; the first payers bear the remainder."""
     parts = split_by_largest_remainder(owed.amount, [1] * len(payers))
     return tuple(
         pay
         for name, part in zip(payers, parts, strict=True)
-        for pay in _paid(name, owed.payee, part)
+        for pay in _payment(name, owed.payee, part)
     )
 
 
 def _hire(job: Job[A], count: int) -> Step[A]:
-    """Ask the next ones; the data centre when there are too few."""
+    """Hire the next providers, or fall back to the data centre if there are too few."""
     chosen, reserve = job.reserve[:count], job.reserve[count:]
     if len(chosen) < count and not job.waiting | set(job.results):
         return _to_centre(job)
@@ -287,26 +289,26 @@ def _to_centre(job: Job[A]) -> Step[A]:
 def _accept(
     job: Job[A], answer: A, right: tuple[str, ...], judge: Judge[A]
 ) -> tuple[Job[A], tuple[Pay, ...]]:
-    """End the job with an answer and pay those whose last result it is."""
+    """Accept a result and pay the providers in `right` for each result that agrees with it."""
     invariant(not job.waiting, "nobody is asked in vain")
     fees = tuple(
         pay
         for name in right
-        for pay in _paid(
-            GRID, name, job.fee * sum(judge.same(one, answer) for one in job.results[name])
+        for pay in _payment(
+            GRID, name, job.fee * sum(judge.same(result, answer) for result in job.results[name])
         )
     )
     return replace(job, stage=Stage.ACCEPTED, stands=answer), fees
 
 
-def _paid(payer: str, payee: str, amount: int) -> tuple[Pay, ...]:
+def _payment(payer: str, payee: str, amount: int) -> tuple[Pay, ...]:
     return (Pay(payer, payee, amount),) if amount else ()
 
 
 def _pair(job: Job[A]) -> tuple[str, str]:
-    """Return the two that were compared first."""
-    one, other = tuple(job.results)[:2]
-    return one, other
+    """Return the first two providers that responded."""
+    first, second = tuple(job.results)[:2]
+    return first, second
 
 
 def _last(job: Job[A], name: str) -> A:

@@ -1,4 +1,4 @@
-"""Bills: sums over lines, so that every number of a bill can be taken apart again."""
+"""Bill totals, computed as sums of lines so that every figure can be itemized."""
 
 from __future__ import annotations
 
@@ -7,30 +7,29 @@ from collections.abc import Sequence
 from gridpact.core.model import Bill, BillLine, LineKind
 
 _BY_SIDE = (LineKind.TRANSFER, LineKind.COMPENSATION, LineKind.PREMIUM)
-"""Paid by some members to others: their amounts count as purchases or as sales."""
+"""Payments between members, which count as purchases or sales depending on their direction."""
 SUMMED_WITH = {
     LineKind.HANDLING_FEE: LineKind.NETWORK_FEE,
     LineKind.DAMAGES: LineKind.LOST_DEPOSIT,
     LineKind.FINE: LineKind.LOST_DEPOSIT,
     LineKind.FINE_SHARE: LineKind.LOST_DEPOSIT,
 }
-"""Lines without a sum of their own in bills, and the kind whose sum has them."""
+"""Line kinds without their own bill total, mapped to the kind whose total includes them."""
 _SUMS = LineKind.LOST_DEPOSIT + 1
-"""Kinds below it have sums of their own."""
+"""Kinds below this value index the totals directly."""
 NO_BILL = Bill(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, [])
-"""A bill before its first line."""
+"""An empty bill."""
 
 
 def add_lines(bill: Bill, lines: Sequence[BillLine], frontier: list[bytes]) -> Bill:
-    """Return the bill with more lines.
+    """Return the bill with the lines added to its totals.
 
-    A line with a negative correction takes its energy back from the total; its amount has the
-    other sign already.
+    A line with a negative `correction` subtracts its energy; its amount is already negated.
 
     Args:
-        frontier: that tree's subtree hashes after these lines.
+        frontier: Merkle frontier of the bill's lines, including these.
     """
-    money, energy = [0] * _SUMS, [0] * _SUMS  # by kind, from 0
+    money, energy = [0] * _SUMS, [0] * _SUMS  # indexed by `LineKind` value
     for line in lines:
         kind = line.kind
         money[kind if kind < _SUMS else _side_of(line)] += line.amount_nano
@@ -56,9 +55,11 @@ def add_lines(bill: Bill, lines: Sequence[BillLine], frontier: list[bytes]) -> B
 
 
 def _side_of(line: BillLine) -> LineKind:
-    """Return the sum that a line counts in; payments between members are purchases or sales."""
+    """Return the kind whose total includes the line."""
     if line.kind not in _BY_SIDE:
         return SUMMED_WITH.get(line.kind, line.kind)
-    gets = (line.amount_nano > 0) == (line.correction >= 0)
-    sells = gets == (line.kind != LineKind.COMPENSATION)
+    # A reversal has the opposite sign but belongs to the same total as its original. Compensation
+    # is a refund to a buyer, so its direction is inverted.
+    receives = (line.amount_nano > 0) == (line.correction >= 0)
+    sells = receives == (line.kind != LineKind.COMPENSATION)
     return LineKind.SALE if sells else LineKind.PURCHASE

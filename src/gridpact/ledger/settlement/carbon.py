@@ -1,4 +1,4 @@
-"""Carbon statements: sums over lines, and what contracts say about carbon."""
+"""Carbon statement totals and market-based (contractual) carbon."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from gridpact.core.model.certificates import DailyUse
 from gridpact.ledger.settlement.imbalance import contracted_net_wh
 
 NO_CARBON = CarbonStatement(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, [])
-"""A statement before its first line."""
+"""An empty carbon statement."""
 
 
 def purchases_wh(contracts: Sequence[Contract], net_wh: int) -> tuple[int, int]:
-    """Return what a participant bought and used, Wh: by contract from members, and from outside.
+    """Return the energy that a participant bought and used, in Wh: (from members, external).
 
-    What it sold on or did not use counts for neither: the next buyer has it, or the grid. Who sold
-    more than it fed in took the rest from outside.
+    Resold or unused energy counts for neither, since it passes to the next buyer or the grid. A
+    participant that sold more than it injected bought the shortfall externally.
 
     Args:
-        net_wh: metered, + = injection.
+        net_wh: metered net energy, + = injection.
     """
     contracted_wh = contracted_net_wh(contracts)
     bought, surplus = max(0, -contracted_wh), net_wh - contracted_wh
@@ -33,26 +33,27 @@ def purchases_wh(contracts: Sequence[Contract], net_wh: int) -> tuple[int, int]:
 def purchases_that_count(
     from_members_wh: int, supplied_wh: int, *, certified: bool
 ) -> tuple[int, int]:
-    """Return what of a purchase counts as members' generation, and what as the supplier's.
+    """Return the purchases that count as members' generation and as the supplier's mix.
 
-    Without certificates contractual carbon follows contracts. Where energy gets certificates, they
-    may be sold apart, and are retired after the carbon is allotted: then it stands on the statement
-    of use alone, as `covered_wh` divides that.
+    Without certificates, market-based carbon follows contracts. Certificates can be sold separately
+    and are retired after carbon is allocated, so with them both values are 0 here and the carbon
+    appears only on the usage statement, split by `covered_wh`.
     """
     return (0, 0) if certified else (from_members_wh, supplied_wh)
 
 
 def covered_wh(used_wh: Sequence[int], retired_wh: Sequence[int]) -> tuple[int, int]:
-    """Return what of the use of some slots retired certificates cover, and the rest.
+    """Return the consumption that retired certificates cover, and the uncovered remainder.
 
-    A correction may leave more certificates than there is use: they cover no other.
+    After a correction, a slot's certificates may exceed its consumption; the excess covers no other
+    slot.
     """
     covered = sum(min(pair) for pair in zip(used_wh, retired_wh, strict=True))
     return covered, sum(used_wh) - covered
 
 
 def contractual_of_day_ug(statement: CarbonStatement | None, use: DailyUse | None) -> int:
-    """Return a member's contractual carbon of a day: that of its statement of use if it has one."""
+    """Return a member's market-based carbon for a day, preferring its usage statement."""
     if use is not None:
         return use.carbon_ug
     return 0 if statement is None else statement.bought_ug + statement.supplied_ug
@@ -61,7 +62,7 @@ def contractual_of_day_ug(statement: CarbonStatement | None, use: DailyUse | Non
 def with_certificates(
     statement: CarbonStatement, use: DailyUse, rules: CarbonRules
 ) -> CarbonStatement:
-    """Return a carbon statement with the contractual part of the statement of use."""
+    """Return a carbon statement whose market-based part comes from the usage statement."""
     bought_wh, supplied_wh = covered_wh(use.used_wh, use.retired_wh)
     bought_ug, supplied_ug = contractual_ug(bought_wh, supplied_wh, rules)
     return msgspec.structs.replace(
@@ -74,17 +75,18 @@ def with_certificates(
 
 
 def contractual_ug(generated_wh: int, supplied_wh: int, rules: CarbonRules) -> tuple[int, int]:
-    """Return the carbon of energy that counts as members' generation, and that of all other."""
+    """Return the emissions of members' generation and of the supplier's energy, in micrograms."""
+    # Wh x mg/kWh is exactly micrograms, so nothing is rounded.
     return generated_wh * rules.generation_mg_per_kwh, supplied_wh * rules.supplier_mg_per_kwh
 
 
 def add_carbon(
     statement: CarbonStatement, lines: Sequence[CarbonLine], frontier: list[bytes]
 ) -> CarbonStatement:
-    """Return the statement with more lines.
+    """Return the statement with the lines added to its totals.
 
     Args:
-        frontier: that tree's subtree hashes after these lines.
+        frontier: Merkle frontier of the statement's lines, including these.
     """
     physical = [line.physical for line in lines]
     sums = {name: sum(map(attrgetter(name), physical)) for name in MemberCarbon.__struct_fields__}

@@ -1,10 +1,11 @@
-"""Metered against contracted: contracts at their price, the rest with the grid at the tariff.
+"""Imbalance settlement: contracts at their price, deviations with the grid at the tariff.
 
-A contract is financially firm: it is paid in full, and whoever delivered or consumed something
-else settles the difference with the grid. So one member's shortfall never becomes another's loss,
-and all energy and money balances slot by slot.
+A contract is financially firm: it is paid in full, and a member whose metered energy deviates
+settles the difference with the grid. One member's shortfall therefore never becomes another's loss,
+and energy and money balance in every slot.
 
-Signs: net energy is + for injection into the grid; amounts are + when the participant gets them.
+Signs: net energy is + for injection into the grid; amounts are + when the participant receives
+them.
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ from gridpact.ledger.settlement.sharing import exchange_lines
 
 
 def trade_id(market: str, slot_start_s: int, trade: int) -> str:
-    """Name a trade publicly: market, slot, number in the canonical order of the clearing."""
+    """Return a trade's public id: market, slot and its number in the clearing's canonical order."""
     return f"{market}.{slot_start_s}.{trade}"
 
 
 def trade_number(reference: str) -> int | None:
-    """Return the number in a trade id; None where a bill line names energy without a trade.
+    """Return the number in a trade id, or None if the reference is not a trade id.
 
     >>> trade_number(trade_id("lv1", 900, 7))
     7
@@ -34,12 +35,12 @@ def trade_number(reference: str) -> int | None:
 
 
 def deliverable_wh(contract: Contract) -> int:
-    """Return what of a contract the grid could carry, Wh: this much is owed and paid."""
+    """Return a contract's energy net of curtailment, in Wh; this amount is owed and paid."""
     return contract.energy_wh - contract.curtailed_wh
 
 
 def contracted_net_wh(contracts: Sequence[Contract]) -> int:
-    """Add up the net injection that was sold and could be delivered, Wh."""
+    """Return the contracted net injection after curtailment, in Wh."""
     return sum(
         deliverable_wh(contract) if contract.side == Side.OFFER else -deliverable_wh(contract)
         for contract in contracts
@@ -47,7 +48,7 @@ def contracted_net_wh(contracts: Sequence[Contract]) -> int:
 
 
 def resold_wh(contracts: Sequence[Contract]) -> int:
-    """Return what a member bought and sold again, Wh, as far as the grid could carry it."""
+    """Return the energy that a member both bought and sold after curtailment, in Wh."""
     sums = dict.fromkeys(Side, 0)
     for contract in contracts:
         sums[contract.side] += deliverable_wh(contract)
@@ -62,7 +63,7 @@ def trade_lines(
     tariff: SlotTariff,
     payer: FeePayer,
 ) -> list[BillLine]:
-    """Return the lines of a member's contracts, paid as far as the grid could carry them."""
+    """Return the bill lines of a member's contracts, paid net of curtailment."""
     lines = [
         line
         for contract in contracts
@@ -84,13 +85,13 @@ def contract_lines(
     tariff: SlotTariff,
     payer: FeePayer = FeePayer.BUYER,
 ) -> list[BillLine]:
-    """Return the lines of one contract: what counts of it, its fee, what could not be carried.
+    """Return the bill lines of one contract: energy, network fee and curtailment.
 
-    Source: [WANG24], section 3.2.2, step 3. Ours: the network fee; energy that the grid could not
-    carry is neither paid nor owed: its line has no amount.
+    Source: [WANG24], section 3.2.2, step 3. Ours: the network fee; curtailed energy is neither paid
+    nor owed, so its line has a zero amount.
 
     Args:
-        energy_wh: what counts of it.
+        energy_wh: billable energy of the contract.
     """
     reference = trade_id(market, slot_start_s, contract.trade)
     price_sum = contract.price_sum_micro_per_kwh
@@ -98,9 +99,19 @@ def contract_lines(
         slot_start_s, contract.side, reference, energy_wh, price_sum, tariff, payer
     )
     if contract.curtailed_wh:
-        at = f"{reference}@{contract.bound_by}"
-        cut_wh = contract.curtailed_wh
-        lines.append(BillLine(slot_start_s, LineKind.UNDELIVERABLE, 0, at, cut_wh, price_sum, 0))
+        curtailment_reference = f"{reference}@{contract.bound_by}"
+        curtailed_wh = contract.curtailed_wh
+        lines.append(
+            BillLine(
+                slot_start_s,
+                LineKind.UNDELIVERABLE,
+                0,
+                curtailment_reference,
+                curtailed_wh,
+                price_sum,
+                0,
+            )
+        )
     return lines
 
 
@@ -112,10 +123,10 @@ def imbalance_line(
     tariff: SlotTariff,
     correction: int,
 ) -> BillLine | None:
-    """Bill what was metered beyond or below the contracts; None when nothing was.
+    """Return the line for metered minus contracted energy, or None if they are equal.
 
-    A surplus earns the feed-in tariff, a shortage costs the retail tariff. With a negative
-    `correction` the line takes back what these readings came to before.
+    A surplus earns the feed-in tariff, and a shortfall costs the retail tariff. With a negative
+    `correction`, the line reverses the amount previously billed for these readings.
 
     Source: [WANG24], section 4.1, outside options of both sides.
     """

@@ -1,4 +1,4 @@
-"""What each side of a trade pays of the network fee, and which prices that leaves."""
+"""The split of the network fee between buyer and seller, and the resulting price range."""
 
 from __future__ import annotations
 
@@ -6,23 +6,29 @@ from gridpact.core.model import BillLine, FeePayer, LineKind, Side, SlotPrices, 
 from gridpact.core.units import money_nano
 
 _SELLER, _SHARED = FeePayer.SELLER, FeePayer.SHARED
-"""Python looks members of an enumeration up anew each time, and each line of a bill asks here."""
+"""Aliases that avoid the slow enum attribute lookup for every bill line."""
 
 
 def fee_micro_per_kwh(payer: FeePayer, side: Side, tariff: SlotTariff | SlotPrices) -> int:
-    """Return what one side pays for each kWh. What both pay sums to the fee.
+    """Return one side's share of the fee per kWh; the two shares sum to the whole fee.
 
-    The price per kWh is split, not the amount, so no trade is rounded.
+    The rate is split rather than the amount, so no trade is rounded. If a shared fee is odd, the
+    buyer pays the extra micro-unit.
     """
     fee = tariff.network_fee_micro_per_kwh
-    of_seller = fee if payer is _SELLER else fee // 2 if payer is _SHARED else 0
-    return of_seller if side == Side.OFFER else fee - of_seller
+    if payer is _SELLER:
+        seller_share = fee
+    elif payer is _SHARED:
+        seller_share = fee // 2
+    else:
+        seller_share = 0
+    return seller_share if side == Side.OFFER else fee - seller_share
 
 
 def price_limits(payer: FeePayer, tariff: SlotTariff | SlotPrices) -> tuple[int, int]:
-    """Return the lowest and the highest price at which neither side does worse than with the grid.
+    """Return the price range in which neither side is worse off than with the grid.
 
-    The lowest is above the highest where the fee leaves no room.
+    The lower bound exceeds the upper bound if the fee is larger than the tariff's spread.
     """
     lowest = tariff.feed_in_micro_per_kwh + fee_micro_per_kwh(payer, Side.OFFER, tariff)
     return lowest, tariff.retail_micro_per_kwh - fee_micro_per_kwh(payer, Side.BID, tariff)
@@ -31,10 +37,10 @@ def price_limits(payer: FeePayer, tariff: SlotTariff | SlotPrices) -> tuple[int,
 def resold_lines(
     slot_start_s: int, reference: str, resold_wh: int, tariff: SlotTariff
 ) -> list[BillLine]:
-    """Return the line that takes back the fee of what a member bought and sold again in a slot.
+    """Return the line that refunds the fee on energy that a member bought and resold in a slot.
 
-    Both of its trades had a fee, each that of its side. Together these are the whole fee, which the
-    energy pays once: on the way from its first seller to its last buyer.
+    The member paid the buyer's share and the seller's share, which add up to one whole fee. The
+    energy should bear the fee only once between its first seller and its last buyer.
     """
     fee = tariff.network_fee_micro_per_kwh
     if not fee or not resold_wh:

@@ -1,4 +1,4 @@
-"""Who delivers to whom, once it is settled how much everybody sells and buys."""
+"""Pairing of sellers with buyers after their quantities have been fixed."""
 
 from __future__ import annotations
 
@@ -8,25 +8,25 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from gridpact.core.model.preferences import NO_CHOICE, SellerChoice
 
 Kind = Callable[[SellerChoice], Hashable]
-"""Put members into groups; None stands for no group."""
+"""Function that maps a member to its pairing group, or to None for no group."""
 
 
-def _both(buyer: SellerChoice) -> Hashable:
+def _local_green_group(buyer: SellerChoice) -> Hashable:
     wants = buyer.preference
     return (wants.area, True) if wants.area and wants.near and wants.green else None
 
 
-def _near(buyer: SellerChoice) -> Hashable:
+def _local_group(buyer: SellerChoice) -> Hashable:
     wants = buyer.preference
     return wants.area if wants.area and wants.near else None
 
 
 ROUNDS: tuple[tuple[Kind, Kind], ...] = (
-    (lambda seller: (seller.preference.area, seller.is_green), _both),
-    (lambda seller: seller.preference.area, _near),
+    (lambda seller: (seller.preference.area, seller.is_green), _local_green_group),
+    (lambda seller: seller.preference.area, _local_group),
     (lambda seller: seller.is_green, lambda buyer: True if buyer.preference.green else None),
 )
-"""Groups of sellers and of buyers: in each round buyers get energy from the group of their own."""
+"""Seller and buyer groupings per pairing round; a buyer is served by sellers of the same group."""
 
 
 def partners(
@@ -34,28 +34,28 @@ def partners(
     bought: Sequence[tuple[str, int]],
     members: Mapping[str, SellerChoice],
 ) -> list[tuple[int, int, int]]:
-    """Pair what was sold with what was bought.
+    """Pair sold energy with bought energy.
 
-    First those who want near and green energy get what is both, then those who want it near, then
-    those who want it green. Whatever is left goes from queue to queue, and so does everything where
-    nobody wants anything.
+    Buyers that prefer local green energy are served first, then those that prefer local energy,
+    then those that prefer green energy. The remainder is paired in queue order.
 
     >>> partners([("ann", 5), ("bob", 5)], [("cem", 4), ("dia", 6)], {})
     [(0, 0, 4), (0, 1, 1), (1, 1, 5)]
 
     Args:
-        sold: seller and Wh, in the order of the queue.
-        bought: buyer and Wh, with the same sum.
-        members: who is missing wants nothing.
+        sold: pairs of seller and Wh, in queue order.
+        bought: pairs of buyer and Wh, with the same total.
+        members: pairing criteria; an omitted member has no preference.
+
     Returns:
-        (place among `sold`, place among `bought`, Wh), each Wh of both in one of them.
+        Triples (index in `sold`, index in `bought`, Wh) that cover every Wh exactly once.
     """
     selling, buying = [wh for _, wh in sold], [wh for _, wh in bought]
     sellers = [members.get(name, NO_CHOICE) for name, _ in sold]
     buyers = [members.get(name, NO_CHOICE) for name, _ in bought]
-    found: list[tuple[int, int, int]] = []
+    pairings: list[tuple[int, int, int]] = []
 
-    def meet(groups: Sequence[Hashable], wanted: Sequence[Hashable]) -> None:
+    def pair_groups(groups: Sequence[Hashable], wanted: Sequence[Hashable]) -> None:
         queues: defaultdict[Hashable, deque[int]] = defaultdict(deque)
         for seller, group in enumerate(groups):
             if selling[seller]:
@@ -65,14 +65,17 @@ def partners(
             while queue and buying[buyer]:
                 seller = queue[0]
                 energy_wh = min(selling[seller], buying[buyer])
-                found.append((seller, buyer, energy_wh))
+                pairings.append((seller, buyer, energy_wh))
                 selling[seller] -= energy_wh
                 buying[buyer] -= energy_wh
                 if not selling[seller]:
                     queue.popleft()
 
-    if any(one.preference.near or one.preference.green for one in buyers):
+    if any(choice.preference.near or choice.preference.green for choice in buyers):
         for group_of_seller, group_of_buyer in ROUNDS:
-            meet([group_of_seller(one) for one in sellers], [group_of_buyer(one) for one in buyers])
-    meet([True] * len(sold), [True] * len(bought))
-    return found
+            pair_groups(
+                [group_of_seller(choice) for choice in sellers],
+                [group_of_buyer(choice) for choice in buyers],
+            )
+    pair_groups([True] * len(sold), [True] * len(bought))
+    return pairings

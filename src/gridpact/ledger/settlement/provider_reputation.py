@@ -1,4 +1,4 @@
-"""Who has given wrong results, and who may be hired: kept from job to job."""
+"""Strikes and blacklisting of trace providers, tracked across jobs."""
 
 from __future__ import annotations
 
@@ -7,30 +7,31 @@ from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 
 STRIKES_MAX = 2
-"""So many wrong results put a provider on the blacklist."""
+"""Number of wrong results that put a provider on the blacklist."""
 CYCLES_OUT = 3
-"""For so many whole cycles after the one of the last strike."""
+"""Length of the ban, in whole cycles after the cycle of the last strike."""
 
 
 @dataclass(frozen=True, slots=True)
 class Standings:
-    """Strikes and the blacklist. A cycle is a settlement period, counted from 0.
+    """Providers' strikes and blacklisting. A cycle is a settlement period, counted from 0.
 
-    Source: [SUN23], section 4.3: two wrong results, out for three cycles. Ours: strikes count from
-    job to job, nobody is hired in the rest of the cycle either, and who comes back begins anew.
+    Source: [SUN23], section 4.3: two wrong results lead to a ban of three cycles. Ours: strikes
+    accumulate across jobs, the ban also covers the rest of the current cycle, and a provider
+    returns without strikes.
     """
 
     strikes: Mapping[str, int] = field(default_factory=lambda: MappingProxyType({}))
-    """By provider, below `STRIKES_MAX`; none is 0."""
+    """Strikes per provider, always below `STRIKES_MAX`; providers without strikes are omitted."""
     back_in_cycle: Mapping[str, int] = field(default_factory=lambda: MappingProxyType({}))
-    """By provider on the blacklist, also of times past."""
+    """First cycle in which each blacklisted provider may be hired again, including expired bans."""
 
     def may_hire(self, provider: str, cycle: int) -> bool:
         """Whether a provider is off the blacklist in a cycle."""
         return cycle >= self.back_in_cycle.get(provider, 0)
 
     def struck(self, provider: str, cycle: int) -> Standings:
-        """After one more wrong result; a strike while on the blacklist changes nothing."""
+        """Return the standings after one more strike; a strike during a ban has no effect."""
         if not self.may_hire(provider, cycle):
             return self
         count = self.strikes.get(provider, 0) + 1

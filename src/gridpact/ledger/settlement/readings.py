@@ -1,4 +1,4 @@
-"""Which readings of a slot count, and what they add up to."""
+"""Selection and aggregation of a slot's effective meter readings."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from gridpact.core.model import Reading
 
 
 class Registers(NamedTuple):
-    """What a member's metering points gave and took in a slot, never their difference."""
+    """A member's gross export (`surplus_wh`) and import (`need_wh`) in a slot, not netted."""
 
     surplus_wh: int
     need_wh: int
 
 
 def choose_readings(readings: Sequence[Reading]) -> list[Reading]:
-    """Choose the reading that counts for each meter, by meter.
+    """Select the effective reading of each meter, sorted by meter.
 
-    The highest version wins; among equal versions of two senders the better quality, then the
-    smaller sender id, so the order of arrival does not matter.
+    The highest version wins. Ties are broken by better quality and then by smaller sender id, so
+    the order of arrival does not matter.
     """
     if len(readings) == 1:
         return list(readings)
     best: dict[str, Reading] = {}
     for reading in readings:
-        held = best.get(reading.meter)
-        if held is None or _rank(reading) < _rank(held):
+        current = best.get(reading.meter)
+        if current is None or _rank(reading) < _rank(current):
             best[reading.meter] = reading
     return [best[meter] for meter in sorted(best)]
 
@@ -36,7 +36,7 @@ def _rank(reading: Reading) -> tuple[int, int, str]:
 
 
 def metered_net_wh(readings: Sequence[Reading]) -> int:
-    """Net injection that the meters saw, Wh."""
+    """Return the metered net injection in Wh."""
     return sum(reading.export_wh - reading.import_wh for reading in readings)
 
 
@@ -50,10 +50,9 @@ def registers_of(readings: Sequence[Reading]) -> Registers:
 
 
 def reading_reference(readings: Sequence[Reading]) -> str:
-    """Name the source of a grid line: each meter with the version that was used.
+    """Return the reference of a grid line, which lists each meter with its reading version.
 
-    Meters are listed as far as 200 characters reach; otherwise the first is named and the others
-    are counted.
+    If that exceeds 200 characters, the reference names the first meter and counts the others.
     """
     named = [f"{reading.meter}/v{reading.version}" for reading in readings]
     text = "+".join(named)

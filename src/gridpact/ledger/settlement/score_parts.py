@@ -1,6 +1,6 @@
-"""What a participant's score is made of, and the factors that weigh it.
+"""Components of a participant's score and their weights.
 
-Integers in millionths of a point, 0..100 points; no replica ever rounds differently.
+Values are integers in millionths of a point, from 0 to 100 points, so all replicas round alike.
 """
 
 from __future__ import annotations
@@ -20,64 +20,64 @@ SCORE_MAX_MICRO = 100 * POINT_MICRO
 PERMILLE = 1000
 
 PartMicro = Annotated[int, Meta(ge=0, le=SCORE_MAX_MICRO)]
-"""A part of a score, in millionths of a point."""
+"""A score component in millionths of a point."""
 Permille = Annotated[int, Meta(ge=0, le=PERMILLE)]
 
 
 class ScoreParts(Wire, frozen=True):
-    """All that is remembered of one participant for its score.
+    """The stored components of one participant's score.
 
-    Source: [XIONG23], eq. (2), (8)-(13); the symbols in the fields' descriptions.
+    Source: [XIONG23], eq. (2), (8)-(13); the field descriptions give the paper's symbols.
     """
 
     credit_micro: PartMicro
-    """W_a: how well contracts were kept."""
+    """W_a: credit for fulfilling contracts."""
     volume_micro: PartMicro
     """W_d: traded volume of the last round."""
     participation_micro: PartMicro
-    """W_g: acknowledgements that decisions waited for."""
+    """W_g: consensus participation, from acknowledgements that were part of a quorum."""
     certificates_micro: PartMicro
     """W_gc: share of all green certificates."""
     carbon_micro: PartMicro | None
-    """W_ce: allowances left in the last closed cycle; None for who has no quota."""
+    """W_ce: allowances left in the last closed cycle; None without a quota."""
     transmissions: Natural
     """C_t: deliveries of a generator so far."""
     line_faults: Natural
-    """C_b: how many of them failed with their line."""
+    """C_b: number of those deliveries that had a line fault."""
 
     @property
     def lines_micro(self) -> int:
         """W_b = 100 (C_t - C_b) / C_t. Source: [XIONG23], eq. (23). Ours: 0 when C_t = 0."""
         if not self.transmissions:
             return 0
-        sound = self.transmissions - self.line_faults
-        return floor_divide(SCORE_MAX_MICRO * sound, self.transmissions)
+        successful = self.transmissions - self.line_faults
+        return floor_divide(SCORE_MAX_MICRO * successful, self.transmissions)
 
 
 def first_parts(*, has_quota: bool) -> ScoreParts:
-    """Return the parts of a new participant, which may have a quota in emissions trading."""
+    """Return the initial components of a participant with or without an emissions quota."""
     return ScoreParts(0, 0, 0, 0, 0 if has_quota else None, 0, 0)
 
 
 class Factors(Wire, frozen=True):
-    """How much each part counts, in thousandths; together at most 1."""
+    """Weights of the score components in permille, which sum to at most 1000."""
 
     credit_permille: Permille
-    """alpha"""
+    """Weight alpha of W_a."""
     volume_permille: Permille
-    """beta"""
+    """Weight beta of W_d."""
     participation_permille: Permille
-    """gamma"""
+    """Weight gamma of W_g."""
     certificates_permille: Permille
-    """eta"""
+    """Weight eta of W_gc."""
     carbon_permille: Permille
-    """mu"""
+    """Weight mu of W_ce."""
     lines_permille: Permille
-    """lambda; 0 for consumers"""
+    """Weight lambda of W_b; 0 for consumers."""
 
     @property
     def sum_permille(self) -> int:
-        """Of all six."""
+        """Sum of all six weights."""
         return sum(msgspec.structs.astuple(self))
 
 
@@ -87,22 +87,25 @@ CONSUMER_FACTORS = Factors(200, 200, 300, 100, 200, 0)
 
 
 def score_micro(parts: ScoreParts, factors: Factors) -> int:
-    """Compute the score W in millionths of a point, 0..100 points.
+    """Compute the score W in millionths of a point, from 0 to 100 points.
 
-    Without a quota the other factors grow in proportion until they sum to what all summed to.
+    Without a quota, the other weights are scaled up proportionally to keep the same total.
 
     >>> full = ScoreParts(*[SCORE_MAX_MICRO] * 4, None, 1, 0)
     >>> score_micro(full, GENERATOR_FACTORS)
     100000000
 
-    Source: [XIONG23], eq. (8)-(13). Ours: who has no quota, which the paper does not consider.
+    Source: [XIONG23], eq. (8)-(13). Ours: participants without a quota, which the paper omits.
     """
-    whole = factors.sum_permille
-    invariant(whole <= PERMILLE, f"factors sum to {whole} thousandths; at most {PERMILLE}")
-    counted = whole - (factors.carbon_permille if parts.carbon_micro is None else 0)
+    total_permille = factors.sum_permille
+    invariant(
+        total_permille <= PERMILLE,
+        f"factors sum to {total_permille} thousandths; at most {PERMILLE}",
+    )
+    counted = total_permille - (factors.carbon_permille if parts.carbon_micro is None else 0)
     if counted == 0:
         return 0
-    weighed = (
+    weighted = (
         factors.credit_permille * parts.credit_micro
         + factors.volume_permille * parts.volume_micro
         + factors.participation_permille * parts.participation_micro
@@ -110,16 +113,17 @@ def score_micro(parts: ScoreParts, factors: Factors) -> int:
         + factors.carbon_permille * (parts.carbon_micro or 0)
         + factors.lines_permille * parts.lines_micro
     )
-    return floor_divide(weighed * whole, counted * PERMILLE)
+    # A single floor division at the end keeps the rounding error below one millionth of a point.
+    return floor_divide(weighted * total_permille, counted * PERMILLE)
 
 
 def member_score_micro(parts: ScoreParts, participation_permille: int = 0) -> int:
-    """Return the score of a member: as a generator once it has delivered anything, else a consumer.
+    """Return a member's score, as a generator if it has ever delivered, else as a consumer.
 
     Args:
-        participation_permille: gamma; 0 where acknowledgements are not reported.
+        participation_permille: weight gamma; 0 if participation is not reported.
 
-    Ours: who both feeds in and takes.
+    Ours: the classification of prosumers.
     """
     factors = GENERATOR_FACTORS if parts.transmissions else CONSUMER_FACTORS
     counted = msgspec.structs.replace(factors, participation_permille=participation_permille)

@@ -1,10 +1,10 @@
-"""Scores of participants: what they earn by keeping contracts, trading, taking part, being green.
+"""Participant scores for contract fulfilment, volume, consensus participation and green energy.
 
-Pure functions from the parts of all participants to new parts, in the order of the paper's moments:
-after a trade is metered, after a settlement round, every so many rounds, after a carbon cycle.
-A score ranks and shares money; it is no voting weight, and nothing here knows who votes.
+Pure functions update all participants' components at the moments that the paper defines: after
+metering, after a settlement round, at periodic decay, and after a carbon cycle. A score ranks
+participants and distributes money; voting weights are derived from it elsewhere.
 
-Everybody is visited in the order of ids, all divisions are floors: the same bits on every replica.
+Participants are processed in id order and all divisions round down, so all replicas agree exactly.
 """
 
 from __future__ import annotations
@@ -25,26 +25,26 @@ from gridpact.ledger.settlement.score_parts import (
 )
 
 Board = Mapping[str, ScoreParts]
-"""The parts of every participant, by id."""
+"""Score components of every participant, by id."""
 
 
 @dataclass(frozen=True, slots=True)
 class ScoreRules:
-    """Numbers of the formulas. Source: [XIONG23], section 5.2."""
+    """Parameters of the score formulas. Source: [XIONG23], section 5.2."""
 
     smallest_permille: int = 500
-    """phi in 0..999: how much of the smallest volume is taken off before volumes are compared."""
+    """phi in 0..999: share of the smallest volume that is subtracted before comparing volumes."""
     step_micro: int = POINT_MICRO
-    """omega, in millionths of a point: what an acknowledgement earns in the long run."""
+    """omega, in millionths of a point: the asymptotic reward for one acknowledgement."""
     decay_every: int = 30
-    """l, in settlement rounds."""
+    """l: number of settlement rounds between decays."""
     decay_micro: int = 951_229
     """exp(-delta) in millionths, for delta = 0.05."""
     tolerance_permille: int = 0
-    """tau: a shortfall up to this share of what was contracted is no default. Ours."""
+    """tau: share of the contracted energy that may be missing without a default. Ours."""
 
     def __post_init__(self) -> None:
-        """Whether the formulas stay within their range."""
+        """Check that the parameters keep the formulas in range."""
         invariant(0 <= self.smallest_permille < PERMILLE, "phi is in 0..999 thousandths")
         invariant(0 <= self.step_micro <= SCORE_MAX_MICRO, "omega is in 0..100 points")
         invariant(self.decay_every >= 1, "decay comes every l >= 1 rounds")
@@ -56,18 +56,18 @@ PAPER_RULES = ScoreRules()
 
 
 class Delivery(NamedTuple):
-    """One contract, as the meters of both sides bear it out. Source: [XIONG23], section 2.2."""
+    """The metered delivery of one contract on both sides. Source: [XIONG23], section 2.2."""
 
     seller: str
     buyer: str
     contracted_wh: int
-    """Less what the grid could not carry."""
+    """Contracted energy, net of curtailment."""
     given_wh: int
-    """E_a of the seller: what its meters gave this contract."""
+    """E_a of the seller: its metered export attributed to this contract."""
     taken_wh: int
-    """E_a of the buyer: what its meters took of it."""
+    """E_a of the buyer: its metered import attributed to this contract."""
     failed: bool = False
-    """Whether a line failed under it."""
+    """Whether a line fault affected the delivery."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,13 +78,13 @@ class CarbonPosition:
     bought: int
     sold: int
     emitted: int
-    """Verified."""
+    """Verified emissions."""
 
     @property
     def left(self) -> int:
-        """A_ce, negative when emissions were not covered.
+        """A_ce, the remaining allowances; negative if emissions were not covered.
 
-        Source: [XIONG23], eq. (22). Ours: what was sold is subtracted.
+        Source: [XIONG23], eq. (22). Ours: sold allowances are subtracted.
         """
         return self.quota + self.bought - self.sold - self.emitted
 
@@ -95,7 +95,7 @@ class _Volume:
 
     contracted_wh: int = 0
     delivered_wh: int = 0
-    """Sum of min(E_a, E_c): over-delivery in one deal makes up for nothing in another."""
+    """Sum of min(E_a, E_c), so over-delivery in one deal never offsets a shortfall in another."""
 
     def add(self, contracted_wh: int, metered_wh: int) -> None:
         self.contracted_wh += contracted_wh
@@ -111,13 +111,13 @@ def after_trades(
     """Update W_a, W_d and W_b once all deals of a settlement round are metered.
 
     Args:
-        board: before; must hold every party of the deals.
-        deals: of the whole round, in any order. Those over 0 Wh are skipped.
-        line_faults: by generator, how many of its deliveries failed with their line this round.
+        board: current components; it must contain every party to the deals.
+        deals: all deals of the round, in any order. Deals of 0 Wh are skipped.
+        line_faults: number of deliveries with a line fault in this round, by generator.
 
-    Source: [XIONG23], eq. (14)-(18), (23). Ours: who has several deals is scored once, on their
-    sums, and E_c,tot counts each deal once, so that the shares of all sellers, and of all buyers,
-    sum to 1; who did not trade keeps its credit and has no volume.
+    Source: [XIONG23], eq. (14)-(18), (23). Ours: a participant with several deals is scored once on
+    their sums; E_c,tot counts each deal once, so the sellers' shares and the buyers' shares each
+    sum to 1; a participant without trades keeps its credit and has no volume.
     """
     volumes: dict[str, _Volume] = {}
     counts: dict[str, int] = {}
@@ -150,36 +150,37 @@ def after_trades(
 
 
 def is_default(contracted_wh: int, delivered_wh: int, rules: ScoreRules = PAPER_RULES) -> bool:
-    """Tell whether a participant kept less of a round's contracts than the tolerance excuses."""
+    """Return whether a participant's shortfall in a round exceeds the tolerance."""
     shortfall_wh = contracted_wh - delivered_wh
     return PERMILLE * shortfall_wh > rules.tolerance_permille * contracted_wh
 
 
-def _credit_micro(held_micro: int, volume: _Volume, total_wh: int, rules: ScoreRules) -> int:
-    """W_a after a round.
+def _credit_micro(before_micro: int, volume: _Volume, total_wh: int, rules: ScoreRules) -> int:
+    """Return W_a after a round.
 
-    Source: [XIONG23], eq. (14)-(17). Ours: the upper limit is 100, section 5.2 misprints it as
-    zero; more than contracted is no default.
+    Source: [XIONG23], eq. (14)-(17). Ours: the upper limit is 100, which section 5.2 misprints as
+    zero; over-delivery is not a default.
     """
     contracted_wh = volume.contracted_wh
     if contracted_wh == 0:
-        return held_micro
+        return before_micro
     if not is_default(contracted_wh, volume.delivered_wh, rules):
-        room_micro = SCORE_MAX_MICRO - held_micro
-        return held_micro + floor_divide(room_micro * contracted_wh, total_wh)
-    return floor_divide(held_micro * volume.delivered_wh, contracted_wh)
+        headroom_micro = SCORE_MAX_MICRO - before_micro
+        return before_micro + floor_divide(headroom_micro * contracted_wh, total_wh)
+    return floor_divide(before_micro * volume.delivered_wh, contracted_wh)
 
 
 def _volume_micro(volume: _Volume, largest_wh: int, smallest_wh: int, rules: ScoreRules) -> int:
-    """W_d of a round.
+    """Return W_d for a round.
 
-    Source: [XIONG23], eq. (18). Ours: 0 for who did not trade, and for all when nothing was.
+    Source: [XIONG23], eq. (18). Ours: 0 for a participant without trades, and for all participants
+    if nothing was traded.
     """
-    off = rules.smallest_permille * smallest_wh
-    span = PERMILLE * largest_wh - off
+    offset = rules.smallest_permille * smallest_wh
+    span = PERMILLE * largest_wh - offset
     if volume.contracted_wh == 0 or span == 0:
         return 0
-    return floor_divide(SCORE_MAX_MICRO * (PERMILLE * volume.delivered_wh - off), span)
+    return floor_divide(SCORE_MAX_MICRO * (PERMILLE * volume.delivered_wh - offset), span)
 
 
 def after_round(
@@ -190,21 +191,21 @@ def after_round(
     acknowledged: Collection[str],
     rules: ScoreRules = PAPER_RULES,
 ) -> dict[str, ScoreParts]:
-    """Update W_g of those that a round's decision waited for, then let the scores decay.
+    """Credit W_g to the validators in a round's quorum, then apply any decay that is due.
 
     Args:
-        round_number: k >= 1, of settlement rounds, never of blocks.
-        leader: of the round; it is not credited.
-        acknowledged: whose acknowledgements completed the quorum or came before; on the ledger
-            they arrive as a transaction that carries them signed. Who has no score is ignored.
+        round_number: settlement round k >= 1, not a block height.
+        leader: leader of the round, which is not credited.
+        acknowledged: validators whose acknowledgements completed the quorum or came earlier, as
+            reported in a signed transaction. Those without a score are ignored.
 
-    Source: [XIONG23], eq. (19), (24), (25). Ours: the increment omega (k + 1) / k, where the
-    source prints "wk+1k"; decay stands after the increment of the same round.
+    Source: [XIONG23], eq. (19), (24), (25). Ours: the increment omega (k + 1) / k, where the source
+    prints "wk+1k"; decay is applied after the increment of the same round.
     """
     invariant(round_number >= 1, f"settlement rounds count from 1, not {round_number}")
     step_micro = floor_divide(rules.step_micro * (round_number + 1), round_number)
     due = round_number % rules.decay_every == 0
-    kept_micro = rules.decay_micro if due else POINT_MICRO
+    retention_micro = rules.decay_micro if due else POINT_MICRO
     credited = set(acknowledged) - {leader}
     after = {}
     for name in sorted(board):
@@ -213,8 +214,8 @@ def after_round(
         participation_micro = min(SCORE_MAX_MICRO, parts.participation_micro + gained_micro)
         after[name] = msgspec.structs.replace(
             parts,
-            credit_micro=floor_divide(parts.credit_micro * kept_micro, POINT_MICRO),
-            participation_micro=floor_divide(participation_micro * kept_micro, POINT_MICRO),
+            credit_micro=floor_divide(parts.credit_micro * retention_micro, POINT_MICRO),
+            participation_micro=floor_divide(participation_micro * retention_micro, POINT_MICRO),
         )
     return after
 
@@ -223,11 +224,11 @@ def after_certificates(board: Board, held: Mapping[str, int]) -> dict[str, Score
     """Update W_gc after green certificates were issued, traded or retired.
 
     Args:
-        held: by owner, certificates active or retired for its own use, within their validity and
-            never expired. What was sold counts for the buyer alone.
+        held: unexpired certificates by owner, either active or retired for its own use. Sold
+            certificates count only for the buyer.
 
-    Source: [XIONG23], eq. (20). Ours: 0 for all when there are none; shares are floors, so they
-    sum to 100 points less than one millionth for each participant.
+    Source: [XIONG23], eq. (20). Ours: 0 for all if there are none. Shares are rounded down, so
+    their sum may fall short of 100 points by up to one millionth per participant.
     """
     total = sum(_natural(held[name], name) for name in held if name in board)
     after = {}
@@ -241,27 +242,27 @@ def after_cycle(board: Board, positions: Mapping[str, CarbonPosition]) -> dict[s
     """Update W_ce after a carbon cycle has closed.
 
     Args:
-        positions: of everybody with a quota.
+        positions: positions of all participants with a quota.
 
-    Source: [XIONG23], eq. (21), (22). Ours: 0 for all when all positions are equal; who has no
-    quota has no such part, and its factor goes to the others (`score_micro`).
+    Source: [XIONG23], eq. (21), (22). Ours: 0 for all if all positions are equal; without a quota
+    the component is absent and its weight goes to the others (`score_micro`).
     """
     left = {name: positions[name].left for name in sorted(board) if name in positions}
-    least, span = _range(left.values())
+    minimum, span = _range(left.values())
     after = {}
     for name in sorted(board):
         carbon_micro = None
         if name in left:
-            above = left[name] - least
+            above = left[name] - minimum
             carbon_micro = floor_divide(SCORE_MAX_MICRO * above, span) if span else 0
         after[name] = msgspec.structs.replace(board[name], carbon_micro=carbon_micro)
     return after
 
 
 def _range(values: Iterable[int]) -> tuple[int, int]:
-    """Return the least value, and how far the largest lies above it."""
-    known = sorted(values)
-    return (known[0], known[-1] - known[0]) if known else (0, 0)
+    """Return the minimum and the spread (maximum minus minimum)."""
+    ordered = sorted(values)
+    return (ordered[0], ordered[-1] - ordered[0]) if ordered else (0, 0)
 
 
 def _natural(count: int, name: str) -> int:

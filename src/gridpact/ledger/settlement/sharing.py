@@ -1,7 +1,7 @@
-"""Energy that members share in a slot: who gets how much of it, and what it comes to.
+"""Allocation and billing of the energy that members share in a slot.
 
-Nobody pays for more than its meters took, nobody is paid for more than they gave; the rest is with
-the grid at the tariff. Amounts are + when the participant gets them.
+No member is billed for more than its metered import or paid for more than its metered export; the
+remainder is settled with the grid at the tariff. Amounts are + when the participant receives them.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from gridpact.ledger.settlement.readings import reading_reference, registers_of
 
 
 def shared_id(market: str, slot_start_s: int) -> str:
-    """Name publicly what a slot's members share beyond contracts."""
+    """Return the public reference of a slot's shared energy that has no contract."""
     return f"{market}.{slot_start_s}.shared"
 
 
 def in_proportion(available_wh: int, wanted_wh: Mapping[str, int]) -> dict[str, int]:
-    """Divide energy in proportion to what each member wants, and give nobody more than that.
+    """Divide energy in proportion to demand, giving no member more than its demand.
 
-    This is the dynamic key of energy communities. Equal remainders go by id.
+    This is the dynamic allocation key of energy communities. Equal remainders are ordered by id.
 
     >>> in_proportion(10_001, {"a": 7_000, "b": 7_000, "c": 7_000})
     {'a': 3334, 'b': 3334, 'c': 3333}
@@ -42,12 +42,12 @@ def exchange_lines(
     tariff: SlotTariff,
     payer: FeePayer = FeePayer.BUYER,
 ) -> list[BillLine]:
-    """Return what one member pays others for energy or gets for it, with its network fee.
+    """Return a member's purchase or sale line and its network fee line.
 
     Args:
-        side: `BID` for who takes the energy, `OFFER` for who gives it.
-        reference: what the energy follows from, such as a trade id.
-        energy_wh: none gives no line.
+        side: `BID` for the buyer, `OFFER` for the seller.
+        reference: origin of the energy, such as a trade id.
+        energy_wh: exchanged energy; 0 produces no lines.
         price_sum_micro_per_kwh: twice the price.
     """
     if not energy_wh:
@@ -55,6 +55,8 @@ def exchange_lines(
     paid, received, _ = split_half_unit(price_sum_micro_per_kwh, energy_wh)
     kind, amount = (LineKind.SALE, received) if side == Side.OFFER else (LineKind.PURCHASE, -paid)
     price_sum = price_sum_micro_per_kwh
+    # A midpoint price can give half a nano: the buyer's amount is rounded up and the seller's down,
+    # and `SlotPostings.close` books the difference to the market fund.
     lines = [BillLine(slot_start_s, kind, 0, reference, energy_wh, price_sum, amount)]
     fee = fee_micro_per_kwh(payer, side, tariff)
     if fee:
@@ -71,21 +73,21 @@ def exchanged_wh(lines: Sequence[BillLine], kind: LineKind) -> int:
 def grid_lines(
     slot_start_s: int, readings: Sequence[Reading], shared: Sequence[BillLine], tariff: SlotTariff
 ) -> list[BillLine]:
-    """Return what of a member's registers it did not share, with the grid at the tariff.
+    """Return the grid lines for the metered energy that a member did not share.
 
     Args:
-        shared: the member's purchases and sales in the slot.
+        shared: the member's purchase and sale lines in the slot.
     """
-    seen, reference = registers_of(readings), reading_reference(readings)
-    import_wh = seen.need_wh - exchanged_wh(shared, LineKind.PURCHASE)
-    export_wh = seen.surplus_wh - exchanged_wh(shared, LineKind.SALE)
+    registers, reference = registers_of(readings), reading_reference(readings)
+    import_wh = registers.need_wh - exchanged_wh(shared, LineKind.PURCHASE)
+    export_wh = registers.surplus_wh - exchanged_wh(shared, LineKind.SALE)
     return with_grid(slot_start_s, reference, import_wh, export_wh, tariff)
 
 
 def with_grid(
     start_s: int, reference: str, taken_wh: int, given_wh: int, tariff: SlotTariff
 ) -> list[BillLine]:
-    """Return the lines of what a member took from the grid and gave to it, at the tariff."""
+    """Return the lines for a member's grid import and export at the tariff."""
     return [
         BillLine(start_s, kind, 0, reference, energy_wh, 2 * price, money_nano(price, signed_wh))
         for kind, energy_wh, signed_wh, price in (

@@ -29,7 +29,7 @@ from gridpact.ledger.certificates.devices import STORAGE, output_max_wh
 from gridpact.ledger.certificates.keys import device_key, holding_key, measured_key, use_key
 from gridpact.ledger.certificates.measurements import register_of
 from gridpact.ledger.certificates.order_book import REGISTER
-from gridpact.ledger.certificates.storage import given_back
+from gridpact.ledger.certificates.storage import certifiable_output
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
     IssueCertificates,
@@ -283,7 +283,9 @@ class CertificateRun:
             if isinstance(device, Device) and isinstance(measured, MeasuredDay):
                 register = register_of(one.name, device)
                 (seen,) = (each for each in measured.registers if each.register == register)
-                found[one.name] = sum(given_back(device, seen, seen.given_wh, starts_s).free_wh)
+                found[one.name] = sum(
+                    certifiable_output(device, seen, seen.given_wh, starts_s).free_wh
+                )
         return found
 
     async def _retire(self, day: str) -> None:

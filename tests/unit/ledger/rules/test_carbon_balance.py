@@ -165,7 +165,7 @@ def only_the_last_line(patch: Patch) -> None:
 
 
 def a_storage_that_does_not_give(patch: Patch) -> None:
-    honest = carbon_allocation._held_after
+    honest = carbon_allocation._store_after
 
     def held_after(
         draft: Draft, market: Market, owner: str, slots: Sequence[MemberCarbon]
@@ -173,19 +173,19 @@ def a_storage_that_does_not_give(patch: Patch) -> None:
         taken = [msgspec.structs.replace(part, discharged_ug=0) for part in slots]
         return honest(draft, market, owner, taken)
 
-    patch.setattr(carbon_allocation, "_held_after", held_after)
+    patch.setattr(carbon_allocation, "_store_after", held_after)
 
 
 def a_storage_that_forgets(patch: Patch) -> None:
-    patch.setattr(carbon_allocation, "_held_after", lambda *_: None)
+    patch.setattr(carbon_allocation, "_store_after", lambda *_: None)
 
 
 def sums_nobody_checks(patch: Patch) -> None:
-    patch.setattr(carbon_allocation, "_judge_slots", lambda *_: 0)
+    patch.setattr(carbon_allocation, "_validate_slots", lambda *_: 0)
 
 
 def parts_nobody_checks(patch: Patch) -> None:
-    patch.setattr(carbon_allocation, "_judge_parts", lambda *_: 0)
+    patch.setattr(carbon_allocation, "_validate_parts", lambda *_: 0)
 
 
 def keeps_an_honest_day(bench: Bench) -> None:

@@ -27,7 +27,7 @@ from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Draft, Entry, Privacy, State, account_key
 from gridpact.ledger.kernel.blocks import validators_id
-from gridpact.ledger.rules.delegates import chosen
+from gridpact.ledger.rules.delegates import elect_by_score
 from gridpact.ledger.rules.genesis import PAPER_SCORING
 from gridpact.ledger.rules.keys import VOTING, VotingWeights, ballot_key, party_key
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind
@@ -257,7 +257,7 @@ def test_delegates_have_more_votes_than_others(
     ballots: Mapping[str, set[str]], scores: Mapping[str, int], candidates: set[str], count: int
 ) -> None:
     """Whatever ties there are, and however few can be elected."""
-    found = chosen(ballots, scores, candidates, count)
+    found = elect_by_score(ballots, scores, candidates, count)
     assert found == sorted(set(found))
     assert len(found) == min(count, len(candidates))
     best = sorted(candidates, key=lambda name: (-scores.get(name, 0), name))[:count]

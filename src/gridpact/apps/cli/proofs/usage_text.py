@@ -123,11 +123,11 @@ def _source(retired: Retired, day: str, place: int) -> str:
 
 def _is_same_slot(retired: Retired, day: str) -> bool:
     """Tell whether each certificate covers use of the slot in which its energy was generated."""
-    from gridpact.ledger.certificates.bundles import fitted
+    from gridpact.ledger.certificates.bundles import pad_to_slots
 
     certificate_wh = sum(retired.energy_wh) // sum(retired.counts)
     energies_wh = [count * certificate_wh for count in retired.counts]
     slots = max(len(energies_wh), len(retired.energy_wh))
-    return retired.produced == day and fitted(energies_wh, slots) == fitted(
+    return retired.produced == day and pad_to_slots(energies_wh, slots) == pad_to_slots(
         retired.energy_wh, slots
     )

@@ -16,7 +16,7 @@ from gridpact.core.files import write_atomically
 from gridpact.core.model import BillLine, Contract, LineKind, Quality, Reading, Side, SlotTariff
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import money_nano, split_by_largest_remainder
-from gridpact.ledger.rules.scoring import NEW_MEMBER, added_up, judged
+from gridpact.ledger.rules.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
 from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_id
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import PAPER_RULES, after_round
@@ -176,11 +176,11 @@ class Round:
     def end(self, number: int) -> None:
         """Move scores, and charge penalties; `number` counts rounds from 1."""
         most_wh = self._rules.scored_pair_wh
-        dealt = added_up(
+        dealt = aggregate_deals(
             scored(each, self._pairs_wh[frozenset((each.seller, each.buyer))], most_wh)
             for each in self._deliveries
         )
-        ended = judged(self._tariff, self._found.scores, dealt, PAPER_RULES)
+        ended = evaluate_round(self._tariff, self._found.scores, dealt, PAPER_RULES)
         for owner, lines in penalties(self._rules.penalties, MARKET, self._noted, ended).items():
             self._found.lines[owner] += lines
             self._charge(owner, lines)

@@ -14,7 +14,7 @@ from gridpact.core.model import (
     SlotCarbon,
     UseResult,
 )
-from gridpact.ledger.certificates.hourly_matching import HOUR_S, Matched, matched_by
+from gridpact.ledger.certificates.hourly_matching import HOUR_S, Coverage, matched_by
 from gridpact.simulation.reports.export.tables import (
     Column,
     Kind,
@@ -142,7 +142,7 @@ class UsedHour(NamedTuple):
 
     start_s: int
     participant_id: str
-    sums: Matched
+    sums: Coverage
 
 
 def _hours(result: RunResult) -> Iterator[UsedHour]:
