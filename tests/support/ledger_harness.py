@@ -44,7 +44,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.microgrids import SteppedBid
 from gridpact.ledger.app.application import Application, BlockResult, Candidate, Unreadable
-from gridpact.ledger.app.conservation import energy_residual_wh, unbalanced
+from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
 from gridpact.ledger.kernel import Account, Entry, account_key, system_key
@@ -582,7 +582,7 @@ class Bench:
     def check(self) -> None:
         """What must hold after every block."""
         state, rules = self.application.state, self.application.rules
-        found = unbalanced(state) + carbon_residuals(state)
+        found = balance_violations(state) + carbon_residuals(state)
         for key, entry in state.entries.items():
             if isinstance(entry.value, SlotState):
                 _, market, start_s = key.split("/")

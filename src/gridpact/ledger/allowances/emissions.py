@@ -14,7 +14,7 @@ import msgspec
 
 from gridpact.core.model import CarbonStatement, Phase, SlotState, SlotTariff, Verdict
 from gridpact.core.model.certificates import DailyUse
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import SECONDS_PER_DAY, ceil_divide
 from gridpact.ledger.allowances.calculation import due_units
 from gridpact.ledger.allowances.keys import cycle_key, emissions_key, holding_key, scheme_key
 from gridpact.ledger.allowances.types import (
@@ -39,7 +39,6 @@ EMITTED_MAX_UG = 2**62
 """Cap on one member's emissions per cycle (4.6 million tonnes), so that an absurd trace cannot
 prevent a cycle from closing.
 """
-DAY_S = 86_400
 EPOCH = date(1970, 1, 1)
 
 
@@ -187,8 +186,8 @@ def final_days(draft: Draft, rules: Rules, first_day: str, last_day: str) -> lis
     Returns:
         None if a slot in the range is not final, or if no slot on or after the last day is final.
     """
-    begin_s = _utc_s(first_day) - DAY_S
-    end_s = _utc_s(last_day) + 2 * DAY_S
+    begin_s = _utc_s(first_day) - SECONDS_PER_DAY
+    end_s = _utc_s(last_day) + 2 * SECONDS_PER_DAY
     days = set()
     reached = False
     for start_s, day, final in _slots(draft, rules, begin_s):
@@ -203,7 +202,7 @@ def final_days(draft: Draft, rules: Rules, first_day: str, last_day: str) -> lis
 
 
 def _utc_s(day: str) -> int:
-    return (date.fromisoformat(day) - EPOCH).days * DAY_S
+    return (date.fromisoformat(day) - EPOCH).days * SECONDS_PER_DAY
 
 
 def _slots(draft: Draft, rules: Rules, since_s: int) -> Iterator[tuple[int, str, bool]]:

@@ -15,7 +15,7 @@ from gridpact.core.codec import CodecError, decode
 from gridpact.ledger.anchoring.transactions import anchor_key
 from gridpact.ledger.anchoring.types import Anchor
 from gridpact.ledger.kernel.blocks import read_record, record_hash
-from gridpact.ledger.kernel.proofs import ProofError, ProofFile, Proved, check_proof
+from gridpact.ledger.kernel.proofs import ProofError, ProofFile, VerifiedProof, check_proof
 
 
 class AnchoredFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -35,7 +35,7 @@ class AnchoredFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class ProvedOverAnchor:
     """The verified content of an anchored proof."""
 
-    proved: Proved
+    proved: VerifiedProof
     """Verified claim on the child chain."""
     height: int
     """Height of the anchored child chain block."""

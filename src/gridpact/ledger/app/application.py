@@ -186,8 +186,8 @@ class Application:
             candidate: decoded transaction with its signature check.
             last_nonce: the sender's last pending nonce, or None to use the one in the state.
 
-        Rejections: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED, UNKNOWN_VERSION,
-        PATHS_WRONG.
+        Rejections: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED,
+        UNKNOWN_VERSION, PATHS_WRONG.
         """
         verdict = self._check_envelope(candidate, last_nonce)
         if verdict != _ACCEPTED:

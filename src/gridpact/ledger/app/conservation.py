@@ -71,7 +71,7 @@ def energy_residual_wh(
     return residual
 
 
-def unbalanced(state: State) -> list[str]:
+def balance_violations(state: State) -> list[str]:
     """Return a message for each violated money, escrow or allowance balance."""
     problems = []
     if residual := money_residual_nano(state):

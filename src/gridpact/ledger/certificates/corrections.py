@@ -21,6 +21,7 @@ from gridpact.core.model.certificates import (
     Registers,
     UseLine,
 )
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.certificates.devices import LOAD, devices_of
 from gridpact.ledger.certificates.issuance import put_register
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key, use_key
@@ -36,7 +37,6 @@ from gridpact.ledger.certificates.usage import write_use
 from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import (
-    DAY_S,
     certified_market,
     require_zone,
     zone_of,
@@ -96,7 +96,7 @@ def _find(
         return Verdict.DAY_NOT_FINAL
     days = max(zone.scheme.correctable_days for zone in zones[body.market])
     closed_s = draft.require(CLOCK, Clock).closed_s[rules.places[body.market]]
-    if closed_s > body.slot_start_s + days * DAY_S:
+    if closed_s > body.slot_start_s + days * SECONDS_PER_DAY:
         return Verdict.CORRECTION_LATE
     return _ReadingLocation(body.market, day, final.starts_s.index(body.slot_start_s), register)
 

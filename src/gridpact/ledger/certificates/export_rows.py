@@ -15,9 +15,10 @@ from gridpact.core.model.certificates import (
     Holding,
     UseLine,
 )
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.certificates.holdings import known_zone
 from gridpact.ledger.certificates.keys import final_slots_key
-from gridpact.ledger.certificates.zones import DAY_S, certified_market
+from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.interfaces import Rules
@@ -55,7 +56,7 @@ def _rows(
     origin, scheme = bundle.origin, known_zone(rules, draft, bundle).scheme
     market = rules.markets[certified_market(rules, draft) or ""]
     starts_s = draft.require(final_slots_key(day), FinalSlots).starts_s
-    expiry_s = max(starts_s) + scheme.valid_days * DAY_S
+    expiry_s = max(starts_s) + scheme.valid_days * SECONDS_PER_DAY
     trades = bundle.trades or [NO_TRADE] * len(bundle.counts)
     for start_s, first, count, trade in zip(
         starts_s, bundle.firsts, bundle.counts, trades, strict=False

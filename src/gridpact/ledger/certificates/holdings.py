@@ -8,11 +8,12 @@ import msgspec
 
 from gridpact.core.model import Clock, Verdict
 from gridpact.core.model.certificates import FREE, Bundle, FinalSlots, Holding, Zone
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.certificates.bundles import merge_bundles, take
 from gridpact.ledger.certificates.keys import final_slots_key, holding_key
 from gridpact.ledger.certificates.own_generation import count_own
 from gridpact.ledger.certificates.transactions import Pick, TransferCertificates, TransferPayload
-from gridpact.ledger.certificates.zones import DAY_S, certified_market, require_zone
+from gridpact.ledger.certificates.zones import certified_market, require_zone
 from gridpact.ledger.kernel import Account, Draft, account_key
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import CLOCK
@@ -34,8 +35,8 @@ def transfer_certificates(
 def lock_picks(call: Call, picks: Sequence[Pick]) -> Verdict:
     """Lock the sender's certificates under the transaction's nonce, atomically.
 
-    Rejections: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED, TRANSFERS_EXHAUSTED.
-    If several picks fail, the lowest code is returned.
+    Rejections: CERTIFICATES_NOT_HELD, CERTIFICATES_LOCKED, CERTIFICATES_EXPIRED,
+    TRANSFERS_EXHAUSTED. If several picks fail, the lowest code is returned.
     """
     rejections = [verdict for pick in picks if (verdict := _lock(call, pick)) != Verdict.ACCEPTED]
     return min(rejections, default=Verdict.ACCEPTED)
@@ -128,4 +129,4 @@ def is_expired(rules: Rules, draft: Draft, zone: Zone, day: str) -> bool:
     if final is None:
         return False
     closed_s = clock.closed_s[rules.places[certified_market(rules, draft) or ""]]
-    return closed_s > max(final.starts_s) + zone.scheme.valid_days * DAY_S
+    return closed_s > max(final.starts_s) + zone.scheme.valid_days * SECONDS_PER_DAY

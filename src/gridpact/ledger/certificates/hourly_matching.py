@@ -9,7 +9,6 @@ from gridpact.core.model.certificates import DailyUse
 from gridpact.core.units import floor_divide
 
 PERMILLE = 1000
-HOUR_S = 3600
 
 
 class Coverage(NamedTuple):

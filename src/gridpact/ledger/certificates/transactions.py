@@ -47,7 +47,7 @@ class ReportDevice(Wire, frozen=True):
 
 
 class IssueCertificates(Wire, frozen=True):
-    """Issues certificates for what devices of a zone generated in the final slots of a day."""
+    """Issues certificates for the output of a zone's devices in the final slots of a day."""
 
     zone: Name
     day: Name

@@ -11,8 +11,6 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import party_key
 
-DAY_S = 86_400
-
 
 def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
     """Store the zone.

@@ -74,7 +74,7 @@ class _Head(msgspec.Struct):
 
 
 @dataclass(frozen=True, slots=True)
-class Proved:
+class VerifiedProof:
     """The verified content of a proof."""
 
     record: Record
@@ -98,7 +98,7 @@ def read_proof(data: bytes) -> ProofFile:
         raise ProofError(f"not a gridpact proof: {error}") from error
 
 
-def check_proof(proof: ProofFile, root: bytes) -> Proved:
+def check_proof(proof: ProofFile, root: bytes) -> VerifiedProof:
     """Verify every hash from `root` down to the claim.
 
     Args:
@@ -121,9 +121,9 @@ def check_proof(proof: ProofFile, root: bytes) -> Proved:
         raise ProofError("the record's state root is not that of its two roots")
     if proof.claim == "state" and proof.state is not None and proof.transaction is None:
         _check_state(proof.state, record)
-        return Proved(record, proof.state, None, None)
+        return VerifiedProof(record, proof.state, None, None)
     if proof.claim == "transaction" and proof.transaction is not None and proof.state is None:
-        return Proved(
+        return VerifiedProof(
             record, None, proof.transaction, _check_transaction(proof.transaction, record)
         )
     raise ProofError(f"the proof says {proof.claim!r} and carries something else")

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from gridpact.core.model import Side
 from gridpact.core.model.certificates import PowerLimits
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import power_key
-
-SECONDS_PER_HOUR = 3600
 
 
 def most_wh(limits: PowerLimits, side: Side, length_s: int) -> int | None:

@@ -83,7 +83,9 @@ class Call(msgspec.Struct):
     signed: Callable[[bytes, bytes, bytes], bool]
     """Signature verifier, called with a public key, the signed data and the signature."""
 
-    def countersigned(self, public_key: bytes, statement: bytes, signature: bytes) -> bool:
+    def verify_countersignature(
+        self, public_key: bytes, statement: bytes, signature: bytes
+    ) -> bool:
         """Return whether `signature` is a valid countersignature of a statement on this chain."""
         return self.signed(public_key, countersign_digest(self.chain, statement), signature)
 

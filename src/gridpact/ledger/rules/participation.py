@@ -82,7 +82,7 @@ def report_participation(call: Call, body: ReportParticipation, _: None) -> Verd
     signed += [(name, acknowledged, signature) for name, signature in body.acknowledged]
     for name, statement, signature in signed:
         key = call.draft.require(party_key(name), Party).public_key
-        if not call.countersigned(key, statement, signature):
+        if not call.verify_countersignature(key, statement, signature):
             return Verdict.ACKNOWLEDGEMENT_FORGED
     return Verdict.ACCEPTED
 

@@ -122,7 +122,7 @@ def enter_role(draft: Draft, sender: str, body: GrantRole) -> None:
 
 
 def rotate_key(call: Call, body: RotateKey, _: None) -> Verdict:
-    """Request a key rotation. Rejections: ROLE_MISSING for a party without roles (closed account)."""
+    """Request a key rotation. Rejections: ROLE_MISSING for a party without any role."""
     if not call.roles:
         return Verdict.ROLE_MISSING
     return Verdict.ACCEPTED

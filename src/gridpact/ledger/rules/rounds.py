@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gridpact.core.model import Phase, SlotState, SlotTariff
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import Calendar, calendar_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 
-DAY_MAX_S = 25 * 3600
+DAY_MAX_S = 25 * SECONDS_PER_HOUR
 """Length of the longest billing day, on which daylight saving time ends."""
 
 

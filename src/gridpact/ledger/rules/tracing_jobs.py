@@ -146,7 +146,8 @@ def send_result(call: Call, body: SendResult, _: None) -> Verdict:
 def judge_results(call: Call, body: JudgeResults, _: None) -> Verdict:
     """Record the outcome of the sender's checks, once per run or pair of runs.
 
-    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, JUDGEMENT_WRONG, JUDGEMENT_SHORT.
+    Rejections: UNKNOWN_TRACE_JOB, TRACE_STATE_WRONG, ALREADY_SENT, JUDGEMENT_WRONG,
+    JUDGEMENT_SHORT.
     """
     job = _open_job(call.draft, call.sender, body.job)
     if job is None:

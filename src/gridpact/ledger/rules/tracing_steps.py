@@ -29,7 +29,7 @@ from gridpact.core.model.trace_jobs import (
     TraceState,
     TraceTerms,
 )
-from gridpact.core.units import INT64_MAX
+from gridpact.core.units import INT64_MAX, SECONDS_PER_DAY
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Leg, account_key
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import CLOCK, ended_job_key, provider_key
@@ -51,7 +51,7 @@ from gridpact.ledger.settlement.arbitration import (
 )
 from gridpact.ledger.settlement.provider_reputation import Standings
 
-CYCLE_S = 86_400
+CYCLE_S = SECONDS_PER_DAY
 """Length of a blacklist cycle: one UTC day of market time."""
 _MODES = {TraceMode.DOUBLE: Mode.DOUBLE, TraceMode.RESIDUAL: Mode.RESIDUAL}
 _STATES = {

@@ -113,7 +113,9 @@ def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool
     other = call.draft.get(
         party_key(terms.buyer if call.sender == terms.seller else terms.seller), Party
     )
-    return other is not None and call.countersigned(other.public_key, statement, signed.signature)
+    return other is not None and call.verify_countersignature(
+        other.public_key, statement, signed.signature
+    )
 
 
 def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:

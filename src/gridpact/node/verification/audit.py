@@ -16,7 +16,7 @@ from gridpact.core.codec import Wire, sha256
 from gridpact.core.errors import InvariantError, StoreError
 from gridpact.core.model import SlotCarbon, SlotState, Verdict
 from gridpact.ledger.app.application import Application, BlockResult, Candidate, Unreadable
-from gridpact.ledger.app.conservation import energy_residual_wh, unbalanced
+from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.certificates.balance import (
@@ -322,7 +322,7 @@ class _Replay:
         }
         state = self.application.state
         # Every barrier moves the clock, also one that moves no slot.
-        for text in unbalanced(state) if CLOCK in result.changes else ():
+        for text in balance_violations(state) if CLOCK in result.changes else ():
             self.found(f"{where}: {text}")
         for key, slot in slots.items():
             _, market, start_s = key.split("/")

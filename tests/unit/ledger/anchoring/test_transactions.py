@@ -275,5 +275,5 @@ def test_no_anchorer_gets_a_record_anchored_that_was_not_decided() -> None:
 
 def test_a_twin_that_believes_the_anchorer_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     """The check above must see it."""
-    monkeypatch.setattr(transactions, "are_decided", lambda *_: True)
+    monkeypatch.setattr(transactions, "verify_commit", lambda *_: True)
     assert any(lie(ChainBench(), Random(seed)) for seed in range(5))

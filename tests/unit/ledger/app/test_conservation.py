@@ -20,10 +20,10 @@ from gridpact.core.model import (
     SlotState,
 )
 from gridpact.ledger.app.conservation import (
+    balance_violations,
     energy_residual_wh,
     escrow_residual_nano,
     money_residual_nano,
-    unbalanced,
 )
 from gridpact.ledger.kernel import Account, account_key, system_key
 from gridpact.ledger.rules.keys import claim_key, position_key, slot_key
@@ -71,7 +71,7 @@ def test_an_honest_chain_balances(bench: Bench) -> None:
     state = bench.application.state
     assert money_residual_nano(state) == escrow_residual_nano(state) == 0
     assert residual_wh(bench) == residual_wh(bench, NEXT) == 0
-    assert unbalanced(state) == []
+    assert balance_violations(state) == []
 
 
 @pytest.mark.parametrize("name", ["available_nano", "escrow_nano"])
@@ -81,7 +81,7 @@ def test_an_honest_chain_balances(bench: Bench) -> None:
 def test_money_that_appears_is_seen(bench: Bench, key: str, name: str) -> None:
     tamper(bench, key, **{name: field(bench, key, Account, name) + 3})
     assert money_residual_nano(bench.application.state) == 3
-    assert unbalanced(bench.application.state)[0] == "money: accounts sum to 3 nano, not 0"
+    assert balance_violations(bench.application.state)[0] == "money: accounts sum to 3 nano, not 0"
 
 
 def test_money_that_changes_hands_unseen_is_not_seen_here(bench: Bench) -> None:
@@ -89,14 +89,14 @@ def test_money_that_changes_hands_unseen_is_not_seen_here(bench: Bench) -> None:
     for owner, amount in (("ann", 3), ("bob", -3)):
         key = account_key(owner)
         tamper(bench, key, available_nano=bench.account(owner)[0] + amount)
-    assert unbalanced(bench.application.state) == []
+    assert balance_violations(bench.application.state) == []
 
 
 def test_escrow_that_nothing_asks_for_is_seen(bench: Bench) -> None:
     available, escrow = bench.account("bob")
     tamper(bench, account_key("bob"), available_nano=available - 4, escrow_nano=escrow + 4)
     assert escrow_residual_nano(bench.application.state) == 4
-    assert unbalanced(bench.application.state) == [
+    assert balance_violations(bench.application.state) == [
         "escrow: accounts hold 4 nano more than orders and contracts ask"
     ]
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING
 
-from gridpact.ledger.certificates.hourly_matching import HOUR_S, matched_by
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.certificates.hourly_matching import matched_by
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
 def every_hour(days: Iterable[DailyUse]) -> list[dict[str, object]]:
     """Return the score of each hour in which there were slots, in time order."""
-    found = matched_by(days, lambda start_s: start_s - start_s % HOUR_S)
+    found = matched_by(days, lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
     return [
         {
             "start_utc": datetime.fromtimestamp(start_s, UTC).isoformat().replace("+00:00", "Z"),

@@ -14,7 +14,8 @@ from gridpact.core.model import (
     SlotCarbon,
     UseResult,
 )
-from gridpact.ledger.certificates.hourly_matching import HOUR_S, Coverage, matched_by
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.certificates.hourly_matching import Coverage, matched_by
 from gridpact.simulation.reports.export.tables import (
     Column,
     Kind,
@@ -148,7 +149,7 @@ class UsedHour(NamedTuple):
 def _hours(result: RunResult) -> Iterator[UsedHour]:
     """Yield what each participant used in each hour, in the order of `USES`."""
     for each in result.certificates.uses if result.certificates is not None else ():
-        found = matched_by([each.use], lambda start_s: start_s - start_s % HOUR_S)
+        found = matched_by([each.use], lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
         for start_s, sums in sorted(found.items()):
             yield UsedHour(start_s, each.participant_id, sums)
 
