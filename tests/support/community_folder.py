@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import date, timedelta
 from pathlib import Path
 
+from gridpact.community.database.connection import write_database
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import KEY, Office, create
 from gridpact.community.readings.importer import import_of
@@ -76,7 +77,13 @@ def take(office: Office, *files: Path) -> list[date]:
 def month(office: Office) -> None:
     """All of November at once."""
     days = [FIRST + timedelta(days=n) for n in range(DAYS)]
-    take(office, *(day_file(office.folder.parent, day) for day in days))
+    tables = [day_file(office.folder.parent, day).read_text("utf-8").splitlines() for day in days]
+    # One file is read many times faster than thirty.
+    path = office.folder.parent / "november.csv"
+    path.write_text(
+        "\n".join([tables[0][0], *(row for rows in tables for row in rows[1:])]), "utf-8"
+    )
+    take(office, path)
 
 
 def bill(office: Office, member: str, period: str = "2026-11") -> Bill:
@@ -91,3 +98,8 @@ def statement(folder: Path, *rows: tuple[str, str]) -> Path:
     lines = [f"10.12.2026;{text};{amount};EUR" for text, amount in rows]
     path.write_text("\n".join(["Buchungsdatum;Text;Betrag;Währung", *lines]) + "\n", "utf-8")
     return path
+
+
+def set_email(folder, member_id, address):
+    with write_database(folder) as db:
+        db.execute("UPDATE members SET email = ? WHERE id = ?", (address, member_id))

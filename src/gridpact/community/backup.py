@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.core.errors import InputError, Problem, StoreError
@@ -111,7 +112,8 @@ def _copy(folder: Path, copy: Path) -> int:
             place.parent.mkdir(parents=True, exist_ok=True)
             write_durably(place, path.read_bytes(), OWNER_ONLY)
     for path in folder.glob(f"*{DATABASE}"):
-        copy_database(path, copy / path.name)
+        if path.name != OFFICE_DATABASE:
+            copy_database(path, copy / path.name)
     return height
 
 
@@ -129,5 +131,5 @@ def _files(folder: Path) -> Iterator[Path]:
     """List all finished files that commands write. Hidden ones are locks, or not yet finished."""
     for path in folder.rglob("[!.]*"):
         is_servers = path.parent == folder and path.suffix.startswith(DATABASE)  # or its journal
-        if path.is_file() and not is_servers:
+        if path.is_file() and (not is_servers or path.name.startswith(OFFICE_DATABASE)):
             yield path

@@ -1,4 +1,4 @@
-"""Lists in JSON files of a community's folder: members, documents, payments; only it reads them."""
+"""Lists in JSON files of a community's folder: reports and exports beside its database."""
 
 from __future__ import annotations
 

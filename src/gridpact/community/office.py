@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
@@ -107,6 +108,7 @@ def create(
         )
         with closing(LedgerStore.create(aside / LEDGER, genesis)) as store:
             LiveLedger(store, EMBEDDED)  # writes the first state
+            record_ledger_position(aside, store)
         finish(aside)
 
 
@@ -180,9 +182,10 @@ class Office:
         return closing(LedgerStore.open(self.folder / LEDGER, writable=False))
 
     def read(self) -> None:
-        """Take the state from the ledger."""
+        """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             self.entries = dict(store.entries())
+            check_against_ledger(self.folder, store, self.entries)
             self.genesis_hash = genesis_hash(store.genesis)
             key = sharing_rules(store.genesis.markets[0]).key
             self.sharing_key = next(name for name, each in KEYS.items() if each == key)
@@ -234,6 +237,7 @@ class Office:
                 store.event_verdict(claim_key(OFFICE, nonce + n)) for n in range(1, len(written))
             ]
             self.entries = dict(store.entries())
+            record_ledger_position(self.folder, store)
         problems = []
         for task, sent, later in zip(tasks, verdicts, claimed, strict=False):
             verdict = Verdict(later) if sent == Verdict.ACCEPTED and later is not None else sent

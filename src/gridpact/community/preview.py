@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.community.invoicing import Party
-from gridpact.community.membership.table import key_of, read_members
+from gridpact.community.membership.table import read_members
+from gridpact.community.membership.types import key_of
 from gridpact.community.periods.billing import Billing, Outcome, Prices
 from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
 from gridpact.community.readings.operator_report import Difference, differences
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.membership.types import Holding, Member
     from gridpact.community.readings.series import Energies
 
     Days = NDArray[np.bool_]

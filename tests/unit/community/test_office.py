@@ -5,7 +5,6 @@ Ada takes a kWh each hour, Sun gives two from 8 to 16 o'clock; energy costs 12 c
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
@@ -34,11 +33,13 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office.commands import ask
+from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing import write_pdf
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.erasure import forget
 from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
-from gridpact.community.payments.balances import account_items, dues, open_lines
+from gridpact.community.payments.balances import account_items, batches_of, open_lines
 from gridpact.community.payments.batches import prepare, take_back
 from gridpact.community.payments.bookings import book, write_off
 from gridpact.community.periods.cancellation import cancel
@@ -249,10 +250,10 @@ def test_an_unfinished_month_names_what_is_missing(office: Office) -> None:
 
 
 def test_somebody_who_is_missing_in_the_table_is_asked_for(office: Office) -> None:
-    before = (office.folder / "members.json").read_bytes()
+    before = (office.folder / "office.sqlite").read_bytes()
     with pytest.raises(InputError, match="Sun GmbH: not in the table"):
         join(office, TABLE.rsplit("\n", 2)[0] + "\n")
-    assert (office.folder / "members.json").read_bytes() == before
+    assert (office.folder / "office.sqlite").read_bytes() == before
 
 
 def test_a_mistyped_metering_point_is_told(office: Office) -> None:
@@ -341,16 +342,6 @@ def test_who_starts_a_command_by_a_timer_is_told_how_to_give_the_passphrase() ->
         ask("Passphrase for the office's key: ")
 
 
-def test_damaged_files_are_named(office: Office) -> None:
-    plan = office.folder / "documents" / "2026-11" / PLAN
-    plan.parent.mkdir(parents=True)
-    for path in (plan, office.folder / "members.json"):
-        path.write_text("[{")
-        with pytest.raises(InputError, match=rf"{path.name}: is damaged[\s\S]*from a backup"):
-            close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-        path.unlink()
-
-
 def test_settings_name_what_is_wrong(office: Office) -> None:
     path = office.folder / SETTINGS
     right = path.read_text()
@@ -435,7 +426,7 @@ def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
     left = forget(office, "Ada Moser", key)
     assert (len(left.documents), left.until) == (1, date(2034, 1, 1))
     assert left.removed.documents >= DAYS
-    assert "Ada" not in (office.folder / "members.json").read_text("utf-8")
+    assert "Ada" not in repr(read_people(office.folder))
     assert not any("/m1/" in name for name in office.entries if not name.startswith("closure"))
     join(office, f"Name;Zählpunkt;Richtung;bis\n{SUNS}")
     later = date(2027, 3, 1)
@@ -588,11 +579,11 @@ def test_a_file_that_the_bank_does_not_have_is_written_anew(office: Office) -> N
     path = statement(folder, ("2026-0002", "-27,12"))
     path.write_text(path.read_text("utf-8").replace("10.12.", "17.12."), "utf-8")
     book(office, [path], key, BOOKED)
-    kept = (office.folder / "payments" / "batches.json").read_bytes()
+    kept = batches_of(office)
     for file, why in ((payout, "the bank has it, and booked 2026-0002"), (lost, "no file in")):
         with pytest.raises(InputError, match=why):
             take_back(office, file.name)
-    assert (office.folder / "payments" / "batches.json").read_bytes() == kept
+    assert batches_of(office) == kept
 
 
 def test_files_of_the_same_minute_have_names_of_their_own(office: Office) -> None:
@@ -609,18 +600,17 @@ def test_files_of_the_same_minute_have_names_of_their_own(office: Office) -> Non
 
 
 def test_files_of_earlier_versions_are_found(office: Office) -> None:
-    """They noted no names: by what is in a file, or by its day where it is gone."""
+    """They recorded no file names, so a file that is gone is found by the day in its name."""
     office = collecting(office, PAYERS.replace(";Haus;", ";;"))
     collection, payout = prepare(office, datetime(2026, 12, 4, 9, tzinfo=UTC))[0]
-    batches = office.folder / "payments" / "batches.json"
-    text = re.sub(r'"file": ".*"', '"file": ""', batches.read_text())
-    batches.write_text(text)
-    assert [one.file for one in dues(office)] == [collection.name, payout.name]
+    with write_database(office.folder) as db:
+        db.execute("UPDATE sepa_batches SET file = '' WHERE file = ?", (payout.name,))
+    before = batches_of(office)
     payout.unlink()
     for wrong in ("2026-12-03-0900-payout.xml", "2026-12-04-payout.xml", ""):
         with pytest.raises(InputError, match="no file in"):
             take_back(office, wrong)
-    assert batches.read_text() == text
+    assert batches_of(office) == before
     assert take_back(office, payout.name)[0] == "1 payment, 27.12 EUR together"
     assert take_back(office, collection.name)[0] == "1 payment, 28.80 EUR together"
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.apps.web.accounts import Accounts
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
 
 
 def invite(

@@ -1,4 +1,4 @@
-"""Read and write `members.json`: names, addresses and sealed keys of the ledger's members.
+"""Read and write names, addresses and sealed keys of the ledger's members.
 
 On the ledger members are numbers, such as `m1`. No number is used twice.
 """
@@ -15,8 +15,9 @@ from nacl.public import SealedBox
 from nacl.signing import VerifyKey
 from nacl.utils import random
 
-from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.table import Member, key_of
+from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.members import save_members, select_members
+from gridpact.community.membership.types import Member, Person, key_of
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 
@@ -24,38 +25,21 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-PEOPLE = "members.json"
-
-
-class Person(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A member with its number on the ledger."""
-
-    id: str
-    public_key: str
-    """Hexadecimal."""
-    sealed_key: str
-    """Seed of its key, sealed for the office's key, in Base64; empty if only the member has it, or
-    was forgotten."""
-    member: Member
-
-    @property
-    def is_forgotten(self) -> bool:
-        """Tell whether the member was forgotten, and only its number is left."""
-        return not self.public_key
-
 
 def read_people(folder: Path) -> list[Person]:
     """Read the members of a community; a new one has none.
 
     Raises:
-        InputError: the file is damaged.
+        InputError: the database is missing or outdated.
     """
-    return read_list(folder / PEOPLE, Person)
+    with read_database(folder) as db:
+        return select_members(db)
 
 
 def write_people(folder: Path, people: Sequence[Person]) -> None:
     """Replace the members of a community."""
-    write_list(folder / PEOPLE, people)
+    with write_database(folder) as db:
+        save_members(db, people)
 
 
 def matched(people: Sequence[Person], members: Sequence[Member], office: bytes) -> list[Person]:

@@ -6,8 +6,8 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.invoicing import Party
-from gridpact.community.membership.directory import Person, read_people, write_people
-from gridpact.community.membership.table import Member
+from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.types import Member, Person
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem

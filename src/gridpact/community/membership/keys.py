@@ -1,6 +1,6 @@
 """Members' keys: held by the office, unless a member brings one of its own.
 
-`members.json` says what each key should be, and is written before the ledger, so that no key that
+The database says what each key should be, and is written before the ledger, so that no key that
 the ledger names is lost. Whatever the ledger lacks after an interruption is written next time.
 """
 
@@ -29,7 +29,7 @@ from gridpact.markets.sharing.days.types import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 

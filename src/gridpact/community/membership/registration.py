@@ -8,8 +8,9 @@ from nacl.utils import random
 
 from gridpact.community.membership.directory import matched, read_people, write_people
 from gridpact.community.membership.keys import key_changes
-from gridpact.community.membership.table import key_of, read_members
+from gridpact.community.membership.table import read_members
 from gridpact.community.membership.terms import priced, terms_of
+from gridpact.community.membership.types import key_of
 from gridpact.community.office import MARKET, SETTINGS, Task
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.readings.gaps import unread_points
@@ -37,8 +38,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.community.membership.directory import Person
-    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.membership.types import Holding, Member, Person
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
     from gridpact.node.signer.keyfile import SigningKey

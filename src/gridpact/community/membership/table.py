@@ -6,10 +6,8 @@ raised together, each with its row.
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from dataclasses import dataclass, replace
-from datetime import date
 from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
@@ -29,6 +27,7 @@ from gridpact.community.membership.cells import (
     ways_in,
 )
 from gridpact.community.membership.columns import LANDMARKS, columns_of, plain_name
+from gridpact.community.membership.types import Holding, Member, State, key_of
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.problems import Complaints
@@ -53,7 +52,6 @@ VAT_WORDS: dict[str, Status] = {
     **dict.fromkeys(("unternehmer", "business", "reverse charge"), "reverse_charge"),
     **dict.fromkeys(("regelbesteuert", "standard"), "standard"),
 }
-State = Literal["requested", "awaiting consent", "active", "refused", "left"]
 STATES: dict[State, str] = {
     "requested": "angefragt, requested, angemeldet, anmeldung, neu, new, init, approved",
     "awaiting consent": "zustimmung ausstehend, awaiting consent, pending",
@@ -69,56 +67,6 @@ _SUMS = {"summe", "gesamt", "total"}
 VAT_RULE = ", ".join(VAT_WORDS)
 
 Value = TypeVar("Value")
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Holding:
-    """A row of the table: a member's metering point, with its terms from a first to a last day."""
-
-    point: str
-    """As the grid operator writes it; the member's name where the table has no metering points."""
-    state: State = "active"
-    takes: bool = True
-    gives: bool = True
-    first_day: date = FIRST_DATE
-    last_day: date = LAST_DATE
-    percent: int = WHOLE_PERCENT
-    """Participation factor: part of its energy that counts for the community."""
-    share_ppm: int = 0
-    """Share of the community's generation, for keys with fixed shares."""
-    tariff: str = ""
-    price_micro_per_kwh: int | None = None
-    """Price of shared energy; None: the tariff's."""
-
-    @property
-    def takes_part(self) -> bool:
-        """Tell whether it has days that are billed: it is active or has left."""
-        return self.state in {"active", "left"}
-
-
-@dataclass(frozen=True, slots=True)
-class Member:
-    """A member with its metering points, and with what its documents need."""
-
-    party: Party
-    holdings: tuple[Holding, ...]
-    """Metering points that take part on some days."""
-    mandate: Mandate | None = None
-    """For direct debits; None: the member pays by transfer."""
-    vat: Status = "private"
-    """VAT status, for its credit notes."""
-    outside: tuple[Holding, ...] = ()
-    """Metering points that do not take part: requested, awaiting consent or refused."""
-
-    @property
-    def name(self) -> str:
-        """Return the name on documents."""
-        return self.party.name
-
-    @property
-    def points(self) -> tuple[Holding, ...]:
-        """Return all its metering points, whether they take part or not."""
-        return (*self.holdings, *self.outside)
 
 
 class MemberTable(NamedTuple):
@@ -345,8 +293,3 @@ def _member(name: str, place: int, rows: Sequence[_Row], holdings: Sequence[Hold
         status,
         tuple(one for one in holdings if not one.takes_part),
     )
-
-
-def key_of(point: str) -> str:
-    """Write a metering point or another cell without marks and capitals, to compare it."""
-    return re.sub(r"[\W_]", "", point.casefold())

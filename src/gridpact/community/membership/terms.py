@@ -16,8 +16,7 @@ from gridpact.markets.sharing.rules import ALWAYS_S, Participation, Share
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.community.membership.directory import Person
-    from gridpact.community.membership.table import Holding
+    from gridpact.community.membership.types import Holding, Person
     from gridpact.community.settings import Settings
 
 POINT_LETTERS = 48

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.json_lists import read_list
+from gridpact.community.database.bank import WRITTEN_OFF, select_payments
+from gridpact.community.database.batches import select_batches
+from gridpact.community.database.connection import read_database
 from gridpact.community.periods.issue_log import awaiting, issued_documents, plans
 
 if TYPE_CHECKING:
@@ -16,14 +17,12 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 FOLDER = "payments"
-PAYMENTS, BATCHES = "payments.json", "batches.json"
-WRITTEN_OFF = "written off"
-"""Text of a payment that no bank has made."""
 
 
 def payments_of(office: Office) -> list[Payment]:
     """Return what the bank booked so far, and what was written off."""
-    return read_list(office.folder / FOLDER / PAYMENTS, Payment)
+    with read_database(office.folder) as db:
+        return select_payments(db)
 
 
 def booked_until(office: Office) -> date | None:
@@ -33,18 +32,9 @@ def booked_until(office: Office) -> date | None:
 
 
 def batches_of(office: Office) -> list[Batch]:
-    """Return what was sent to the bank.
-
-    Earlier versions did not note in which file a batch is; the files have the batches' ids.
-    """
-    folder = office.folder / FOLDER
-    batches = read_list(folder / BATCHES, Batch)
-    if all(one.file for one in batches):
-        return batches
-    paths = sorted((*folder.glob("*-collection.xml"), *folder.glob("*-payout.xml")))
-    files = {path.name: path.read_bytes() for path in paths}
-    found = {b.id: name for name, data in files.items() for b in batches if b.id.encode() in data}
-    return [replace(one, file=one.file or found.get(one.id, "")) for one in batches]
+    """Return the batches that were sent to the bank."""
+    with read_database(office.folder) as db:
+        return select_batches(db)
 
 
 def account_items(office: Office) -> list[OpenItem]:

@@ -8,10 +8,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking import Batch, SepaFiles, batch_of, sepa_files, underway
-from gridpact.community.json_lists import write_list
+from gridpact.community.database.batches import delete_batch, insert_batch
+from gridpact.community.database.connection import write_database
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
-    BATCHES,
     FOLDER,
     batches_of,
     dues,
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.invoicing import Document
-    from gridpact.community.membership.table import Member
+    from gridpact.community.membership.types import Member
     from gridpact.community.office import Office
 
 TIME = "%Y-%m-%d-%H%M"
@@ -78,7 +78,7 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     folder = office.folder / FOLDER
     folder.mkdir(exist_ok=True)
     taken = {one.file for one in batches} | {path.name for path in folder.iterdir()}
-    written = {}
+    written, new_batches = {}, []
     for name, data, what in (
         ("collection", files.collection, "direct debit"),
         ("payout", files.payout, "payout"),
@@ -89,9 +89,11 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
             own = [replace(one, file=path.name) for one in own]
             write_atomically(path, data, OWNER_ONLY)
             written[path] = _together(own, what)
-            batches += own
+            new_batches += own
     if files.batches:
-        write_list(folder / BATCHES, batches)
+        with write_database(office.folder) as db:
+            for batch in new_batches:
+                insert_batch(db, batch)
     return written, list(files.left_out)
 
 
@@ -116,7 +118,9 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
     ]
     if booked:
         raise InputError([Problem(file, f"the bank has it, and booked {', '.join(booked)}")])
-    write_list(office.folder / FOLDER / BATCHES, [one for one in batches if one not in own])
+    with write_database(office.folder) as db:
+        for batch in own:
+            delete_batch(db, batch.id)
     references = {part.reference for one in own for part in one.items}
     return _together(own, "payment"), list(outdated(office, references))
 

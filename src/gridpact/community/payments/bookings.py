@@ -17,13 +17,11 @@ from gridpact.community.banking import (
     open_items,
     read_bank_file,
 )
+from gridpact.community.database.bank import WRITTEN_OFF, save_payments
+from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.types import NANO_PER_CENT
-from gridpact.community.json_lists import write_list
 from gridpact.community.office import Task
 from gridpact.community.payments.balances import (
-    FOLDER,
-    PAYMENTS,
-    WRITTEN_OFF,
     account_items,
     batches_of,
     dues,
@@ -153,7 +151,8 @@ def _enter(office: Office, payments: Sequence[Payment], key: SigningKey) -> None
     """Save all payments, then book what the ledger lacks of them."""
     office.finish(key)
     if list(payments) != payments_of(office):
-        write_list(office.folder / FOLDER / PAYMENTS, payments)
+        with write_database(office.folder) as db:
+            save_payments(db, payments)
     members = {one.document.reference: one.member for one in issued_documents(office)}
     paid_cents = dict.fromkeys(members.values(), 0)
     texts = dict.fromkeys(members.values(), BY_BANK)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from datetime import date
 
-    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.membership.types import Holding, Member
     from gridpact.community.readings.series import Energies
 
 Kind = Literal["invoice", "self_billed"]

@@ -5,10 +5,10 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.invoices import Papers
 from gridpact.community.periods.close import issue, write_papers
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
-    Papers,
     document_count,
     plans,
     require_issued,

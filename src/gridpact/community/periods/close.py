@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.database.invoices import Papers
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import settled_day
@@ -20,7 +21,6 @@ from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.documents import documents_of
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
-    Papers,
     document_count,
     of_known,
     plan_of,
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.invoicing import Document
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 

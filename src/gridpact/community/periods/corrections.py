@@ -26,7 +26,7 @@ from gridpact.markets.sharing.days.types import (
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.core.model import LineKind
     from gridpact.ledger.kernel import Entry

@@ -31,7 +31,7 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
 
 KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "self_billed"}

@@ -1,4 +1,4 @@
-"""`issued.json` of each billing period: documents with their numbers, written down before all else.
+"""The numbered documents of each billing period, stored before they go on the ledger.
 
 A command that was killed goes on from there, so that nothing is issued twice and no number is left
 out.
@@ -8,15 +8,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-import msgspec
-
+from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.invoices import Papers, insert_bill, select_bills
 from gridpact.community.invoicing.types import Document
-from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.json_lists import write_list
 from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import BillLine
 from gridpact.ledger.rules.keys import closure_key
-from gridpact.markets.sharing.days.types import DocumentCount, count_key, issued_key
+from gridpact.markets.sharing.days.types import DocumentCount, count_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -26,33 +25,16 @@ if TYPE_CHECKING:
 DOCUMENTS, PLAN = "documents", "issued.json"
 
 
-class Papers(msgspec.Struct, frozen=True):
-    """What one member gets of a period."""
-
-    member: str
-    first_number: int
-    documents: list[Document]
-    proof: bytes
-    """Of its bill, as `gridpact verify` reads it."""
-    bill: str = ""
-    """Name on the ledger of what comes after the period's: `2026-11.cancelled-2026-0001`."""
-    moved: list[BillLine] = []
-    """Lines on bills of later periods that these documents have instead."""
-
-    def issued_as(self, period: str) -> str:
-        """Name the entry of the ledger that holds the numbers."""
-        return issued_key(self.member, self.bill or period)
-
-
 def plan_of(office: Office, period: str) -> list[Papers]:
     """Return what was written down to be issued, nothing before that."""
-    return read_list(office.folder / DOCUMENTS / period / PLAN, Papers)
+    with read_database(office.folder) as db:
+        return select_bills(db, period).get(period, [])
 
 
 def plans(office: Office) -> dict[str, list[Papers]]:
     """Return all that was written down to be issued, by period."""
-    names = (path.parent.name for path in (office.folder / DOCUMENTS).glob(f"*/{PLAN}"))
-    return {period: plan_of(office, period) for period in sorted(names)}
+    with read_database(office.folder) as db:
+        return select_bills(db)
 
 
 class MemberDocument(NamedTuple):
@@ -107,6 +89,11 @@ def require_issued(office: Office, period: str = "") -> bool:
 
 def save_plan(office: Office, period: str, papers: Sequence[Papers]) -> None:
     """Save the documents of a period before they are issued, so that `issue` can be run again."""
+    with write_database(office.folder) as db:
+        known = select_bills(db, period).get(period, [])
+        for bill in papers[len(known) :]:
+            insert_bill(db, period, bill)
+    # Other programs read this file; gridpact itself reads only the database.
     write_list(office.folder / DOCUMENTS / period / PLAN, papers)
 
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.invoices import Papers
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.documents import KINDS, documents_of
-from gridpact.community.periods.issue_log import Papers, awaiting, document_count, plans
+from gridpact.community.periods.issue_log import awaiting, document_count, plans
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine
 from gridpact.ledger.rules.keys import bill_key

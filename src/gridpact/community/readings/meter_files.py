@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.community.membership.table import key_of
 from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.types import key_of
 from gridpact.community.readings.operator_report import is_report, read_reports
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.membership.types import Holding, Member
     from gridpact.core.model import Member as Metered
     from gridpact.energy.tables.reader import MeterTable
 

@@ -13,14 +13,14 @@ import msgspec
 import numpy as np
 
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.table import key_of
+from gridpact.community.membership.types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.community.membership.table import Holding, Member
+    from gridpact.community.membership.types import Holding, Member
     from gridpact.community.readings.series import Readings
 
 POINTS = "operator-points.json"

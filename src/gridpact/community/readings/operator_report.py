@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 import numpy as np
 
-from gridpact.community.membership.table import key_of
+from gridpact.community.membership.types import key_of
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, TAKEN, Readings, split
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import DataPolicy, IntervalLabel, ProfileSource, ProfileUnit

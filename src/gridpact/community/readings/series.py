@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from gridpact.community.membership.table import Member
+    from gridpact.community.membership.types import Member
     from gridpact.core.quantize import IntArray
 
 

@@ -15,7 +15,7 @@ from gridpact.markets.sharing.days.types import SettleDay, midnight_s
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.markets.sharing.days.types import CommunityDay, DayEnergy
 

@@ -12,8 +12,8 @@ from gridpact.apps.web.community.devices import FILE as DEVICES
 from gridpact.apps.web.community.devices import Devices
 from gridpact.apps.web.erasure import remove_forgotten
 from gridpact.community.invoicing import Party
-from gridpact.community.membership.directory import Person, read_people, write_people
-from gridpact.community.membership.table import Member
+from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.types import Member, Person
 
 
 def test_accounts_sessions_and_devices_of_forgotten_members_go(tmp_path):

@@ -114,7 +114,7 @@ def test_audits_follow_replaced_keys_where_payloads_are_gone(office: Office) -> 
 )
 def test_wrong_options_change_nothing(office: Office, args: tuple[str, ...], problem: str) -> None:
     def files() -> dict[Path, bytes]:
-        names = "members.json", KEY
+        names = "office.sqlite", KEY
         return {office.folder / name: (office.folder / name).read_bytes() for name in names}
 
     before = files(), on_ledger(office)

@@ -18,15 +18,17 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from tests.support.community_folder import ADA, SUN, TODAY, join, month
+from tests.support.community_folder import ADA, SUN, TODAY, join, month, set_email
 from tests.support.document_cases import INVOICE
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.community.database.invoices import Papers
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import DOCUMENTS, Papers, plan_of, save_plan
+from gridpact.community.periods.issue_log import DOCUMENTS, plan_of, save_plan
 from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
@@ -137,7 +139,8 @@ def issued(office: Office, monkeypatch: pytest.MonkeyPatch) -> Office:
     before = f"Ada Moser;{ADA};\nSun GmbH;{SUN};\n"
     join(office, f"Name;Zählpunkt;E-Mail\n{before}" + "\n".join(rows) + "\n")
     papers = [
-        Papers(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}")], b"") for n in (3, 4, 5, 6)
+        Papers(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}", reference=f"R{n}")], b"")
+        for n in (3, 4, 5, 6)
     ]
     save_plan(office, PERIOD, papers)
     for one in papers:
@@ -177,10 +180,10 @@ def test_a_refused_address_is_named_and_tried_again(issued: Office, start: Start
     """Ben's address is wrong, and is corrected; the others get nothing twice."""
     server = start()
     settle(issued, server)
-    people = issued.folder / "members.json"
-    people.write_text(people.read_text().replace("ben@", "nobody@"))
+    ben = next(person.id for person in read_people(issued.folder) if "Ben" in person.member.name)
+    set_email(issued.folder, ben, "nobody@example.org")
     assert send(issued) == {"Ada": "", "Ben": "refused: 550 no such person", "Cem": ""}
-    people.write_text(people.read_text().replace("nobody@", "ben@"))
+    set_email(issued.folder, ben, "ben@example.org")
     assert (send(issued), send(issued)) == ({"Ben": ""}, {})
     assert numbers(server) == ["2026-0003", "2026-0005", "2026-0004"]
 
@@ -202,8 +205,8 @@ def test_what_was_cancelled_before_it_went_out_stays(issued: Office) -> None:
     papers = plan_of(issued, PERIOD)
     for number, old in ((7, papers[0]), (8, papers[3])):
         cancels = old.documents[0].number
-        new = replace(INVOICE, number=f"2026-000{number}", cancels=cancels)
-        papers.append(Papers(old.member, number, [new], b""))
+        new = replace(old.documents[0], number=f"2026-000{number}", cancels=cancels)
+        papers.append(Papers(old.member, number, [new], b"", f"{PERIOD}.cancelled-{cancels}"))
         (issued.folder / DOCUMENTS / PERIOD / f"{new.number}.pdf").write_bytes(b"%PDF")
     save_plan(issued, PERIOD, papers)
     assert [one.numbers for one in letters_of(issued, PERIOD)] == [

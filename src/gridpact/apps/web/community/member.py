@@ -25,7 +25,7 @@ from gridpact.energy.tables.calendar import midnight_s
 if TYPE_CHECKING:
     from gridpact.apps.web.community.devices import Devices
     from gridpact.apps.web.community.source import Copy, Source
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
 
 NANO_PER_CENT = 10_000_000
 

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.community.energy import Energies
-from gridpact.community.membership.directory import PEOPLE, read_people
+from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
+from gridpact.community.database.connection import REVISION
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER, booked_until, dues
 from gridpact.community.periods.issue_log import DOCUMENTS, plans
@@ -21,9 +23,9 @@ from gridpact.node.storage.store import DATABASE
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.database.invoices import Papers
+    from gridpact.community.membership.types import Person
     from gridpact.community.payments.balances import Due
-    from gridpact.community.periods.issue_log import Papers
 
 Marks = tuple[tuple[int, int, int] | None, ...]
 
@@ -115,7 +117,7 @@ class Source:
         return tuple(_mark(path) for path in (ledger, log, *files, *periods))
 
 
-FILES = (SETTINGS, PEOPLE, DOCUMENTS, FOLDER)
+FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
 
 
 def _mark(path: Path) -> tuple[int, int, int] | None:

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from gridpact.apps.web.request_context import Visit
     from gridpact.apps.web.words import Words
     from gridpact.apps.web.words.wording import Wording
-    from gridpact.community.membership.directory import Person
-    from gridpact.community.periods.issue_log import Papers
+    from gridpact.community.database.invoices import Papers
+    from gridpact.community.membership.types import Person
 
 PERIODS_MAX = 6
 

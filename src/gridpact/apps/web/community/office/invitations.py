@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.apps.web.community.office.context import Workplace
     from gridpact.apps.web.community.source import Copy
     from gridpact.apps.web.request_context import Visit
-    from gridpact.community.membership.directory import Person
+    from gridpact.community.membership.types import Person
 
 PATH = "/office/members"
 DAY_S = 86_400

@@ -37,9 +37,8 @@ if TYPE_CHECKING:
     from gridpact.apps.web.accounts import Account
     from gridpact.apps.web.community.office.context import Workplace
     from gridpact.apps.web.words import Words
-    from gridpact.community.membership.directory import Person
     from gridpact.community.membership.registration import Update
-    from gridpact.community.membership.table import Holding
+    from gridpact.community.membership.types import Holding, Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.apps.web.community.source import Copy
-    from gridpact.community.periods.issue_log import Papers
+    from gridpact.community.database.invoices import Papers
 
 
 class State(StrEnum):

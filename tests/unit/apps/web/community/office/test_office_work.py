@@ -7,7 +7,7 @@ from shutil import copytree, ignore_patterns
 from threading import Event, Thread
 
 import pytest
-from tests.support.community_folder import KEY, unlock
+from tests.support.community_folder import KEY, set_email, unlock
 from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from tests.unit.community.periods.test_mail import MailServer
@@ -102,8 +102,7 @@ def mail(own):
     text = text.replace('server = ""', 'server = "127.0.0.1"')
     text = text.replace("port = 587", f"port = {server.server_address[1]}")
     path.write_text(text, encoding="utf-8")
-    people = own / "members.json"
-    people.write_text(people.read_text().replace('"email": ""', '"email": "ada@example.org"', 1))
+    set_email(own, "m1", "ada@example.org")
     Thread(target=server.serve_forever, daemon=True).start()
     yield server
     server.shutdown()

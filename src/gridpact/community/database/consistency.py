@@ -1,0 +1,104 @@
+"""The check that the office's database and the ledger belong together.
+
+The database may be ahead of the ledger, since an interrupted command has written only the former.
+It must never lack a member or a document that the ledger has.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.markets.sharing.days.types import Issued, Membership, issued_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+    from sqlite3 import Connection
+
+    from gridpact.ledger.kernel import Entry
+    from gridpact.node.storage.store import LedgerStore
+
+_NAMES_SHOWN = 5
+
+
+def record_ledger_position(folder: Path, store: LedgerStore) -> None:
+    """Record the ledger's last block, so that an older or a foreign ledger is noticed."""
+    height = store.height()
+    with write_database(folder) as db:
+        db.execute(
+            "UPDATE office SET ledger_height = ?, record_hash = ?",
+            (height, _hash_record(store, height)),
+        )
+
+
+def check_against_ledger(folder: Path, store: LedgerStore, entries: Mapping[str, Entry]) -> None:
+    """Compare the database with the ledger.
+
+    Args:
+        entries: the ledger's state. It is read before this call, so that a command which runs
+            meanwhile can only have moved the database ahead of it.
+    Raises:
+        InputError: one of the two is outdated, or belongs to another community.
+    """
+    with read_database(folder) as db:
+        problems = [Problem(str(folder), text) for text in _compare(db, store, entries)]
+    if problems:
+        raise InputError(problems)
+
+
+def _compare(db: Connection, store: LedgerStore, entries: Mapping[str, Entry]) -> Iterator[Message]:
+    height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
+    if height and _hash_record(store, height) != record_hash:
+        yield Message(
+            "The ledger lacks block {height}, which the office has written: it is an outdated copy "
+            "or another community's. Restore the whole folder from one backup.",
+            height=str(height),
+        )
+        return
+    members = {member_id for (member_id,) in db.execute("SELECT id FROM members")}
+    bills = _summarise_bills(db)
+    unknown_members, unknown_bills = set(), set()
+    for key, entry in entries.items():
+        if isinstance(entry.value, Membership) and (owner := key.split("/")[1]) not in members:
+            unknown_members.add(owner)
+        elif isinstance(issued := entry.value, Issued):
+            totals = [document.total_nano for document in issued.documents]
+            if bills.get(key) != (issued.first_number, totals):
+                unknown_bills.add(key.split("/")[2].partition(".")[0])
+    if unknown_members:
+        yield Message(
+            "The office's records lack members that the ledger has: {members}. "
+            "Put the missing files back, or restore the whole folder from a backup.",
+            members=_list_names(unknown_members),
+        )
+    if unknown_bills:
+        yield Message(
+            "The office's records lack invoices that the ledger has for {periods}. "
+            "Put the missing files back, or restore the whole folder from a backup.",
+            periods=_list_names(unknown_bills),
+        )
+
+
+def _summarise_bills(db: Connection) -> dict[str, tuple[int, list[int]]]:
+    """Return each bill's first number and document totals, as the ledger stores them."""
+    totals = defaultdict(list)
+    for bill_id, cents in db.execute("SELECT bill_id, owed_cents FROM invoices ORDER BY sequence"):
+        totals[bill_id].append(-cents * NANO_PER_CENT)  # the ledger counts in the member's favour
+    return {
+        issued_key(row["member_id"], row["name"]): (row["first_number"], totals[row["id"]])
+        for row in db.execute("SELECT id, member_id, name, first_number FROM bills")
+    }
+
+
+def _hash_record(store: LedgerStore, height: int) -> bytes:
+    return sha256(store.record_bytes(height) or b"")
+
+
+def _list_names(names: set[str]) -> str:
+    return ", ".join(sorted(names)[:_NAMES_SHOWN]) + (", …" if len(names) > _NAMES_SHOWN else "")

@@ -1,0 +1,134 @@
+"""Tables of issued invoices and credit notes, and of the references under which they are paid."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.community.database.journal import Account, post
+from gridpact.community.invoicing.types import Document
+from gridpact.core.model import BillLine
+from gridpact.markets.sharing.days.types import issued_key
+
+if TYPE_CHECKING:
+    from sqlite3 import Connection
+
+SCHEMA = """
+CREATE TABLE bills (                -- one closed bill of the ledger, with up to two documents
+    id INTEGER PRIMARY KEY,
+    period TEXT NOT NULL,
+    member_id TEXT NOT NULL REFERENCES members,
+    name TEXT NOT NULL,             -- on the ledger: 2026-11, or 2026-11.cancelled-2026-0001
+    first_number INTEGER NOT NULL,
+    proof BLOB NOT NULL,
+    moved_lines BLOB NOT NULL,
+    UNIQUE (member_id, name)
+) STRICT;
+
+CREATE TABLE payment_references (   -- a document shares its reference with its replacements
+    reference TEXT PRIMARY KEY,
+    member_id TEXT NOT NULL REFERENCES members,
+    UNIQUE (reference, member_id)
+) STRICT;
+
+CREATE TABLE invoices (
+    number TEXT PRIMARY KEY,
+    sequence INTEGER NOT NULL UNIQUE,
+    bill_id INTEGER NOT NULL REFERENCES bills,
+    member_id TEXT NOT NULL,
+    reference TEXT NOT NULL,
+    cancels TEXT UNIQUE REFERENCES invoices,
+    owed_cents INTEGER NOT NULL,    -- positive: the member owes it to the community
+    content BLOB NOT NULL,          -- the document as JSON
+    FOREIGN KEY (reference, member_id) REFERENCES payment_references (reference, member_id)
+) STRICT;
+CREATE INDEX invoices_by_bill ON invoices (bill_id);
+"""
+
+
+class Papers(msgspec.Struct, frozen=True):
+    """The documents of one bill of a member, as `documents/PERIOD/issued.json` lists them."""
+
+    member: str
+    first_number: int
+    documents: list[Document]
+    proof: bytes
+    """Proof of the bill, in the format that `gridpact verify` reads."""
+    bill: str = ""
+    """The bill's name on the ledger, unless it is the period: `2026-11.cancelled-2026-0001`."""
+    moved: list[BillLine] = []
+    """Lines of later periods' bills that appear on these documents instead."""
+
+    def issued_as(self, period: str) -> str:
+        """Return the key of the ledger entry that holds the document numbers."""
+        return issued_key(self.member, self.bill or period)
+
+
+def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Papers]]:
+    """Return the closed bills of one period or of all, by period and in the order of issue."""
+    documents = defaultdict(list)
+    for bill_id, content in db.execute(
+        "SELECT bill_id, content FROM invoices JOIN bills ON bills.id = bill_id"
+        " WHERE period = coalesce(?, period) ORDER BY sequence",
+        (period,),
+    ):
+        documents[bill_id].append(msgspec.json.decode(content, type=Document))
+    bills: dict[str, list[Papers]] = {}
+    for row in db.execute(
+        "SELECT * FROM bills WHERE period = coalesce(?, period) ORDER BY period, id", (period,)
+    ):
+        papers = Papers(
+            row["member_id"],
+            row["first_number"],
+            documents[row["id"]],
+            row["proof"],
+            "" if row["name"] == row["period"] else row["name"],
+            msgspec.json.decode(row["moved_lines"], type=list[BillLine]),
+        )
+        bills.setdefault(row["period"], []).append(papers)
+    return bills
+
+
+def insert_bill(db: Connection, period: str, papers: Papers) -> None:
+    """Store a bill with its numbered documents, and post them to the journal."""
+    member, moved = papers.member, msgspec.json.encode(papers.moved)
+    bill_id = db.execute(
+        "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?)",
+        (period, member, papers.bill or period, papers.first_number, papers.proof, moved),
+    ).lastrowid
+    for sequence, document in enumerate(papers.documents, papers.first_number):
+        reference = document.reference
+        owed_cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
+        db.execute("INSERT OR IGNORE INTO payment_references VALUES (?, ?)", (reference, member))
+        db.execute(
+            "INSERT INTO invoices VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            (
+                *(document.number, sequence, bill_id, member, reference),
+                *(document.cancels or None, owed_cents, msgspec.json.encode(document)),
+            ),
+        )
+        _post_document(db, document)
+
+
+def _post_document(db: Connection, document: Document) -> None:
+    is_invoice = document.kind == "invoice"
+    energy = Account.ENERGY_SALES if is_invoice else Account.ENERGY_PURCHASES
+    amounts: dict[Account, int] = defaultdict(int)
+    for line in document.lines:
+        amounts[energy if line.unit == "kWh" else Account.FEES] += line.net_cents
+    vat = Account.OUTPUT_VAT if is_invoice else Account.INPUT_VAT
+    amounts[vat] = document.total_cents - document.net_cents
+    # An invoice debits the member, a credit note credits it, and a cancellation does the opposite.
+    sign = 1 if is_invoice != bool(document.cancels) else -1
+    for account, cents in amounts.items():
+        post(
+            db,
+            document.issued,
+            Account.MEMBERS,
+            account,
+            sign * cents,
+            reference=document.reference,
+            source=document.number,
+        )

@@ -1,0 +1,140 @@
+"""Tables of members, their metering points and their mandates."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import astuple, fields
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.invoicing.types import Mandate, Party
+from gridpact.community.membership.types import Holding, Member, Person, key_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from sqlite3 import Connection, Row
+
+SCHEMA = """
+CREATE TABLE members (
+    id TEXT PRIMARY KEY,            -- the pseudonym on the ledger, such as m1; never reused
+    position INTEGER NOT NULL,      -- order in the latest member table, for display only
+    public_key TEXT NOT NULL,       -- empty after erasure
+    sealed_key TEXT NOT NULL,
+    vat_status TEXT NOT NULL,
+    number TEXT NOT NULL,           -- the member number on invoices
+    name TEXT NOT NULL,
+    street TEXT NOT NULL,
+    extra TEXT NOT NULL,
+    post_code TEXT NOT NULL,
+    town TEXT NOT NULL,
+    country TEXT NOT NULL,
+    vat_id TEXT NOT NULL,
+    tax_number TEXT NOT NULL,
+    register_id TEXT NOT NULL,
+    iban TEXT NOT NULL,
+    bic TEXT NOT NULL,
+    creditor_id TEXT NOT NULL,
+    email TEXT NOT NULL
+) STRICT;
+
+CREATE TABLE metering_points (
+    member_id TEXT NOT NULL REFERENCES members,
+    point_key TEXT NOT NULL,        -- the identifier without punctuation and capitals
+    point TEXT NOT NULL,
+    state TEXT NOT NULL,
+    takes INTEGER NOT NULL,
+    gives INTEGER NOT NULL,
+    first_day TEXT NOT NULL,
+    last_day TEXT NOT NULL CHECK (first_day <= last_day),
+    percent INTEGER NOT NULL CHECK (percent BETWEEN 1 AND 100),
+    share_ppm INTEGER NOT NULL,
+    tariff TEXT NOT NULL,
+    price_micro_per_kwh INTEGER
+) STRICT;
+CREATE INDEX metering_points_by_key ON metering_points (point_key);
+
+CREATE TRIGGER metering_points_do_not_overlap BEFORE INSERT ON metering_points
+WHEN NEW.state IN ('active', 'left') AND EXISTS (
+    SELECT 1 FROM metering_points
+    WHERE point_key = NEW.point_key AND state IN ('active', 'left')
+        AND first_day <= NEW.last_day AND NEW.first_day <= last_day
+)
+BEGIN SELECT RAISE(ABORT, 'a metering point has two holders on one day'); END;
+
+CREATE TABLE mandates (
+    member_id TEXT NOT NULL UNIQUE REFERENCES members,
+    reference TEXT NOT NULL,
+    signed TEXT NOT NULL
+) STRICT;
+"""
+_PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
+_MEMBER_COLUMNS = ["position", "public_key", "sealed_key", "vat_status", "number", *_PARTY_FIELDS]
+_SAVE_MEMBER = (
+    f"INSERT INTO members (id, {', '.join(_MEMBER_COLUMNS)})"  # noqa: S608 - names of our own
+    f" VALUES (?{', ?' * len(_MEMBER_COLUMNS)}) ON CONFLICT (id) DO UPDATE"
+    f" SET {', '.join(f'{name} = excluded.{name}' for name in _MEMBER_COLUMNS)}"
+)
+
+
+def select_members(db: Connection) -> list[Person]:
+    """Return all members, erased ones included, in the order of the latest member table."""
+    holdings = defaultdict(list)
+    for row in db.execute("SELECT * FROM metering_points ORDER BY rowid"):
+        holdings[row["member_id"]].append(_read_holding(row))
+    mandates = {
+        row["member_id"]: Mandate(row["reference"], date.fromisoformat(row["signed"]))
+        for row in db.execute("SELECT * FROM mandates")
+    }
+    people = []
+    for row in db.execute("SELECT * FROM members ORDER BY position"):
+        points = holdings[row["id"]]
+        member = Member(
+            Party(id=row["number"], **{name: row[name] for name in _PARTY_FIELDS}),
+            tuple(point for point in points if point.takes_part),
+            mandates.get(row["id"]),
+            row["vat_status"],
+            tuple(point for point in points if not point.takes_part),
+        )
+        people.append(Person(row["id"], row["public_key"], row["sealed_key"], member))
+    return people
+
+
+def save_members(db: Connection, people: Sequence[Person]) -> None:
+    """Store all members. A member's row is updated in place, because invoices refer to it."""
+    db.execute("DELETE FROM metering_points")
+    db.execute("DELETE FROM mandates")
+    for position, person in enumerate(people):
+        member = person.member
+        keys = person.public_key, person.sealed_key
+        details = (getattr(member.party, name) for name in _PARTY_FIELDS)
+        db.execute(
+            _SAVE_MEMBER, (person.id, position, *keys, member.vat, member.party.id, *details)
+        )
+        for holding in member.points:
+            values = (
+                str(value) if isinstance(value, date) else value for value in astuple(holding)
+            )
+            db.execute(
+                "INSERT INTO metering_points VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                (person.id, key_of(holding.point), *values),
+            )
+        if mandate := member.mandate:
+            db.execute(
+                "INSERT INTO mandates VALUES (?, ?, ?)",
+                (person.id, mandate.reference, str(mandate.signed)),
+            )
+
+
+def _read_holding(row: Row) -> Holding:
+    return Holding(
+        point=row["point"],
+        state=row["state"],
+        takes=bool(row["takes"]),
+        gives=bool(row["gives"]),
+        first_day=date.fromisoformat(row["first_day"]),
+        last_day=date.fromisoformat(row["last_day"]),
+        percent=row["percent"],
+        share_ppm=row["share_ppm"],
+        tariff=row["tariff"],
+        price_micro_per_kwh=row["price_micro_per_kwh"],
+    )
