@@ -16,7 +16,7 @@ from gridpact.community.periods.billing import Billing, Outcome, Prices
 from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day, rules_for
-from gridpact.community.settings import SHARED_CENTS, cents_text
+from gridpact.community.tariffs.prices import SHARED_CENTS, cents_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
 from gridpact.core.text.translation import Translator, check_language

@@ -16,7 +16,7 @@ from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.readings.gaps import unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import repriced_days, settling
-from gridpact.community.settings import cents_text
+from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import AccountMode
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

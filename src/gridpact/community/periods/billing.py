@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
 from gridpact.community.readings.series import FED_IN
-from gridpact.community.settings import SHARED_CENTS, micro_per_kwh
+from gridpact.community.tariffs.prices import SHARED_CENTS, micro_per_kwh
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.energy.tables.calendar import days_between

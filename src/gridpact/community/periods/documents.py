@@ -21,7 +21,7 @@ from gridpact.community.periods.billing import (
     fee_rows,
     note_estimates,
 )
-from gridpact.community.settings import micro_per_kwh
+from gridpact.community.tariffs.prices import micro_per_kwh
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator

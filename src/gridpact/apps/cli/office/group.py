@@ -145,7 +145,7 @@ def _price(option: str, text: str) -> int:
 def _fee(text: str) -> int:
     """Read the monthly fee in EUR as micro-EUR."""
     from gridpact.community.banking.statements import cents_of
-    from gridpact.community.settings import FEE_MAX, MICRO_PER_CENT
+    from gridpact.community.tariffs.prices import FEE_MAX, MICRO_PER_CENT
 
     cents = cents_of(text)
     if cents is None or not 0 <= cents <= FEE_MAX * 100:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
 from gridpact.community.office import MARKET
-from gridpact.community.settings import micro_per_kwh
+from gridpact.community.tariffs.prices import micro_per_kwh
 from gridpact.core.model import LineKind, Verdict
 from gridpact.core.units import money_nano
 from gridpact.markets.sharing.days.settlement import Registers, split_intervals

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.community.office.jobs import PageError
 from gridpact.apps.web.community.office.settings_text import with_values
 from gridpact.apps.web.layout import field
-from gridpact.community.settings import CENTS_MAX, FEE_MAX, cents_text, steps_of
+from gridpact.community.tariffs.prices import CENTS_MAX, FEE_MAX, cents_text, steps_of
 from gridpact.core.text.markup import Html, joined
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from gridpact.apps.web.words import Words
-    from gridpact.community.settings import Prices
+    from gridpact.community.tariffs.prices import Prices
 
 COMMON = ("shared", "delivered")
 NAMES = (*COMMON, "retail", "feed_in", "network_fee", "fee_per_month")

@@ -23,7 +23,8 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.settlement import first_unbilled_day, repriced_days, settling
-from gridpact.community.settings import cents_text, read_settings, steps_of
+from gridpact.community.settings import read_settings
+from gridpact.community.tariffs.prices import cents_text, steps_of
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.files import write_atomically

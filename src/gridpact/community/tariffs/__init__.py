@@ -1,0 +1,1 @@
+"""Prices and fees of a community, each valid from a date."""
