@@ -21,6 +21,8 @@ CREATE TABLE members (
     public_key TEXT NOT NULL,       -- empty after erasure
     sealed_key TEXT NOT NULL,
     vat_status TEXT NOT NULL,
+    account_holder TEXT NOT NULL,   -- empty: the member's name
+    mandate_last_used TEXT,         -- the last direct debit before gridpact
     number TEXT NOT NULL,           -- the member number on invoices
     name TEXT NOT NULL,
     street TEXT NOT NULL,
@@ -68,7 +70,10 @@ CREATE TABLE mandates (
 ) STRICT;
 """
 _PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
-_MEMBER_COLUMNS = ["position", "public_key", "sealed_key", "vat_status", "number", *_PARTY_FIELDS]
+_MEMBER_COLUMNS = [
+    *("position", "public_key", "sealed_key", "vat_status", "account_holder", "mandate_last_used"),
+    *("number", *_PARTY_FIELDS),
+]
 _SAVE_MEMBER = (
     f"INSERT INTO members (id, {', '.join(_MEMBER_COLUMNS)})"  # noqa: S608 - names of our own
     f" VALUES (?{', ?' * len(_MEMBER_COLUMNS)}) ON CONFLICT (id) DO UPDATE"
@@ -94,6 +99,8 @@ def select_members(db: Connection) -> list[Person]:
             mandates.get(row["id"]),
             row["vat_status"],
             tuple(point for point in points if not point.takes_part),
+            row["account_holder"],
+            row["mandate_last_used"] and date.fromisoformat(row["mandate_last_used"]),
         )
         people.append(Person(row["id"], row["public_key"], row["sealed_key"], member))
     return people
@@ -107,9 +114,9 @@ def save_members(db: Connection, people: Sequence[Person]) -> None:
         member = person.member
         keys = person.public_key, person.sealed_key
         details = (getattr(member.party, name) for name in _PARTY_FIELDS)
-        db.execute(
-            _SAVE_MEMBER, (person.id, position, *keys, member.vat, member.party.id, *details)
-        )
+        last_used = member.mandate_last_used and str(member.mandate_last_used)
+        billing = member.vat, member.account_holder, last_used, member.party.id
+        db.execute(_SAVE_MEMBER, (person.id, position, *keys, *billing, *details))
         for holding in member.points:
             values = (
                 str(value) if isinstance(value, date) else value for value in astuple(holding)

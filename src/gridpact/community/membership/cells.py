@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, date, datetime, timedelta
+from functools import cache
 
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
@@ -82,6 +83,27 @@ def price_in(text: str, *, cents: bool = False) -> int | None:
 def _number(text: str) -> int | None:
     """Read a number with a decimal comma or point, in units of `ONE`."""
     return parse_odd(text.replace(",", "."), ".")
+
+
+def parse_country(text: str) -> str | None:
+    """Return the ISO 3166 code for a code, a German or English name, or a postal letter.
+
+    >>> [parse_country(text) for text in ("de", "Österreich", "Switzerland", "A", "Atlantis")]
+    ['DE', 'AT', 'CH', 'AT', None]
+    """
+    return _index_countries().get(text.casefold())
+
+
+@cache
+def _index_countries() -> dict[str, str]:
+    from babel import Locale
+
+    codes = {"a": "AT", "aut": "AT", "d": "DE", "deu": "DE", "che": "CH", "fl": "LI", "i": "IT"}
+    for language in ("de", "en"):
+        for code, name in Locale(language).territories.items():
+            if code.isalpha() and code not in {"EU", "EZ", "QO", "UN", "XA", "XB", "ZZ"}:
+                codes[code.casefold()] = codes[name.casefold()] = code
+    return codes
 
 
 def iban_in(text: str) -> str | None:

@@ -20,6 +20,7 @@ from gridpact.community.membership.cells import (
     PRICE_RULE,
     day_in,
     iban_in,
+    parse_country,
     percent_in,
     point_in,
     ppm_in,
@@ -79,8 +80,8 @@ class MemberTable(NamedTuple):
     """Names of columns that are not read."""
 
 
-def read_members(path: Path) -> MemberTable:
-    """Read a member table.
+def read_members(path: Path, country: str = "AT") -> MemberTable:
+    """Read a member table. `country` is the community's, for rows that name none.
 
     Raises:
         InputError: all that is wrong with it.
@@ -99,7 +100,7 @@ def read_members(path: Path) -> MemberTable:
         for line, *cells in frame.iter_rows()
         if not any(cell.startswith(_LEFT_OUT) or cell.casefold() in _SUMS for cell in cells)
     )
-    members = _Rows(complaints, points).members(rows)
+    members = _Rows(complaints, points).members(rows, country)
     if not members and not complaints.count:
         complaints.note_file("has no members; give a row for each metering point")
     if complaints.count:
@@ -145,7 +146,7 @@ class _Rows:
         self._complaints, self._points = complaints, points
         self._held: dict[str, list[tuple[Holding, str, int]]] = defaultdict(list)
 
-    def members(self, rows: Iterable[_Row]) -> list[Member]:
+    def members(self, rows: Iterable[_Row], country: str) -> list[Member]:
         """Put the rows of each member together, in the order of the table."""
         found: defaultdict[str, list[tuple[_Row, Holding]]] = defaultdict(list)
         name = ""
@@ -162,7 +163,7 @@ class _Rows:
         for held in self._held.values():
             self._check_hands(sorted(held, key=lambda each: each[0].first_day))
         return [
-            _member(name, place, *zip(*rows_of_one, strict=True))
+            _member(name, place, country, *zip(*rows_of_one, strict=True))
             for place, (name, rows_of_one) in enumerate(found.items(), 1)
         ]
 
@@ -245,7 +246,9 @@ def _state_in(text: str) -> State | None:
     )
 
 
-def _member(name: str, place: int, rows: Sequence[_Row], holdings: Sequence[Holding]) -> Member:
+def _member(
+    name: str, place: int, country: str, rows: Sequence[_Row], holdings: Sequence[Holding]
+) -> Member:
     """Read what any of a member's rows says about it, besides the metering points."""
 
     def row_with(*keys: str) -> _Row:
@@ -271,6 +274,7 @@ def _member(name: str, place: int, rows: Sequence[_Row], holdings: Sequence[Hold
         street=" ".join(filter(None, (home.text("street"), home.text("number")))),
         post_code=home.text("postcode"),
         town=home.text("town"),
+        country=row_with("country").read("country", parse_country, country, "a code such as AT"),
         vat_id=text("vat_id"),
         tax_number=text("tax_number"),
         iban=row_with("iban").read("iban", iban_in, "", "an IBAN with all its digits"),
@@ -278,6 +282,7 @@ def _member(name: str, place: int, rows: Sequence[_Row], holdings: Sequence[Hold
         email=text("email"),
     )
     signed = row_with("signed").read("signed", day_in, FIRST_DATE, DAY_RULE)
+    last_used = row_with("last_used").read("last_used", day_in, FIRST_DATE, DAY_RULE)
     collected = "debit" not in rows[0].cells or plain_name(text("debit")) in COLLECTED
     mandate = None
     if collected and party.iban and signed > FIRST_DATE:
@@ -292,4 +297,6 @@ def _member(name: str, place: int, rows: Sequence[_Row], holdings: Sequence[Hold
         mandate,
         status,
         tuple(one for one in holdings if not one.takes_part),
+        text("holder"),
+        last_used if last_used > FIRST_DATE else None,
     )

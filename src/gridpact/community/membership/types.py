@@ -55,6 +55,10 @@ class Member:
     """VAT status, for its credit notes."""
     outside: tuple[Holding, ...] = ()
     """Metering points that do not take part: requested, awaiting consent or refused."""
+    account_holder: str = ""
+    """Name on the bank account; empty if it is the member's own."""
+    mandate_last_used: date | None = None
+    """Day of the mandate's last direct debit before the community used gridpact."""
 
     @property
     def name(self) -> str:
