@@ -33,6 +33,11 @@ CREATE TABLE bookings (
     cents INTEGER NOT NULL,
     UNIQUE (entry_id, reference)
 ) STRICT;
+
+CREATE TABLE refunds (              -- overpayments that a person has released for payout
+    reference TEXT PRIMARY KEY REFERENCES payment_references,
+    cents INTEGER NOT NULL CHECK (cents > 0)
+) STRICT;
 """
 
 
@@ -67,6 +72,11 @@ def save_payments(db: Connection, payments: Sequence[Payment]) -> None:
             "INSERT INTO bookings VALUES (?, ?, ?)", [(entry_id, *part) for part in payment.parts]
         )
         _post_payment(db, entry_id, payment, 1)
+
+
+def select_refunds(db: Connection) -> dict[str, int]:
+    """Return the confirmed refunds in cents, by reference."""
+    return dict(db.execute("SELECT * FROM refunds").fetchall())
 
 
 def _post_payment(db: Connection, entry_id: int, payment: Payment, sign: int) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.references import is_creditor_reference
 from gridpact.community.invoicing.types import Document, Line, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.core.errors import InputError, Problem
@@ -280,7 +281,8 @@ def _payment_code(payee: Party, amount_cents: int, reference: str) -> str:
     from segno.helpers import make_epc_qr
 
     amount = Decimal(amount_cents).scaleb(-2)
-    code = make_epc_qr(payee.name[:70], payee.iban, amount, text=reference, bic=payee.bic)
+    text, structured = (None, reference) if is_creditor_reference(reference) else (reference, None)
+    code = make_epc_qr(payee.name[:70], payee.iban, amount, text, structured, payee.bic)
     picture = io.BytesIO()
     code.save(picture, kind="svg", border=0)
     return picture.getvalue().decode()

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.database.bank import WRITTEN_OFF, select_payments
+from gridpact.community.database.bank import WRITTEN_OFF, select_payments, select_refunds
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.periods.issue_log import awaiting, issued_documents, plans
@@ -41,6 +42,52 @@ def account_items(office: Office) -> list[OpenItem]:
     """Return what members and the community owe each other, by reference."""
     documents = (one.document for one in issued_documents(office))
     return list(open_items(documents, payments_of(office)).values())
+
+
+def payable_items(office: Office) -> list[OpenItem]:
+    """Return the open items on which money may move now.
+
+    Unconfirmed refunds and items that wait for a replacement are excluded. Amounts that are
+    already in a SEPA file are not subtracted.
+    """
+    held = {*to_replace(office), *unconfirmed_refunds(office)}
+    return [
+        item for item in account_items(office) if item.open_cents and item.reference not in held
+    ]
+
+
+def unconfirmed_refunds(office: Office) -> dict[str, int]:
+    """Return the refunds that wait for a person's confirmation, in cents by reference.
+
+    An item is overpaid if more was received for it than its documents ever asked for. A credit
+    note, or the balance left by a smaller replacement of a paid invoice, needs no confirmation.
+    """
+    owed_cents: dict[str, int] = defaultdict(int)
+    asked_cents: dict[str, int] = defaultdict(int)
+    for _, _, document in issued_documents(office):
+        reference = document.reference
+        owed_cents[reference] += document.owed_cents * (1 if document.kind == "invoice" else -1)
+        asked_cents[reference] = max(asked_cents[reference], owed_cents[reference])
+    amounts: dict[str, list[int]] = defaultdict(list)
+    written_off = set()  # never received, so never refunded unasked
+    for payment in payments_of(office):
+        for reference, cents in payment.parts:
+            if payment.row.text == WRITTEN_OFF:
+                written_off.add(reference)
+            if -cents in amounts[reference]:  # a return cancels the payment that came back
+                amounts[reference].remove(-cents)
+            else:
+                amounts[reference].append(cents)
+    with read_database(office.folder) as db:
+        confirmed = select_refunds(db)
+    refunds = {}
+    for reference, paid in amounts.items():
+        refund_cents = sum(paid) - owed_cents[reference]
+        received_cents = sum(cents for cents in paid if cents > 0)
+        is_overpaid = received_cents > asked_cents[reference] or reference in written_off
+        if is_overpaid and refund_cents > 0 and confirmed.get(reference) != refund_cents:
+            refunds[reference] = refund_cents
+    return refunds
 
 
 def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
@@ -109,7 +156,8 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
                 when += ", not booked so far" * (sent < today)
             number = item.documents[-1]
-            paid_as = f", paid as {item.reference}" * (number != item.reference)
+            first = item.documents[0]
+            paid_as = f", paid as {first}" if number != first else ""
             yield f"{' ' if len(own) > 1 else name} {_owes(cents)}, {number}{paid_as}, {when}"
 
 

@@ -85,7 +85,9 @@ def book(
         raise InputError([Problem(row.place, f"is booked on {row.day}, {text}") for row in early])
     documents = [one.document for one in issued_documents(office)]
     references, places = {one.reference for one in documents}, {row.place for row in rows}
-    paid = paid or {}
+    aliases = {document.number: document.reference for document in documents}
+    meant = [aliases.get(name, name) for name in meant]
+    paid = {place: aliases.get(name, name) for place, name in (paid or {}).items()}
     wrong = [one for one in (*meant, *paid.values()) if one not in references]
     if wrong := [*wrong, *(one for one in (*ignored, *paid) if one not in places)]:
         text = "is no reference that `community status` names, and no row of these files"
@@ -124,7 +126,10 @@ def write_off(
     Raises:
         InputError: no such reference, more than a euro is open, or it was sent to the bank.
     """
-    open_cents = {one.reference: one.open_cents for one in account_items(office)}
+    items = account_items(office)
+    aliases = {number: item.reference for item in items for number in item.documents}
+    references = [aliases.get(name, name) for name in references]
+    open_cents = {one.reference: one.open_cents for one in items}
     found = {one: open_cents.get(one, WRITE_OFF_MAX_CENTS + 1) for one in references}
     if sent := [one for one in dues(office) if one.sent and one.item.reference in found]:
         texts = (f"{one.item.reference} is with the bank for {one.sent}" for one in sent)

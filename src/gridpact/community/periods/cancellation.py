@@ -38,14 +38,18 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         for period, issued in known.items()
         for papers in issued
         for paper in papers.documents
-        if paper.number == number
+        if number in (paper.number, paper.reference)
     )
-    period, old, document = next(found, ("", None, None))
+    # A reference stands for the latest of its documents that is no cancellation.
+    period, old, document = max(
+        found, key=lambda hit: (not hit[2].cancels, hit[1].first_number), default=("", None, None)
+    )
     if old is None or document is None:
         raise InputError([Problem(number, "is no document; `documents` has a page for each")])
     if document.cancels:
         text = f"takes back {document.cancels}, and cannot be taken back"
         raise InputError([Problem(number, text)])
+    number = document.number
     issued, name = known[period], f"{period}.cancelled-{number}"
     if all(one.bill != name for one in issued):
         require_issued(office)

@@ -14,6 +14,7 @@ import msgspec
 
 from gridpact.community.database.invoices import Papers
 from gridpact.community.invoicing import write_pdf
+from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
@@ -147,7 +148,9 @@ def _period_papers(
         if papers or bill_key(person.id, period) in office.entries:
             names = [f"{today.year}-{count + n:04}" for n in range(1, len(papers) + 1)]
             numbered = [
-                dataclasses.replace(paper, number=name, reference=name, check_code=code)
+                dataclasses.replace(
+                    paper, number=name, reference=make_reference(name), check_code=code
+                )
                 for name, paper in zip(names, papers, strict=True)
             ]
             yield Papers(person.id, count + 1, numbered, msgspec.json.encode(proof))

@@ -206,7 +206,7 @@ def test_nothing_is_paid_back_before_the_new_document(office: Office) -> None:
     written, (told,) = prepare(office, now)
     assert list(written.values()) == ["1 payout, 24.00 EUR together"]
     assert str(told) == (
-        "Ada Moser, 2026-0001: waits for a new document, as the old one was cancelled; "
+        "Ada Moser, RF3120260001: waits for a new document, as the old one was cancelled; "
         "close 2026-11 again"
     )
     join(office, f"{columns}\nAda Moser;{ADA};Verbrauch;10;{own}\n{suns}")
