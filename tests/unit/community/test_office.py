@@ -442,7 +442,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     join(office, f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n{SUNS}")
     close(office, "2026-11", key, TODAY)
     before = dict(office.entries)
-    with pytest.raises(InputError, match=r"up to 1.00 EUR open: 2026-0001"):
+    with pytest.raises(InputError, match=r"up to 1.00 EUR open: RF3120260001"):
         write_off(office, ["2026-0001"], key, TODAY)
     assert office.entries == before
     book(office, [statement(office.folder.parent, ("2026-0001", "28,78"))], key, BOOKED)
@@ -509,7 +509,7 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
         "  owes 1.50 EUR, 2026-0002, due since 2026-12-17",
         "  gets 27.12 EUR, 2026-0003, payout on 2026-12-17, not booked so far",
     ]
-    with pytest.raises(InputError, match="2026-0003 is with the bank for 2026-12-17"):
+    with pytest.raises(InputError, match="RF7420260003 is with the bank for 2026-12-17"):
         write_off(office, ["2026-0003"], unlock(office.folder / KEY), TODAY)
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert list(open_lines(office, TODAY))[:3] == [
@@ -547,7 +547,7 @@ def test_the_bank_gets_the_accounts_that_the_member_table_has(office: Office) ->
     moved = table.replace("AT48 3200 0000 1234 5864;M-1", "DE89370400440532013000;M-2")
     join(office, moved.replace("Ada Moser", "Cleo Wolf").replace("AT611904300234573201", ""))
     written, left_out = prepare(office, now)
-    assert [str(one)[:34] for one in left_out] == ["Sun GmbH, 2026-0002: IBAN '' is no"]
+    assert [str(one)[:34] for one in left_out] == ["Sun GmbH, RF0420260002: IBAN '' is"]
     (collection,) = written
     assert b"<IBAN>AT483200000012345864</IBAN>" in collection.read_bytes()
     take_back(office, collection.name)
@@ -580,7 +580,7 @@ def test_a_file_that_the_bank_does_not_have_is_written_anew(office: Office) -> N
     path.write_text(path.read_text("utf-8").replace("10.12.", "17.12."), "utf-8")
     book(office, [path], key, BOOKED)
     kept = batches_of(office)
-    for file, why in ((payout, "the bank has it, and booked 2026-0002"), (lost, "no file in")):
+    for file, why in ((payout, "the bank has it, and booked RF0420260002"), (lost, "no file in")):
         with pytest.raises(InputError, match=why):
             take_back(office, file.name)
     assert batches_of(office) == kept
@@ -665,12 +665,12 @@ def test_a_person_can_say_what_a_payment_is_for(office: Office) -> None:
     close(office, "2026-11", key, TODAY)
     path = statement(office.folder.parent, ("Ada Moser, Strom", "20,00"))
     assert [one.candidates[0].reference for one in book(office, [path], key, BOOKED).unmatched] == [
-        "2026-0001"
+        "RF3120260001"
     ]
     found = book(office, [path], key, BOOKED, ["2026-0001"])
     assert (len(found.payments), len(found.unmatched)) == (1, 0)
     assert book(office, [path], key, BOOKED).known == 1
-    assert {one.reference: one.open_cents for one in account_items(office)}["2026-0001"] == 880
+    assert {one.reference: one.open_cents for one in account_items(office)}["RF3120260001"] == 880
     before = dict(office.entries)
     for wrong in ({"meant": ["2026-0088"]}, {"ignored": ["umsatz.csv:9"]}):
         with pytest.raises(InputError, match=r"2026-0088|umsatz\.csv:9"):
@@ -690,7 +690,7 @@ def test_a_row_that_is_for_no_document_is_set_aside_for_good(office: Office) -> 
         "! umsatz.csv:2: -4.20 EUR on 2026-12-10 fits no document; nearest: none\n  Konto gebühr\n"
     )
     assert '--ignore "umsatz.csv:3"' in said[0]
-    assert "nearest: 2026-0001 of Ada Moser\n  Ada Moser\n" in said[1]
+    assert "nearest: RF3120260001 of Ada Moser\n  Ada Moser\n" in said[1]
     assert [fee in one for one in said] == [True, False, False]
     assert said[1].endswith("0 payments booked, 1 set aside, 0 known before\n")
     assert said[2].endswith("0 payments booked, 1 known before\n")

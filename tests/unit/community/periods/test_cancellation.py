@@ -99,8 +99,8 @@ def test_closing_again_bills_what_was_taken_back(
         "Sun GmbH gets 24.00 EUR, 2026-0002, due on 2026-12-17"
     ]
     assert {one.reference: one.open_cents for one in account_items(office)} == {
-        "2026-0001": 0,
-        "2026-0002": -2400,
+        "RF3120260001": 0,
+        "RF0420260002": -2400,
     }
     assert audit_ledger(office.folder / LEDGER).ok
 
