@@ -1,4 +1,4 @@
-"""Tables of members, their metering points and their mandates."""
+"""Tables of members and their metering points."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from dataclasses import astuple, fields
 from datetime import date
 from typing import TYPE_CHECKING
 
-from gridpact.community.invoicing.types import Mandate, Party
+from gridpact.community.database.mandates import save_mandates, select_mandates
+from gridpact.community.invoicing.types import Party
 from gridpact.community.membership.types import Holding, Member, Person, key_of
 
 if TYPE_CHECKING:
@@ -62,12 +63,6 @@ WHEN NEW.state IN ('active', 'left') AND EXISTS (
         AND first_day <= NEW.last_day AND NEW.first_day <= last_day
 )
 BEGIN SELECT RAISE(ABORT, 'a metering point has two holders on one day'); END;
-
-CREATE TABLE mandates (
-    member_id TEXT NOT NULL UNIQUE REFERENCES members,
-    reference TEXT NOT NULL,
-    signed TEXT NOT NULL
-) STRICT;
 """
 _PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
 _MEMBER_COLUMNS = [
@@ -86,10 +81,7 @@ def select_members(db: Connection) -> list[Person]:
     holdings = defaultdict(list)
     for row in db.execute("SELECT * FROM metering_points ORDER BY rowid"):
         holdings[row["member_id"]].append(_read_holding(row))
-    mandates = {
-        row["member_id"]: Mandate(row["reference"], date.fromisoformat(row["signed"]))
-        for row in db.execute("SELECT * FROM mandates")
-    }
+    mandates = select_mandates(db)
     people = []
     for row in db.execute("SELECT * FROM members ORDER BY position"):
         points = holdings[row["id"]]
@@ -109,7 +101,6 @@ def select_members(db: Connection) -> list[Person]:
 def save_members(db: Connection, people: Sequence[Person]) -> None:
     """Store all members. A member's row is updated in place, because invoices refer to it."""
     db.execute("DELETE FROM metering_points")
-    db.execute("DELETE FROM mandates")
     for position, person in enumerate(people):
         member = person.member
         keys = person.public_key, person.sealed_key
@@ -125,11 +116,7 @@ def save_members(db: Connection, people: Sequence[Person]) -> None:
                 "INSERT INTO metering_points VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                 (person.id, key_of(holding.point), *values),
             )
-        if mandate := member.mandate:
-            db.execute(
-                "INSERT INTO mandates VALUES (?, ?, ?)",
-                (person.id, mandate.reference, str(mandate.signed)),
-            )
+    save_mandates(db, people)
 
 
 def _read_holding(row: Row) -> Holding:
