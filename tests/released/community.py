@@ -144,7 +144,7 @@ def bill_september(folder: Path) -> None:
     run_office(folder, "import", readings.name)
     run_office(folder, "close", "2024-09", "--date", "2024-10-04")
     # `cancel` and `pay` have no option for the date.
-    with patch("gridpact.apps.cli.office.commands.today", return_value=date(2024, 10, 5)):
+    with patch("gridpact.community.clock.today", return_value=date(2024, 10, 5)):
         run_office(folder, "cancel", "2024-0004")
     run_office(folder, "close", "2024-09", "--date", "2024-10-05")
     write_statement(statement, "10.10.2024;2024-0004;2,00")

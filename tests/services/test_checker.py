@@ -24,7 +24,7 @@ from gridpact.apps.web.checker.page import _script
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import DOCUMENTS, plan_of
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.model import LineKind
 from gridpact.node.signer.keyfile import unlock
 
@@ -62,7 +62,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Issued:
     columns = "Name;Zählpunkt;Richtung;Preis ct/kWh"
     join(office, f"{columns}\nAda Moser;{ADA};Verbrauch;10\n{SUNS[:-1]}\n")
     close(office, PERIOD, key, TODAY)
-    return Issued(office.folder, plan_of(office, PERIOD)[0].documents[0].check_code)
+    return Issued(office.folder, read_bills(office, PERIOD)[0].documents[0].check_code)
 
 
 @pytest.fixture(scope="module")

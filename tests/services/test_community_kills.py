@@ -67,7 +67,7 @@ TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Er
 def run(arguments: list[str]) -> None:
     """Run a command to its end, in December."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.apps.cli.office.commands.today", lambda: BOOKED)
+        patch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
         result = CliRunner().invoke(app, ["community", *arguments])
     if result.exception is not None:
         raise result.exception

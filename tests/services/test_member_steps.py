@@ -16,7 +16,7 @@ from tests.unit.simulation.live.stepped_clock import Clocks, SteppedClock
 
 from gridpact.apps.web.sites import community_site, live_site
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import plan_of
+from gridpact.community.periods.issue_log import read_bills
 from gridpact.simulation.live.demo import demo_scenario
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
@@ -51,7 +51,7 @@ def do(phone: Page, said: Iterable[tuple[str, str, str]], code: str = "") -> Non
 
 
 def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: Page) -> None:
-    code = plan_of(Office.open(sonnfeld), "2024-06")[0].documents[0].check_code
+    code = read_bills(Office.open(sonnfeld), "2024-06")[0].documents[0].check_code
     invited = runner(sonnfeld.parent)("gridpact community invite sonnfeld Ada")
     site = community_site(sonnfeld)
     with serving(site) as served:

@@ -15,7 +15,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.sites import community_site, live_site
 from gridpact.community.office import Office
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import plan_of
+from gridpact.community.periods.issue_log import read_bills
 
 pytestmark = pytest.mark.service
 HOUR_S = 3600
@@ -49,7 +49,7 @@ def fits(page: Page) -> bool:
 
 
 def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, phone: Page) -> None:
-    code = plan_of(Office.open(folder), "2026-11")[0].documents[0].check_code
+    code = read_bills(Office.open(folder), "2026-11")[0].documents[0].check_code
     site = community_site(folder)
     invitation = site.accounts.invite("ada@example.org", Role.MEMBER, "m1", site.now_s())
     with serving(site) as served:

@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
+from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
@@ -152,6 +154,10 @@ class Office:
             raise InputError([Problem(str(folder), text)])
         office = cls(folder, read_settings(folder / SETTINGS), {})
         office.read()
+        with read_database(folder) as db:
+            errors = office.settings.calendar.check_closed(select_closed_periods(db))
+        if problems := [Problem(SETTINGS, text) for text in errors]:
+            raise InputError(problems)
         return office
 
     @property
@@ -175,7 +181,7 @@ class Office:
     def issued_periods(self) -> set[str]:
         """Return the billing periods of which documents are out; cancellations have none."""
         found = {key.split("/")[2] for key in self.entries if key.startswith("issued/")}
-        return {period for period in found if "." not in period}
+        return set(filter(self.settings.calendar.__contains__, found))
 
     def ledger(self) -> closing[LedgerStore]:
         """Open the ledger for reading; to be used in `with`."""

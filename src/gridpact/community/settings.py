@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from datetime import date, timedelta
+from datetime import date
 from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
 from msgspec import Meta
 
+from gridpact.community.billing_calendar import BillingCalendar, Length
 from gridpact.community.tariffs.prices import (
     MICRO_PER_CENT,
     SHARED_CENTS,
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
-MONTHS = {"month": 1, "two-months": 2, "quarter": 3, "year": 12}
-"""Length of each billing period; the first of a year begins in January."""
 
 
 class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
@@ -69,7 +67,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """ISO 4217 code of every price and amount."""
     time_zone: str = "Europe/Vienna"
     language: str = "de"
-    billing: Literal["month", "two-months", "quarter", "year"] = "month"
+    billing: Length | Annotated[dict[date, Length], Meta(min_length=1)] = "month"
+    """Length of the billing periods, or lengths by the day from which each holds."""
     due_days: Annotated[int, Meta(ge=0, le=90)] = 14
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
     """After its end, a day can be corrected for so long."""
@@ -97,31 +96,18 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         """Return the prices of a tariff, each with its first day; none where it has none."""
         return steps_of(self.tariffs.get(name, {}))
 
+    @property
+    def calendar(self) -> BillingCalendar:
+        """The billing periods."""
+        return BillingCalendar(self.billing)
+
     def period(self, day: date) -> str:
-        """Name the billing period of a day: `2026-11`, `2026-q4`, `2026`."""
-        months = MONTHS[self.billing]
-        if months == 12:
-            return f"{day.year}"
-        first = (day.month - 1) // months * months + 1
-        return f"{day.year}-q{first // 3 + 1}" if months == 3 else f"{day.year}-{first:02}"
+        """Return the name of a day's billing period."""
+        return self.calendar.name_period(day)
 
     def days_of(self, period: str) -> tuple[date, date]:
-        """Return the first and the last day of a billing period.
-
-        Raises:
-            InputError: it is none of this community's.
-        """
-        found = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?", period, re.ASCII)
-        if found is not None:
-            year, number = int(found[1]), int(found[3] or 1)
-            month = (number - 1) * 3 + 1 if found[2] else number
-            if 1 <= month <= 12 and year and self.period(date(year, month, 1)) == period:
-                last = month + MONTHS[self.billing]
-                end = date(year + (last - 1) // 12, (last - 1) % 12 + 1, 1)
-                return date(year, month, 1), end - timedelta(days=1)
-        example = self.period(date(2026, 11, 3))
-        text = f"{period!r} is no billing period of this community; name one such as {example}"
-        raise InputError([Problem("period", text)])
+        """Return the first and the last day of a billing period, or raise InputError."""
+        return self.calendar.days_of(period)
 
 
 def read_settings(path: Path) -> Settings:
@@ -138,7 +124,7 @@ def read_settings(path: Path) -> Settings:
         text = f"{said}; correct it, `gridpact community init` writes an example"
         raise InputError([Problem(path.name, text)]) from error
     prices = found.prices
-    problems: list[Problem] = []
+    problems = [Problem(path.name, text) for text in found.calendar.check_changes()]
     try:
         check_language(found.language, path.name)
     except InputError as error:
@@ -166,7 +152,8 @@ name = {name}
 country = "AT"
 time_zone = {time_zone}
 language = {language}          # of invoices: "de", "en" or one that you translate
-billing = "month"        # or "two-months", "quarter", "year"
+billing = "month"        # or "two-months", "quarter", "year"; to change it from a date, write
+                         # {{2026-01-01 = "month", 2026-07-01 = "quarter"}}
 due_days = 14
 correction_days = 90     # after its end, a day can be corrected for so long
 vat = "small_business"   # or "standard"

@@ -13,5 +13,5 @@ from gridpact.community.office import Office
 @pytest.fixture
 def office(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Office:
     """In December, whatever the clock says."""
-    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: BOOKED)
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
     return new_office(tmp_path)

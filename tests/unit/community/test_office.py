@@ -44,7 +44,7 @@ from gridpact.community.payments.batches import prepare, take_back
 from gridpact.community.payments.bookings import book, write_off
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
-from gridpact.community.periods.issue_log import PLAN, plan_of
+from gridpact.community.periods.issue_log import PLAN, read_bills
 from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
@@ -138,7 +138,7 @@ def test_a_month_becomes_documents_whose_cents_are_the_ledgers(office: Office) -
     pages = close(office, "2026-11", key, TODAY)
     assert [page.name for page in pages] == ["2026-0001.pdf", "2026-0002.pdf"]
     assert all(page.read_bytes().startswith(b"%PDF") for page in pages)
-    papers = {one.member: one.documents[0] for one in plan_of(office, "2026-11")}
+    papers = {one.member: one.documents[0] for one in read_bills(office, "2026-11")}
     assert {name: paper.total_cents for name, paper in papers.items()} == {"m1": 2880, "m2": 2400}
     assert papers["m1"].check_code == papers["m2"].check_code
     accounts = [office.value(account_key(name), Account) for name in ("m1", "m2")]
@@ -311,7 +311,7 @@ def test_the_status_names_days_that_wait(office: Office) -> None:
 
 
 def test_the_commands_say_what_they_do(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: TODAY)
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
     (tmp_path / "m.csv").write_text(TABLE, encoding="utf-8")
     path = day_file(tmp_path, FIRST)
     folder = str(tmp_path / "c")
@@ -469,7 +469,7 @@ def test_a_fee_is_due_without_shared_energy(office: Office) -> None:
     folder = office.folder.parent
     take(office, *(day_file(folder, FIRST + timedelta(days=n), sun=0) for n in range(DAYS)))
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    papers = [one for each in plan_of(office, "2026-11") for one in each.documents]
+    papers = [one for each in read_bills(office, "2026-11") for one in each.documents]
     assert [(one.kind, one.total_cents) for one in papers] == [("invoice", 150)] * 2
     assert {one.notes for one in papers} == {("Danke.",)}
     assert audit_ledger(office.folder / LEDGER).ok
@@ -493,7 +493,7 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
     join(office, PAYERS)
     month(office)
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    (invoice,), (fee, credit) = (one.documents for one in plan_of(office, "2026-11"))
+    (invoice,), (fee, credit) = (one.documents for one in read_bills(office, "2026-11"))
     assert [line.net_cents for line in invoice.lines] == [1800, 1680, 150]
     assert (fee.total_cents, fee.elsewhere_cents) == (150, None)
     assert (credit.net_cents, credit.total_cents) == (2400, 2712)
@@ -635,7 +635,7 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
     office.settings = msgspec.structs.replace(office.settings, prices=prices)
     month(office)
     pages = close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    code = plan_of(office, "2026-11")[1].documents[0].check_code
+    code = read_bills(office, "2026-11")[1].documents[0].check_code
     assert len(code.replace(" ", "")) == 32
     good, bad = (
         CliRunner().invoke(app, ["verify", str(pages[0]), "--root", text])
@@ -650,7 +650,7 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
         "if something is corrected later, a later document has it",
     ]
     assert (bad.exit_code, "does not begin with" in bad.output) == (1, True)
-    ada = plan_of(office, "2026-11")[0]
+    ada = read_bills(office, "2026-11")[0]
     lines = (replace(ada.documents[0].lines[0], net_cents=2980), *ada.documents[0].lines[1:])
     dearer = replace(ada.documents[0], lines=lines)
     pages[0].write_bytes(write_pdf(dearer, {"bill.proof.json": ada.proof}))

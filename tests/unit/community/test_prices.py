@@ -25,7 +25,7 @@ from gridpact.apps.cli import app
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import plan_of
+from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
@@ -53,7 +53,7 @@ def test_a_late_day_has_the_price_of_its_time(office: Office) -> None:
     take(office, *(day_file(office.folder.parent, day) for day in (LATE, DECEMBER)))
     assert (price(office, LATE), price(office, DECEMBER)) == (12, 15)
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    (invoice,), _ = (one.documents for one in plan_of(office, "2026-11"))
+    (invoice,), _ = (one.documents for one in read_bills(office, "2026-11"))
     assert [line.net_cents for line in invoice.lines] == [DAYS * 8 * 12]
     assert bill(office, "m1", "2026-12").total_nano == -8 * 15 * 10**7
     assert audit_ledger(office.folder / LEDGER).ok

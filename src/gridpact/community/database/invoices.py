@@ -13,6 +13,7 @@ from gridpact.core.model import BillLine
 from gridpact.markets.sharing.days.types import issued_key
 
 if TYPE_CHECKING:
+    from datetime import date
     from sqlite3 import Connection
 
 SCHEMA = """
@@ -48,7 +49,7 @@ CREATE INDEX invoices_by_bill ON invoices (bill_id);
 """
 
 
-class Papers(msgspec.Struct, frozen=True):
+class ClosedBill(msgspec.Struct, frozen=True):
     """The documents of one bill of a member, as `documents/PERIOD/issued.json` lists them."""
 
     member: str
@@ -66,7 +67,7 @@ class Papers(msgspec.Struct, frozen=True):
         return issued_key(self.member, self.bill or period)
 
 
-def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Papers]]:
+def select_bills(db: Connection, period: str | None = None) -> dict[str, list[ClosedBill]]:
     """Return the closed bills of one period or of all, by period and in the order of issue."""
     documents = defaultdict(list)
     for bill_id, content in db.execute(
@@ -75,11 +76,11 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Pa
         (period,),
     ):
         documents[bill_id].append(msgspec.json.decode(content, type=Document))
-    bills: dict[str, list[Papers]] = {}
+    bills: dict[str, list[ClosedBill]] = {}
     for row in db.execute(
         "SELECT * FROM bills WHERE period = coalesce(?, period) ORDER BY period, id", (period,)
     ):
-        papers = Papers(
+        bill = ClosedBill(
             row["member_id"],
             row["first_number"],
             documents[row["id"]],
@@ -87,18 +88,31 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Pa
             "" if row["name"] == row["period"] else row["name"],
             msgspec.json.decode(row["moved_lines"], type=list[BillLine]),
         )
-        bills.setdefault(row["period"], []).append(papers)
+        bills.setdefault(row["period"], []).append(bill)
     return bills
 
 
-def insert_bill(db: Connection, period: str, papers: Papers) -> None:
+def select_closed_periods(db: Connection) -> dict[str, date | None]:
+    """Return each closed period with its last day as its first document states it, if any."""
+    rows = db.execute(
+        "SELECT period, content FROM (SELECT period, min(sequence) AS sequence"
+        " FROM bills LEFT JOIN invoices ON bills.id = bill_id GROUP BY period)"
+        " LEFT JOIN invoices USING (sequence)"
+    )
+    return {
+        period: content and msgspec.json.decode(content, type=Document).last_day
+        for period, content in rows
+    }
+
+
+def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
     """Store a bill with its numbered documents, and post them to the journal."""
-    member, moved = papers.member, msgspec.json.encode(papers.moved)
+    member, moved = bill.member, msgspec.json.encode(bill.moved)
     bill_id = db.execute(
         "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?)",
-        (period, member, papers.bill or period, papers.first_number, papers.proof, moved),
+        (period, member, bill.bill or period, bill.first_number, bill.proof, moved),
     ).lastrowid
-    for sequence, document in enumerate(papers.documents, papers.first_number):
+    for sequence, document in enumerate(bill.documents, bill.first_number):
         reference = document.reference
         owed_cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
         db.execute("INSERT OR IGNORE INTO payment_references VALUES (?, ?)", (reference, member))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.banking.items import Batch, Payment
 from gridpact.community.database.bank import save_payments
 from gridpact.community.database.batches import insert_batch
-from gridpact.community.database.invoices import Papers, insert_bill
+from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
 from gridpact.community.json_lists import read_list
 from gridpact.community.membership.types import Person
@@ -33,7 +33,7 @@ def import_json_files(db: Connection, folder: Path) -> None:
     bills = [
         (path.parent.name, papers)
         for path in folder.glob("documents/*/issued.json")
-        for papers in read_list(path, Papers)
+        for papers in read_list(path, ClosedBill)
     ]
     for period, papers in sorted(bills, key=lambda bill: bill[1].first_number):
         insert_bill(db, period, papers)

@@ -9,7 +9,7 @@ from gridpact.community.banking import Batch, OpenItem, Payment, open_items, und
 from gridpact.community.database.bank import WRITTEN_OFF, select_payments, select_refunds
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
-from gridpact.community.periods.issue_log import awaiting, issued_documents, plans
+from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -107,7 +107,7 @@ def to_replace(office: Office) -> dict[str, str]:
     No money moves for them: the new document may ask for most of it again.
     """
     known = plans(office)
-    return {old.reference: period for period in known for _, old in awaiting(known, period)}
+    return {old.reference: period for period in known for _, old in list_unreplaced(known, period)}
 
 
 class Due(NamedTuple):

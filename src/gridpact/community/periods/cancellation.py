@@ -5,14 +5,14 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.invoices import Papers
+from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.periods.close import issue, write_papers
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     document_count,
     plans,
     require_issued,
-    save_plan,
+    save_bills,
 )
 from gridpact.core.errors import InputError, Problem
 
@@ -65,8 +65,8 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             issued=today,
             due=today,
         )
-        issued.append(Papers(old.member, own, [new], old.proof, name))
-        save_plan(office, period, issued)
+        issued.append(ClosedBill(old.member, own, [new], old.proof, name))
+        save_bills(office, period, issued)
     issue(office, period, issued, key)
     write_papers(office, period, issued)
     own_number = next(one.documents[0].number for one in issued if one.bill == name)

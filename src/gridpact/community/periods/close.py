@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.database.invoices import Papers
+from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import NANO_PER_CENT
@@ -23,11 +23,11 @@ from gridpact.community.periods.documents import documents_of
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     document_count,
-    of_known,
-    plan_of,
+    exclude_forgotten,
     plans,
+    read_bills,
     require_issued,
-    save_plan,
+    save_bills,
 )
 from gridpact.community.periods.replacements import lines_of, replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
@@ -73,15 +73,15 @@ def close(
     Raises:
         InputError: the period is not over or not settled, or another one was interrupted.
     """
-    papers = plan_of(office, period) + drafts(office, period, today)
-    save_plan(office, period, papers)
-    papers = of_known(office, papers)
+    papers = read_bills(office, period) + drafts(office, period, today)
+    save_bills(office, period, papers)
+    papers = exclude_forgotten(office, papers)
     issue(office, period, papers, key)
     end_days(office, key, today)
     return write_papers(office, period, papers, progress)
 
 
-def drafts(office: Office, period: str, today: date) -> list[Papers]:
+def drafts(office: Office, period: str, today: date) -> list[ClosedBill]:
     """Return what closing a period would add to its documents; nothing is written.
 
     Raises:
@@ -89,7 +89,7 @@ def drafts(office: Office, period: str, today: date) -> list[Papers]:
     """
     if not require_issued(office, period):
         return []  # what was written down comes first
-    known = plan_of(office, period)
+    known = read_bills(office, period)
     if not known:
         _require_settled(office, period, today)
     with office.ledger() as store:
@@ -129,7 +129,7 @@ def days_to_settle(office: Office, people: Sequence[Person], period: str) -> lis
 
 def _period_papers(
     store: LedgerStore, office: Office, period: str, today: date
-) -> Iterator[Papers]:
+) -> Iterator[ClosedBill]:
     known, count = plans(office), document_count(office)
     # A fee is due without energy too.
     billed = [one for one in read_people(office.folder) if not one.is_forgotten]
@@ -153,13 +153,13 @@ def _period_papers(
                 )
                 for name, paper in zip(names, papers, strict=True)
             ]
-            yield Papers(person.id, count + 1, numbered, msgspec.json.encode(proof))
+            yield ClosedBill(person.id, count + 1, numbered, msgspec.json.encode(proof))
             count += len(papers)
     if problems:
         raise InputError(list(dict.fromkeys(problems)))
 
 
-def issue(office: Office, period: str, papers: Sequence[Papers], key: SigningKey) -> None:
+def issue(office: Office, period: str, papers: Sequence[ClosedBill], key: SigningKey) -> None:
     """Give the documents their numbers on the ledger, as far as that has not been done."""
     office.finish(key)
     tasks = []
@@ -197,7 +197,7 @@ def end_days(office: Office, key: SigningKey, today: date) -> None:
 def write_papers(
     office: Office,
     period: str,
-    papers: Sequence[Papers],
+    papers: Sequence[ClosedBill],
     progress: Callable[[int, int], None] | None = None,
 ) -> list[Path]:
     """Write the pages that are not there yet; return all of the period."""

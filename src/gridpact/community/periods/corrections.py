@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.office import MARKET, OFFICE, Task
 from gridpact.community.periods.documents import KINDS
-from gridpact.community.periods.issue_log import awaiting, plans
+from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.core.text.amounts import money_text
 from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.kernel.memory_state import PlainState
@@ -73,7 +73,7 @@ def corrections(
     replacing = {
         (papers.member, period, old.kind): old.number
         for period in known
-        for papers, old in awaiting(known, period)
+        for papers, old in list_unreplaced(known, period)
     }
     for person in people:
         papers: dict[str, dict[str, int]] = defaultdict(lambda: defaultdict(int))

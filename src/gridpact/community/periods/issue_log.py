@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.connection import read_database, write_database
-from gridpact.community.database.invoices import Papers, insert_bill, select_bills
+from gridpact.community.database.invoices import ClosedBill, insert_bill, select_bills
 from gridpact.community.invoicing.types import Document
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import MARKET, command_line
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 DOCUMENTS, PLAN = "documents", "issued.json"
 
 
-def plan_of(office: Office, period: str) -> list[Papers]:
+def read_bills(office: Office, period: str) -> list[ClosedBill]:
     """Return what was written down to be issued, nothing before that."""
     with read_database(office.folder) as db:
         return select_bills(db, period).get(period, [])
 
 
-def plans(office: Office) -> dict[str, list[Papers]]:
+def plans(office: Office) -> dict[str, list[ClosedBill]]:
     """Return all that was written down to be issued, by period."""
     with read_database(office.folder) as db:
         return select_bills(db)
@@ -55,7 +55,9 @@ def issued_documents(office: Office) -> list[MemberDocument]:
     ]
 
 
-def awaiting(known: Mapping[str, Sequence[Papers]], period: str) -> list[tuple[Papers, Document]]:
+def list_unreplaced(
+    known: Mapping[str, Sequence[ClosedBill]], period: str
+) -> list[tuple[ClosedBill, Document]]:
     """Return the cancelled documents of a period that have none in their place yet."""
     bills = {one.bill for one in known[period]}
     return [
@@ -67,7 +69,7 @@ def awaiting(known: Mapping[str, Sequence[Papers]], period: str) -> list[tuple[P
     ]
 
 
-def of_known(office: Office, papers: Sequence[Papers]) -> list[Papers]:
+def exclude_forgotten(office: Office, papers: Sequence[ClosedBill]) -> list[ClosedBill]:
     """Leave out members who were forgotten: what the ledger lacks of them is gone on purpose."""
     return [one for one in papers if closure_key(one.member) not in office.entries]
 
@@ -79,7 +81,9 @@ def require_issued(office: Office, period: str = "") -> bool:
         InputError: those of another period are not.
     """
     for name, papers in plans(office).items():
-        if any(one.issued_as(name) not in office.entries for one in of_known(office, papers)):
+        if any(
+            one.issued_as(name) not in office.entries for one in exclude_forgotten(office, papers)
+        ):
             if name == period:
                 return False
             text = f"run `{command_line('close', office.folder, name)}`"
@@ -87,7 +91,7 @@ def require_issued(office: Office, period: str = "") -> bool:
     return True
 
 
-def save_plan(office: Office, period: str, papers: Sequence[Papers]) -> None:
+def save_bills(office: Office, period: str, papers: Sequence[ClosedBill]) -> None:
     """Save the documents of a period before they are issued, so that `issue` can be run again."""
     with write_database(office.folder) as db:
         known = select_bills(db, period).get(period, [])

@@ -30,7 +30,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, command_line
-from gridpact.community.periods.issue_log import DOCUMENTS, plan_of, require_issued
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Translator
 
@@ -95,7 +95,7 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         InputError: the period has no documents, or not all of their pages.
     """
     require_issued(office)
-    folder, papers = office.folder / DOCUMENTS / period, plan_of(office, period)
+    folder, papers = office.folder / DOCUMENTS / period, read_bills(office, period)
     documents = [(each.member, one) for each in papers for one in each.documents]
     if not all((folder / f"{one.number}.pdf").exists() for _, one in documents) or not documents:
         text = f"run `{command_line('close', office.folder, period)}`"

@@ -5,12 +5,12 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.invoices import Papers
+from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.documents import KINDS, documents_of
-from gridpact.community.periods.issue_log import awaiting, document_count, plans
+from gridpact.community.periods.issue_log import document_count, list_unreplaced, plans
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine
 from gridpact.ledger.rules.keys import bill_key
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def lines_of(
-    store: LedgerStore, known: Mapping[str, Sequence[Papers]], member: str, period: str
+    store: LedgerStore, known: Mapping[str, Sequence[ClosedBill]], member: str, period: str
 ) -> list[BillLine]:
     """Return the lines that a member's documents of a period have.
 
@@ -44,7 +44,9 @@ def lines_of(
     return [*(line for line in own if line not in gone), *moved.get(period, ())]
 
 
-def replacements(store: LedgerStore, office: Office, period: str, today: date) -> Iterator[Papers]:
+def replacements(
+    store: LedgerStore, office: Office, period: str, today: date
+) -> Iterator[ClosedBill]:
     """Write what takes the place of cancelled documents of a period.
 
     Each has the energy as it is known today, and today's address, taxes and fee. It is paid by the
@@ -53,7 +55,7 @@ def replacements(store: LedgerStore, office: Office, period: str, today: date) -
     known, number = plans(office), document_count(office) + 1
     persons = {one.id: one for one in read_people(office.folder) if not one.is_forgotten}
     first_s, last_s = (midnight_s(day.isoformat()) for day in office.settings.days_of(period))
-    for papers, old in awaiting(known, period):
+    for papers, old in list_unreplaced(known, period):
         member, bill = papers.member, f"{period}.replaced-{old.number}"
         if member not in persons:
             continue
@@ -84,5 +86,5 @@ def replacements(store: LedgerStore, office: Office, period: str, today: date) -
         ]
         for one in new:  # who was to get money may have to pay some back
             check_document(one)
-        yield Papers(member, number, new, papers.proof, bill, moved)
+        yield ClosedBill(member, number, new, papers.proof, bill, moved)
         number += len(new)

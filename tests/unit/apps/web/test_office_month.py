@@ -23,7 +23,7 @@ from tests.unit.apps.web.office_client import clicking, press, send_files, words
 from gridpact.community.invoicing import Document
 from gridpact.community.office import Office
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import DOCUMENTS, plan_of
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 
 
 def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
@@ -56,5 +56,5 @@ def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
 
 def documents(office: Office) -> list[Document]:
     """Return November's, without the code, which depends on the time of blocks."""
-    papers = plan_of(office, "2026-11")
+    papers = read_bills(office, "2026-11")
     return [replace(paper, check_code="") for one in papers for paper in one.documents]

@@ -33,7 +33,7 @@ from gridpact.community.payments.batches import prepare, take_back
 from gridpact.community.payments.bookings import book
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
-from gridpact.community.periods.issue_log import DOCUMENTS, plan_of
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.markets.sharing.days.types import DocumentCount, count_key
@@ -51,7 +51,7 @@ def balance(office: Office, member: str) -> int:
 
 
 def last_document(office: Office, period: str = "2026-11") -> Document:
-    return plan_of(office, period)[-1].documents[0]
+    return read_bills(office, period)[-1].documents[0]
 
 
 def test_a_cancelled_document_is_owed_by_nobody(office: Office) -> None:
@@ -92,7 +92,7 @@ def test_closing_again_bills_what_was_taken_back(
     assert [broken_rules(get_xml_from_pdf(page.read_bytes())[1]) for page in pages] == [[]] * 4
     new = last_document(office)
     assert (new.replaces, new.total_cents, new.buyer.town) == ("2026-0001", 2880, "Graz")
-    assert new.check_code == plan_of(office, "2026-11")[0].documents[0].check_code
+    assert new.check_code == read_bills(office, "2026-11")[0].documents[0].check_code
     assert office.value(count_key("community"), DocumentCount) == DocumentCount(4)
     assert balance(office, "m1") == 0
     assert list(open_lines(office, TODAY)) == [

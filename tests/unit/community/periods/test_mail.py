@@ -23,12 +23,12 @@ from tests.support.document_cases import INVOICE
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.database.invoices import Papers
+from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import DOCUMENTS, plan_of, save_plan
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, save_bills
 from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
@@ -139,10 +139,10 @@ def issued(office: Office, monkeypatch: pytest.MonkeyPatch) -> Office:
     before = f"Ada Moser;{ADA};\nSun GmbH;{SUN};\n"
     join(office, f"Name;Zählpunkt;E-Mail\n{before}" + "\n".join(rows) + "\n")
     papers = [
-        Papers(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}", reference=f"R{n}")], b"")
+        ClosedBill(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}", reference=f"R{n}")], b"")
         for n in (3, 4, 5, 6)
     ]
-    save_plan(office, PERIOD, papers)
+    save_bills(office, PERIOD, papers)
     for one in papers:
         page = office.folder / DOCUMENTS / PERIOD / f"{one.documents[0].number}.pdf"
         page.write_bytes(b"%PDF")
@@ -202,13 +202,13 @@ def test_a_server_that_refuses_everybody_is_told_once(issued: Office, start: Sta
 
 def test_what_was_cancelled_before_it_went_out_stays(issued: Office) -> None:
     """Sun has no address, and may have had the cancelled invoice on paper."""
-    papers = plan_of(issued, PERIOD)
+    papers = read_bills(issued, PERIOD)
     for number, old in ((7, papers[0]), (8, papers[3])):
         cancels = old.documents[0].number
         new = replace(old.documents[0], number=f"2026-000{number}", cancels=cancels)
-        papers.append(Papers(old.member, number, [new], b"", f"{PERIOD}.cancelled-{cancels}"))
+        papers.append(ClosedBill(old.member, number, [new], b"", f"{PERIOD}.cancelled-{cancels}"))
         (issued.folder / DOCUMENTS / PERIOD / f"{new.number}.pdf").write_bytes(b"%PDF")
-    save_plan(issued, PERIOD, papers)
+    save_bills(issued, PERIOD, papers)
     assert [one.numbers for one in letters_of(issued, PERIOD)] == [
         "2026-0004",
         "2026-0005",

@@ -27,7 +27,7 @@ def run(*args: object) -> Result:
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Ada takes, Sun gives; it is December."""
-    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: date(2026, 12, 3))
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
     table = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Erzeugung\n"
     (tmp_path / "members.csv").write_text(table, encoding="utf-8")
     run("init", tmp_path / "c", "--name", "Sonnfeld", "--unsealed")
@@ -84,7 +84,7 @@ def test_meter_files_do_not_replace_the_operators_split(folder: Path) -> None:
 
 def test_a_file_of_a_year_to_come_is_refused(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     before = Office.open(folder).entries
-    monkeypatch.setattr("gridpact.apps.cli.office.commands.today", lambda: date(2025, 12, 3))
+    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2025, 12, 3))
     refused = run("import", folder, report(folder, 1.5))
     assert "readings of 2026-11-01, which is to come" in str(refused.exception)
     assert Office.open(folder).entries == before

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import sys
-from datetime import UTC, date, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from gridpact.apps.cli.output import progress_bar
+from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -144,7 +145,7 @@ def import_(
 
     office = open_office(folder, command)
     found = import_of(office, files, profile_keys(settings or []), estimates=estimate)
-    require_past(found, today(), files)
+    require_past(found, clock.today(office.settings), files)
     for line in found.about_files:
         typer.echo(line)
     for line in found.left_out:
@@ -196,7 +197,10 @@ def close(
     office = open_office(folder, command)
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
     with progress_bar("documents", quiet=False) as show:
-        key, issued = open_key(office, passphrase_file), day.date() if day else today()
+        key, issued = (
+            open_key(office, passphrase_file),
+            day.date() if day else clock.today(office.settings),
+        )
         pages = close_period(office, period, key, issued, show)
     where = f" in {pages[0].parent}" if pages else ""
     new = ", ".join(page.stem for page in pages if page.name not in before) or "none"
@@ -218,7 +222,9 @@ def cancel(
     from gridpact.community.periods.cancellation import cancel as cancel_document
 
     office = open_office(folder, command)
-    page, period = cancel_document(office, number, open_key(office, passphrase_file), today())
+    page, period = cancel_document(
+        office, number, open_key(office, passphrase_file), clock.today(office.settings)
+    )
     typer.echo(f"{number} is taken back by {page}")
     for item, cents, sent, file, _ in dues(office):
         if sent and number in item.documents:
@@ -255,7 +261,7 @@ def status(folder: Folder) -> None:
         typer.echo(f"! {line}")
     if own := [one.member.name for one in members if holds_own_key(office, one)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
-    for line in open_lines(office, today()):
+    for line in open_lines(office, clock.today(office.settings)):
         typer.echo(line)
 
 
@@ -284,11 +290,6 @@ def forget(
     if left.documents:
         typer.echo(f"law keeps {counted(len(left.documents), 'document')} until {left.until}")
     typer.echo("take its rows out of the member table, or it joins again; backups still have them")
-
-
-def today() -> date:
-    """Return the day by this machine's clock."""
-    return datetime.now(UTC).astimezone().date()
 
 
 def open_office(folder: Path, command: typer.Context | None = None) -> Office:

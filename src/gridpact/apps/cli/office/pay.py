@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office import commands
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -56,7 +56,8 @@ def pay(
     if sum(map(bool, (files, waived, missing))) > 1:
         text = "give either a statement, --write-off or --not-at-bank"
         raise InputError([Problem("pay", text)])
-    office, today = open_office(folder, command), commands.today()
+    office = open_office(folder, command)
+    today = clock.today(office.settings)
     if waived:
         gone = write_off(office, waived, open_key(office, passphrase_file), today)
         texts = (f"{abs(cents) / 100:.2f} EUR of {one}" for one, cents in gone.items())

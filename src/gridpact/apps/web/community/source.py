@@ -23,7 +23,7 @@ from gridpact.node.storage.store import DATABASE
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.community.database.invoices import Papers
+    from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.membership.types import Person
     from gridpact.community.payments.balances import Due
 
@@ -45,7 +45,7 @@ class Copy:
         return [one for one in self.people.values() if not one.is_forgotten]
 
     @cached_property
-    def plans(self) -> dict[str, list[Papers]]:
+    def plans(self) -> dict[str, list[ClosedBill]]:
         """All that was written down to be issued, by period."""
         return plans(self.office)
 
@@ -74,9 +74,9 @@ class Copy:
         return Energies(self.office)
 
     @cached_property
-    def documents(self) -> dict[str, list[tuple[str, Papers]]]:
+    def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:
         """Documents of each member with their billing period, the latest first."""
-        found: dict[str, list[tuple[str, Papers]]] = {number: [] for number in self.people}
+        found: dict[str, list[tuple[str, ClosedBill]]] = {number: [] for number in self.people}
         for period, papers in sorted(self.plans.items(), reverse=True):
             for one in papers:
                 found[one.member].append((period, one))

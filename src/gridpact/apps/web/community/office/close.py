@@ -18,7 +18,7 @@ from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import plan_of
+from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.text.markup import Html, joined, tag
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
             if shown and shown != seen(drafts_of(office, name, today)):
                 raise PageError("office.drafts.meanwhile")
-            before = sum(len(one.documents) for one in plan_of(office, name))
+            before = sum(len(one.documents) for one in read_bills(office, name))
             pages = close(office, name, key, today, tell)
             number = len(pages) - before or len(pages)  # none are new after an interruption
             return tag("p", words("office.closing.closed", counted(words, "documents", number)))

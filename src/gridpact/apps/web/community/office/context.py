@@ -7,6 +7,7 @@ from datetime import date, datetime
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.community.office.uploads import Uploads
+from gridpact.community import clock
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,4 +38,4 @@ def now_of(visit: Visit, copy: Copy) -> datetime:
 
 def today_of(visit: Visit, copy: Copy) -> date:
     """Return the day on which something is done."""
-    return now_of(visit, copy).date()
+    return clock.today(copy.office.settings, visit.site.now_s())

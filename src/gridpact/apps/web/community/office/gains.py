@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from gridpact.apps.web.request_context import Visit
     from gridpact.apps.web.words import Words
     from gridpact.apps.web.words.wording import Wording
-    from gridpact.community.database.invoices import Papers
+    from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.membership.types import Person
 
 PERIODS_MAX = 6
@@ -73,7 +73,7 @@ def _name(words: Words, person: Person) -> str:
     return words("office.gains.former") if person.is_forgotten else person.member.name
 
 
-def gains_cents(issued: Sequence[Papers]) -> dict[str, int]:
+def gains_cents(issued: Sequence[ClosedBill]) -> dict[str, int]:
     """Return by how much each member's documents of a period are better than none.
 
     Without the community the same energy would have cost more, or earned less. What was cancelled

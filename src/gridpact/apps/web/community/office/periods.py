@@ -7,14 +7,14 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.periods.close import days_to_settle
-from gridpact.community.periods.issue_log import DOCUMENTS, awaiting, of_known
+from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, list_unreplaced
 from gridpact.community.readings.gaps import days_with_readings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.apps.web.community.source import Copy
-    from gridpact.community.database.invoices import Papers
+    from gridpact.community.database.invoices import ClosedBill
 
 
 class State(StrEnum):
@@ -40,7 +40,7 @@ class Period(NamedTuple):
     first_day: date
     last_day: date
     state: State
-    papers: Sequence[Papers]
+    papers: Sequence[ClosedBill]
 
 
 def periods_of(copy: Copy, today: date) -> Iterator[Period]:
@@ -57,17 +57,17 @@ def periods_of(copy: Copy, today: date) -> Iterator[Period]:
         last_day = first_day - timedelta(days=1)
 
 
-def _state(copy: Copy, name: str, papers: Sequence[Papers], today: date) -> State:
+def _state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date) -> State:
     office = copy.office
     if papers:
-        folder, known = office.folder / DOCUMENTS / name, of_known(office, papers)
+        folder, known = office.folder / DOCUMENTS / name, exclude_forgotten(office, papers)
         numbers = [paper.number for one in known for paper in one.documents]
         if any(one.issued_as(name) not in office.entries for one in known) or not all(
             (folder / f"{number}.pdf").exists() for number in numbers
         ):
             return State.INTERRUPTED
         members = {one.id for one in copy.members}
-        replaces = any(one.member in members for one, _ in awaiting({name: papers}, name))
+        replaces = any(one.member in members for one, _ in list_unreplaced({name: papers}, name))
         return State.REPLACING if replaces else State.ISSUED
     if office.settings.days_of(name)[1] >= today:
         return State.RUNNING
