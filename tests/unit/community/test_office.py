@@ -451,7 +451,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
         forget(office, "Ada Moser", key)
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]
-    assert said == ["written off: 0.02 EUR of 2026-0001\n", "written off: nothing\n"]
+    assert said == ["written off: 0.02 EUR of RF3120260001\n", "written off: nothing\n"]
     exported = office.folder / "m1.json"
     CliRunner().invoke(app, ["export", "m1", str(office.folder / LEDGER), "-o", str(exported)])
     assert '"written off"' in exported.read_text()
