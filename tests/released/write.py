@@ -19,7 +19,7 @@ from tests.golden.ledger.test_verdicts import (
     TABLE,
     barrier_rows,
     fork,
-    told_at_barrier,
+    verdict_at_barrier,
     world,
 )
 from tests.released import every_kind, feeding, kinds
@@ -174,11 +174,11 @@ def refusals(folder: Path) -> WrittenBench:
         bench.told(write(bench))
     for _, _, write in sorted(barrier_rows(), key=lambda row: row[0] in CHANGING):
         try:
-            verdict = told_at_barrier(fork(bench), write)
+            verdict = verdict_at_barrier(fork(bench), write)
         except AssertionError:  # an earlier row has used what this one needs
             continue
         if verdict != Verdict.ACCEPTED:
-            told_at_barrier(bench, write)
+            verdict_at_barrier(bench, write)
     return written[0]
 
 

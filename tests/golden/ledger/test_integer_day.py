@@ -1,10 +1,10 @@
-"""A whole day in integers, from registration to `final`, with its market root.
+"""A complete integer-only day, from registration to `final`, with its market root.
 
-Four members, three slots, hand-written orders and readings: both stages of the auction, equal
-prices, a half unit, a cancelled order, a refused one, a withdrawal, a rotated key, a missing
-delivery, a correction. No float, no profile and no clock comes near it, so the root is the same
-on every machine and Python version. It is also written here: `make golden` cannot change it, and
-whoever does writes a state-breaking entry into the CHANGELOG.
+Four members and three slots with fixed orders and readings cover both auction stages, equal prices,
+a half unit, a cancelled and a rejected order, a withdrawal, a key rotation, a missed delivery and a
+correction. No float, profile or clock is involved, so the root is the same on every machine and
+Python version. The root is also hard-coded here, out of reach of `make golden`; changing it
+requires a state-breaking entry in the CHANGELOG.
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ MEMBERS = ("ann", "bob", "dan", "eve")
 EVENING = SlotTariff(350_000, 60_000, 15_000, "north", DAY)
 
 
-class Telling:
-    """Plays the day and writes down what becomes of it."""
+class Transcript:
+    """Runs the day and records a transcript of the results."""
 
     def __init__(self) -> None:
         self.bench = Bench()
@@ -56,7 +56,7 @@ class Telling:
         assert set(self.send(*transactions)) == {Verdict.ACCEPTED}
 
     def move(self, phase: Phase, start_s: int, slots: int = 1) -> None:
-        """A phase, and the root behind it."""
+        """Advance a phase and record the resulting root."""
         bench = self.bench
         self.accept(bench.phase(phase, first_s=start_s, slots=slots))
         number, name = bench.application.phase, phase.name.lower()
@@ -133,7 +133,7 @@ class Telling:
                 self.account_of("credit", member, self.bench.credit(member).change)
 
     def account_of(self, what: str, member: str, bill: Bill) -> None:
-        """A bill or a credit note, sums and lines."""
+        """Record the totals and lines of a bill or credit note."""
         self.say(
             f"{what} {member}: {bill.total_nano}",
             f"= {bill.purchases_nano} purchases {bill.sales_nano:+} sales",
@@ -157,8 +157,8 @@ class Telling:
         return [decode(BillLine, document.data) for document in own]
 
 
-def day() -> Telling:
-    telling = Telling()
+def day() -> Transcript:
+    telling = Transcript()
     bench, say, accept, move = telling.bench, telling.say, telling.accept, telling.move
     say("# All amounts in nano, prices in micro per kWh; slots by their seconds after the first.")
     say("")

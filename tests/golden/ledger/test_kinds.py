@@ -1,8 +1,8 @@
-"""The bytes of every kind and of every struct whose hash counts.
+"""Golden encodings of every transaction type and every hashed struct.
 
-A tag never changes its meaning and a shape never changes under its tag. If this file differs, old
-ledgers cannot be read any more: that is a new kind, or a state-breaking entry in the CHANGELOG.
-Keys, salts and the chain are constants, so nothing here depends on simulated keys.
+A tag never changes its meaning or its schema. A difference here makes old ledgers unreadable, so it
+requires a new transaction type or a state-breaking entry in the CHANGELOG. Keys, salts and the
+chain id are constants, so nothing depends on simulated keys.
 """
 
 from __future__ import annotations
@@ -408,7 +408,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
 }
 
 STRUCTS: dict[str, tuple[Wire, Callable[[], dict[str, bytes]]]] = {}
-"""Title -> value, and hashes under their own tags."""
+"""Each case's value and tagged hashes, by title."""
 
 
 def case(value: Wire, hashes: Callable[[], dict[str, bytes]] = dict) -> None:
@@ -691,8 +691,8 @@ def rows(title: str, columns: dict[str, object]) -> str:
     return "\n".join([f"[{title}]", *lines, ""])
 
 
-def plainly(value: Wire) -> str:
-    """Fields with names, so that a reader sees which number is which."""
+def format_fields(value: Wire) -> str:
+    """Format a value with its field names, for readability."""
     return ", ".join(
         f"{field}={shown(getattr(value, field))}" for field in type(value).__struct_fields__
     )
@@ -703,7 +703,7 @@ def shown(value: object) -> str:
         case bytes():
             return value.hex() or "-"
         case Wire():
-            return f"{type(value).__name__}({plainly(value)})"
+            return f"{type(value).__name__}({format_fields(value)})"
         case list() | tuple():
             return "[" + ", ".join(map(shown, value)) + "]"
         case str():
@@ -731,12 +731,12 @@ def kind_case(kind: Kind) -> str:
     assert crypto_sign_open(signature + digest, PUBLIC_KEY) == digest
     assert decode(KINDS[kind].body, decode(Envelope, raw).public) == body
     columns: dict[str, object] = {
-        "body": f"{type(body).__name__}({plainly(body)})",
+        "body": f"{type(body).__name__}({format_fields(body)})",
         "body bytes": encode(body),
     }
     if payload is not None:
         columns |= {
-            "payload": f"{type(payload).__name__}({plainly(payload)})",
+            "payload": f"{type(payload).__name__}({format_fields(payload)})",
             "payload bytes": encode(payload),
             "payload hash": sha256(sealed),
         }
@@ -748,7 +748,7 @@ def struct_case(title: str) -> str:
     value, hashes = STRUCTS[title]
     assert decode(type(value), encode(value)) == value
     columns: dict[str, object] = {
-        "value": plainly(value),
+        "value": format_fields(value),
         "bytes": encode(value),
         "sha256": sha256(encode(value)),
         **hashes(),
@@ -770,14 +770,14 @@ def test_bytes_of_all_kinds_and_structs(golden: Callable[[str, str], None]) -> N
     golden("kinds.txt", "\n".join([*head, *cases]))
 
 
-def test_no_kind_and_no_stored_value_is_left_out() -> None:
+def test_every_kind_and_stored_value_is_covered() -> None:
     assert set(BODIES) == set(Kind)
     assert {leaf.wire_type.__name__ for leaf in LEAVES.values()} <= set(STRUCTS)
     text = (Path(__file__).parent / "kinds.txt").read_text()
     assert all(f"\n[{int(kind)} {kind.name.lower()}]\n" in text for kind in Kind)
 
 
-def test_the_tagged_hashes_are_what_their_tags_say() -> None:
+def test_tagged_hashes_match_their_definitions() -> None:
     assert genesis_hash(genesis3.read(GENESIS)) == tagged_hash(
         b"gridpact/genesis/v1", encode(GENESIS)
     )

@@ -1,8 +1,8 @@
-"""What each kind is told, fault by fault.
+"""Golden verdicts for every fault of every transaction type.
 
-One line is one transaction on a fresh copy of the same small world. Inside a kind the lines go by
-descending precedence: each has the fault of its verdict and, as far as they can come together,
-the faults of the lines below it, so the verdict shown is the first in the documented order.
+Each line is one transaction on a fresh copy of the same small chain. Within a type, lines are in
+descending precedence: each has its own fault and, where they can be combined, those of the lines
+below it, so the verdict shown is the first in the documented order.
 """
 
 from __future__ import annotations
@@ -98,32 +98,34 @@ from gridpact.ledger.rules.transactions import (
 from gridpact.node import SimulatedKeys
 
 GUEST = "guest"
-"""A member by role who is no participant."""
+"""A party with the member role but without an account."""
 DECIDING = (*VALIDATORS, "val-4", "val-5")
-"""Enough for an election."""
+"""Enough validators for an election."""
 FINAL_S, DELIVERED_S, CLOSED_S, OPEN_S, DEAR_S, FULL_S, BARE_S, CLEARED_S = (
     SLOT + i * LENGTH_S for i in range(8)
 )
-"""Slots by what has become of them; the dear one has the highest tariff that fits, the full one
-more turnover than fits, the bare one no tariff; of the cleared one's two trades the second, of
-301 Wh, is curtailed."""
+"""Slot starts by state. DEAR_S has the maximum tariff, FULL_S overflows its turnover, and BARE_S
+has no tariff. The second of the two trades in CLEARED_S (301 Wh) is curtailed."""
 SEALED = OTHER_MARKET
-"""Takes sealed orders."""
+"""A market with sealed orders."""
 SHUT_S, SEALED_S, LATER_S = (SLOT + i * OTHER_LENGTH_S for i in range(3))
-"""Its slots: one where orders are revealed, one where they are sealed, one that is not open."""
+"""Slots of the sealed market: one in the reveal phase, one open for seals, one not open."""
 HIDDEN = OrderPayload(Side.BID, 200_000, 1_000, 200_000, 0)
-"""Inside every seal."""
+"""The order behind every seal."""
 DEAR = SlotTariff(QUANTITY_MAX, 0, 0, "north", DAY)
 TIGHT = SlotTariff(100_000, 80_000, 20_000, "north", DAY)
-"""Nothing left between feed-in with fee and retail."""
+"""A tariff without a spread between feed-in plus fee and retail."""
 LATE_S = BARE_S + LENGTH_S + DELAY_S
 LIMIT_SLOTS = 4096
 
 
 def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
-    """Ann has 1.0, three open and three sealed orders, Eve neither money nor meter, Dan, Fay and
-    Gus pay later; Dan has one order to reveal; of one slot Fay has not reported yet; two slots are
-    settled, one with its carbon."""
+    """Build the chain that all cases start from.
+
+    Ann has 1.0, three open and three sealed orders; Eve has neither money nor meter; Dan, Fay and
+    Gus are postpaid. Dan has one order to reveal, and Fay has not reported for one slot. Two slots
+    are settled, one with its carbon allocated.
+    """
     keys = SimulatedKeys(7)
     added = [(GUEST, Role.MEMBER), *((name, Role.VALIDATOR) for name in DECIDING[3:])]
     genesis = genesis_with(keys, parties=added, other_deposit_nano=1_000)
@@ -189,7 +191,7 @@ def sealed(bench: Bench, sender: str, start_s: int) -> Signed:
 
 
 def fork(bench: Bench) -> Bench:
-    """The same chain once more, to go another way."""
+    """Return an independent copy of the chain."""
     copy = Bench(bench.genesis, bench.keys)
     here = bench.application
     copy.application = Application(bench.genesis, here.engine, verify_once)
@@ -199,18 +201,18 @@ def fork(bench: Bench) -> Bench:
 
 
 class Odd(Wire, frozen=True):
-    """A payload that no kind has."""
+    """A payload that matches no transaction type."""
 
     odd: int
 
 
 Write = Callable[[Bench], Signed]
 Row = tuple[str, str, Write]
-"""(faults, sender, transaction)"""
+"""A case: description of the faults, sender and transaction."""
 
 
 def row(kind: Kind) -> Callable[..., Row]:
-    """Makes rows of one kind."""
+    """Return a factory for the rows of one transaction type."""
 
     def make(
         faults: str,
@@ -231,7 +233,7 @@ def row(kind: Kind) -> Callable[..., Row]:
 
 KEY = bytes(32)
 
-# At the door
+# Envelope validation
 
 
 def spoilt(bench: Bench, **fields: object) -> Signed:
@@ -275,7 +277,7 @@ ENVELOPES: list[Row] = [
     ("nonce 99, expired", "ann", lambda b: order_of_ann(b, nonce=99, expiry_s=0)),
 ]
 
-# Claims: what a transaction is told, and below what its claim is told at the barrier
+# Deferred types: the verdict on submission; the verdict at the barrier follows further below
 
 MEMBER = ParticipantPayload(bytes(32), AccountMode.PREPAID, 0)
 ONE, MOST = MoneyPayload(1, ""), MoneyPayload(2**62, "")
@@ -408,7 +410,7 @@ def day_tariffs() -> list[Row]:
 
 LAST_S = (2**63 - 1) // LENGTH_S * LENGTH_S
 
-# At once
+# Immediate types
 
 
 def orders() -> list[Row]:
@@ -542,7 +544,7 @@ def phases() -> list[Row]:
             market, b.application.phase + 1 + off, phase, first_s, 1, not_before_s
         )
 
-    def moved(
+    def phase_row(
         faults: str, sender: str, write: Callable[[Bench], MovePhase], expiry_s: int = NEVER
     ) -> Row:
         return faults, sender, lambda b: make("", sender, write(b), None, expiry_s)[2](b)
@@ -555,19 +557,19 @@ def phases() -> list[Row]:
     wrong = body(Phase.FINAL, OPEN_S + 1, off=5, market="lv9")
     numbered = body(Phase.FINAL, OPEN_S + 1, off=5)
     return [
-        moved("expired, no role, no market, number off", AUDITOR, wrong, 0),
-        moved("no role, no market, number off", AUDITOR, wrong),
-        moved("no market, number off, early", validator, wrong),
-        moved("number off, skipping, early", validator, numbered),
-        moved("skipping, early", validator, body(Phase.FINAL, OPEN_S)),
-        moved("early, no reading of fay", validator, body(Phase.METERED, DELIVERED_S)),
+        phase_row("expired, no role, no market, number off", AUDITOR, wrong, 0),
+        phase_row("no role, no market, number off", AUDITOR, wrong),
+        phase_row("no market, number off, early", validator, wrong),
+        phase_row("number off, skipping, early", validator, numbered),
+        phase_row("skipping, early", validator, body(Phase.FINAL, OPEN_S)),
+        phase_row("early, no reading of fay", validator, body(Phase.METERED, DELIVERED_S)),
         ("voted already, no tariff", validator, twice),
-        moved("no reading of fay", OPERATOR, body(Phase.METERED, DELIVERED_S)),
-        moved("no tariff", OPERATOR, body(Phase.OPEN, BARE_S)),
-        moved("64 bits are full", OPERATOR, body(Phase.CLEARED, FULL_S)),
-        moved("", OPERATOR, body(Phase.CLEARED, CLOSED_S)),
-        moved("a bare barrier", OPERATOR, body(Phase.FINAL, FINAL_S)),
-        moved("a vote", validator, body(Phase.CLEARED, CLOSED_S, not_before_s=LATE_S)),
+        phase_row("no reading of fay", OPERATOR, body(Phase.METERED, DELIVERED_S)),
+        phase_row("no tariff", OPERATOR, body(Phase.OPEN, BARE_S)),
+        phase_row("64 bits are full", OPERATOR, body(Phase.CLEARED, FULL_S)),
+        phase_row("", OPERATOR, body(Phase.CLEARED, CLOSED_S)),
+        phase_row("a bare barrier", OPERATOR, body(Phase.FINAL, FINAL_S)),
+        phase_row("a vote", validator, body(Phase.CLEARED, CLOSED_S, not_before_s=LATE_S)),
     ]
 
 
@@ -575,7 +577,7 @@ def phases() -> list[Row]:
 
 
 def barrier_rows() -> list[Row]:
-    """The last transaction of each is accepted; what its claim comes to is shown."""
+    """Return cases whose last transaction is accepted and then evaluated at the barrier."""
 
     def rival(bench: Bench) -> Signed:
         bench.accept(bench.register("zoe", submitted_ms=1))
@@ -636,7 +638,7 @@ def barrier_rows() -> list[Row]:
 
 
 def pass_barrier(bench: Bench) -> None:
-    """Slots far away open."""
+    """Pass a barrier by opening distant slots."""
     start_s = BARE_S + LENGTH_S * (1 + bench.application.phase)
     bench.accept(bench.tariff(first_s=start_s))
     bench.move(Phase.OPEN, first_s=start_s)
@@ -645,13 +647,13 @@ def pass_barrier(bench: Bench) -> None:
 # The table
 
 
-def told(bench: Bench, write: Write) -> Verdict:
+def submit_for_verdict(bench: Bench, write: Write) -> Verdict:
     sent = write(bench)
     (receipt,) = bench.decide(sent, time_s=NEVER).receipts
     return Verdict(receipt.verdict)
 
 
-def told_at_barrier(bench: Bench, write: Write) -> Verdict:
+def verdict_at_barrier(bench: Bench, write: Write) -> Verdict:
     sent = write(bench)
     assert bench.told(sent) == [Verdict.ACCEPTED]
     candidate = bench.candidate(*sent)
@@ -661,7 +663,7 @@ def told_at_barrier(bench: Bench, write: Write) -> Verdict:
     return bench.events[f"claim/{envelope.sender}/{envelope.nonce}"]
 
 
-def told_at_community(bench: Bench, write: Write) -> Verdict:
+def verdict_in_community(bench: Bench, write: Write) -> Verdict:
     bench.accept(write(bench))
     bench.accept(community_cases.next_barrier(bench))
     return list(bench.events.values())[-1]
@@ -723,7 +725,7 @@ WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
 WORLDS["participation"] = participation_cases.world
 WORLDS["barrier"] = community_cases.world
-"""Where the rows of a block are not about the usual world."""
+"""Setups for the blocks that do not start from the default chain."""
 
 
 def block(
@@ -749,17 +751,17 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     starts = {make: make() for make in set(WORLDS.values())}
     for title, rows in TABLE:
         of_title = starts[WORLDS[title]] if title in WORLDS else start
-        text, verdicts = block(title, rows, of_title, told)
+        text, verdicts = block(title, rows, of_title, submit_for_verdict)
         lines += text
         refused = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
         assert refused == sorted(refused), f"{title}: not by descending precedence"
         shown |= set(verdicts)
     lines.append("# What waits for a barrier is accepted first; this is what its claim comes to.")
-    text, verdicts = block("at the barrier", barrier_rows(), start, told_at_barrier)
+    text, verdicts = block("at the barrier", barrier_rows(), start, verdict_at_barrier)
     certified = certificate_cases.barrier_rows(row), starts[certificate_cases.world]
-    more, told_later = block("at the barrier", *certified, told_at_barrier)
+    more, told_later = block("at the barrier", *certified, verdict_at_barrier)
     shared = community_cases.barrier_rows(row), starts[community_cases.world]
-    days, told_of_days = block("at the barrier", *shared, told_at_community)
+    days, told_of_days = block("at the barrier", *shared, verdict_in_community)
     golden("verdicts.txt", "\n".join([*lines, *text, *more, *days]))
     elsewhere = {Verdict.MEMPOOL_FULL, Verdict.NO_ELECTION}  # by hosts; where nobody is elected
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere

@@ -1,4 +1,4 @@
-"""Contractual carbon of a cycle follows retired certificates: one rule, one number everywhere."""
+"""A cycle's market-based carbon follows retired certificates and agrees with all statements."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ CONTRACTUAL = msgspec.structs.replace(RULES, emissions=Emissions.SUPPLIED)
 ALL_SUPPLIED_UG = 2_000 * 500_000
 """Ann uses 1,000 Wh in each slot."""
 GREEN_UG = 600 * 40_000 + 1_400 * 500_000
-"""The same with the certificates of the 600 Wh that she bought of Bob's roof."""
+"""Ann's carbon after retiring the certificates of the 600 Wh that she bought from Bob."""
 
 
 class GreenBench(AllowanceBench):
-    """The day of `carbon_harness`, with a zone of certificates for Bob's roof."""
+    """The day of `carbon_harness`, with a certificate zone for Bob's rooftop plant."""
 
     zone, device, issue = CertificateBench.zone, CertificateBench.device, CertificateBench.issue
     retire, use = CertificateBench.retire, CertificateBench.use
@@ -51,28 +51,28 @@ class GreenBench(AllowanceBench):
 
 
 def verified_ug(bench: AllowanceBench) -> int:
-    """What Ann emitted in a cycle of this day."""
+    """Return Ann's verified emissions for a cycle that covers this day."""
     bench.accept(bench.part("ann", 100), bench.part("bob", 0))
     assert bench.by_claim(bench.opening(allocation(Basis.STATED, 100))) == Verdict.ACCEPTED
     assert bench.by_claim(bench.verification()) == Verdict.ACCEPTED
     return bench.holding("ann").duty.emitted_ug
 
 
-def test_a_budget_counts_the_carbon_of_the_statement_of_use() -> None:
+def test_cycle_emissions_come_from_the_usage_statement() -> None:
     bench = GreenBench()
     bench.accept(bench.retire("ann"))
     assert bench.use("ann").carbon_ug == GREEN_UG
     assert verified_ug(bench) == GREEN_UG
 
 
-def test_who_retires_nothing_or_too_late_has_the_carbon_of_its_supplier() -> None:
+def test_missing_or_late_retirement_leaves_the_supplier_mix() -> None:
     bench = GreenBench()
     assert verified_ug(bench) == ALL_SUPPLIED_UG
     bench.accept(bench.retire("ann"))
     assert bench.holding("ann").duty.emitted_ug == ALL_SUPPLIED_UG
 
 
-def test_a_history_counts_the_same() -> None:
+def test_historical_allocation_uses_the_same_emissions() -> None:
     bench = GreenBench()
     bench.accept(bench.retire("ann"))
     how = allocation(Basis.HISTORY, 10**6, 1_000, DAY, DAY)
@@ -81,7 +81,7 @@ def test_a_history_counts_the_same() -> None:
     assert bench.holding("ann").flows.allocated == GREEN_UG // CONTRACTUAL.unit_ug
 
 
-def test_the_carbon_statement_has_no_second_number() -> None:
+def test_carbon_statement_omits_market_based_carbon_with_certificates() -> None:
     statement = GreenBench().value(carbon_key("ann", DAY), CarbonStatement)
     assert statement.load_wh == 2_000
     assert statement.bought_wh == statement.supplied_wh == statement.supplied_ug == 0
@@ -93,10 +93,10 @@ def test_without_certificates_contracts_count() -> None:
     assert verified_ug(bench) == GREEN_UG
 
 
-def test_the_end_of_a_cycle_reads_the_slots_of_its_days_alone(
+def test_verification_reads_only_the_slots_near_the_cycle(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """However long the ledger is: 500 slots months before have prices too."""
+    """Verification does not scan the 500 slots with tariffs from months earlier."""
     bench = AllowanceBench()
     bench.trade_a_day()
     old_s = SLOT - 100 * 86_400

@@ -1,4 +1,4 @@
-"""A carbon cycle from its opening to its end, with the carbon that was traced on the same chain."""
+"""A complete carbon cycle based on the carbon traced on the same chain."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.ledger.allowances.types import Basis, CycleState, Emissions
 TRACED = msgspec.structs.replace(RULES, emissions=Emissions.USED)
 
 
-def test_traced_emissions_are_surrendered_and_what_is_missing_is_fined_and_owed() -> None:
+def test_traced_emissions_are_surrendered_and_the_shortfall_is_fined_and_owed() -> None:
     """By hand: Ann emitted 576,978,022 ug, so 57 allowances of 10 g; she has 40 and gets 7."""
     bench = AllowanceBench(rules=TRACED)
     bench.trade_a_day()

@@ -1,4 +1,4 @@
-"""Who may close its account with allowances, and what becomes of them."""
+"""Account closure with allowances: when it is allowed and how the allowances are booked."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ def leaving(bench: AllowanceBench, member: str) -> Signed:
     return bench.write("operator", Kind.CLOSE_ACCOUNT, CloseAccount(member, 0))
 
 
-def test_nobody_leaves_before_the_cycle_is_closed(bench: AllowanceBench) -> None:
+def test_account_cannot_close_before_the_cycle_closes(bench: AllowanceBench) -> None:
     assert bench.by_claim(leaving(bench, "ann")) == Verdict.ACCOUNT_IN_USE
 
 
-def test_what_was_banked_lapses_with_the_account(bench: AllowanceBench) -> None:
+def test_banked_allowances_lapse_on_account_closure(bench: AllowanceBench) -> None:
     bench.accept(bench.closing())
     bench.barrier()
     assert (bench.cycle().flows.banked, bench.cycle().flows.lapsed) == (6, 0)
@@ -43,14 +43,14 @@ def test_what_was_banked_lapses_with_the_account(bench: AllowanceBench) -> None:
 
 
 def test_a_member_leaves_between_two_cycles_of_one_barrier(bench: AllowanceBench) -> None:
-    """The cycle closes, the account does, and only then the next cycle may open."""
+    """Within one barrier the cycle closes, then the account, and then the next cycle opens."""
     bench.accept(bench.closing(), leaving(bench, "ann"))
     bench.barrier()
     assert not bench.has_holding("ann")
     bench.refuse(bench.part("ann", 1, 2), Verdict.UNKNOWN_PARTY)
 
 
-def test_who_was_left_out_of_the_next_cycle_may_leave_in_it(bench: AllowanceBench) -> None:
+def test_member_without_an_allocation_can_leave_during_the_cycle(bench: AllowanceBench) -> None:
     bench.accept(bench.closing())
     bench.barrier()
     bench.accept(bench.part("dan", 3, 2))
@@ -61,7 +61,9 @@ def test_who_was_left_out_of_the_next_cycle_may_leave_in_it(bench: AllowanceBenc
     assert (bench.cycle(2).flows.carried, bench.cycle().flows.lapsed) == (0, 6)
 
 
-def test_who_owes_allowances_or_has_sold_what_it_carried_stays(bench: AllowanceBench) -> None:
+def test_member_that_owes_or_has_sold_carried_allowances_cannot_leave(
+    bench: AllowanceBench,
+) -> None:
     bench.accept(bench.closing())
     bench.barrier()
     assert bench.by_claim(leaving(bench, "bob")) == Verdict.ACCOUNT_IN_USE

@@ -1,4 +1,4 @@
-"""How a cycle's allowances are divided, by hand for the two homes of `carbon_harness`.
+"""Allocation of allowances, hand-calculated for the two households of `carbon_harness`.
 
 Ann used 2,000 Wh and emitted 576,978,022 ug; Bob used 200 Wh, generated 900 and emitted 8,000,000.
 """
@@ -25,11 +25,11 @@ def bench() -> AllowanceBench:
     return bench
 
 
-def allocated(bench: AllowanceBench, cycle: int = 1) -> dict[str, int]:
-    """What everybody got; the sum is public."""
-    found = {name: bench.holding(name).flows.allocated for name in ("ann", "bob")}
-    assert sum(found.values()) == bench.cycle(cycle).flows.allocated
-    return found
+def read_allocations(bench: AllowanceBench, cycle: int = 1) -> dict[str, int]:
+    """Return each member's allocation after checking the public total."""
+    by_member = {name: bench.holding(name).flows.allocated for name in ("ann", "bob")}
+    assert sum(by_member.values()) == bench.cycle(cycle).flows.allocated
+    return by_member
 
 
 @pytest.mark.parametrize(
@@ -42,20 +42,20 @@ def allocated(bench: AllowanceBench, cycle: int = 1) -> dict[str, int]:
         (Basis.USE, 44, 400_000, {"ann": 40, "bob": 4}),
     ],
 )
-def test_by_energy_and_emissions_of_the_reference_days(
+def test_allocation_by_energy_or_emissions_of_the_reference_days(
     bench: AllowanceBench, basis: Basis, budget: int, rate: int, expected: dict[str, int]
 ) -> None:
     how = allocation(basis, budget, rate, TODAY, TODAY)
     assert bench.by_claim(bench.opening(how, 1, *NEXT)) == Verdict.ACCEPTED
-    assert allocated(bench) == expected
+    assert read_allocations(bench) == expected
 
 
-def test_reference_days_must_be_over(bench: AllowanceBench) -> None:
+def test_reference_days_must_be_final(bench: AllowanceBench) -> None:
     how = allocation(Basis.HISTORY, 100, 900, TODAY, NEXT[0])
     assert bench.by_claim(bench.opening(how, 1, *NEXT)) == Verdict.DAYS_NOT_FINAL
 
 
-def test_stated_emissions_are_a_history_too() -> None:
+def test_declared_emissions_can_be_the_historical_basis() -> None:
     """95 % of 40 and of 4 allowances; the reference days must be those of the last cycle."""
     bench = AllowanceBench("ann", "bob")
     bench.accept(bench.opening(allocation(Basis.EQUAL, 80), 1, TODAY, TODAY))
@@ -69,28 +69,28 @@ def test_stated_emissions_are_a_history_too() -> None:
     assert bench.by_claim(bench.opening(other, 2, *NEXT)) == Verdict.ALLOCATION_WRONG
     how = allocation(Basis.HISTORY, 100, 950, TODAY, TODAY)
     assert bench.by_claim(bench.opening(how, 2, *NEXT)) == Verdict.ACCEPTED
-    assert allocated(bench, 2) == {"ann": 38, "bob": 3}
+    assert read_allocations(bench, 2) == {"ann": 38, "bob": 3}
 
 
-def test_parts_have_to_sum_to_the_budget(bench: AllowanceBench) -> None:
+def test_stated_allocations_must_sum_to_the_budget(bench: AllowanceBench) -> None:
     bench.accept(bench.part("ann", 3), bench.part("ann", 5), bench.part("bob", 2))
     short = bench.opening(allocation(Basis.STATED, 8), 1, *NEXT)
     assert bench.by_claim(short) == Verdict.ALLOCATION_WRONG
     whole = bench.opening(allocation(Basis.STATED, 7), 1, *NEXT)
     assert bench.by_claim(whole) == Verdict.ACCEPTED
-    assert allocated(bench) == {"ann": 5, "bob": 2}
+    assert read_allocations(bench) == {"ann": 5, "bob": 2}
 
 
 def test_traced_emissions_need_a_market_with_carbon_rules() -> None:
     bench = AllowanceBench()
-    markets = [msgspec.structs.replace(each, carbon=None) for each in bench.genesis.markets]
-    bench.application.rules.markets.update({each.market: each for each in markets})
+    markets = [msgspec.structs.replace(market, carbon=None) for market in bench.genesis.markets]
+    bench.application.rules.markets.update({market.market: market for market in markets})
     bench.refuse(bench.rules(TRACED, "other"), Verdict.SCHEME_WRONG)
     bench.accept(bench.rules(RULES, "other"))
 
 
-def test_a_cycle_ends_when_its_last_day_has_come(bench: AllowanceBench) -> None:
-    """Prices of a later day do not bring it about; a final slot of it does."""
+def test_cycle_can_be_verified_once_its_last_day_is_reached(bench: AllowanceBench) -> None:
+    """A tariff for a later day is not enough, but a final slot of that day is."""
     later_s = SLOT + 50 * LENGTH_S
     later = msgspec.structs.replace(TARIFF, billing_day="2023-12-01")
     bench.accept(bench.opening(allocation(Basis.EQUAL, 2), 1, TODAY, "2023-11-30"))

@@ -1,4 +1,4 @@
-"""Carbon cycles in scores: who has such a part, and from when on."""
+"""The carbon score component: which members have it, and from when."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_the_last_closed_cycle_counts_until_the_next_one_closes() -> None:
     assert parts_now(bench) == {"ann": None, "bob": None, "dan": 0, "eve": None}
 
 
-def test_a_settlement_round_gives_members_their_part() -> None:
+def test_settlement_round_updates_the_carbon_component() -> None:
     bench = AllowanceBench("ann", "bob", scores=PAPER_SCORING)
     bench.accept(bench.part("ann", 10))
     bench.accept(bench.opening(allocation(Basis.STATED, 10)))

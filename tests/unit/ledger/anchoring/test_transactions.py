@@ -1,4 +1,4 @@
-"""Goal: at most one record of a slave chain is anchored at each height, and none is left out."""
+"""Anchoring records at most one child chain block per height and leaves no gaps."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_blocks_are_anchored_one_by_one_or_many_at_once(bench: ChainBench, chain
         (lambda b, c: anchor(b, c, 4, 5, records=[bytes(32)]), Verdict.ANCHOR_INCOMPLETE),
     ],
 )
-def test_an_anchor_that_does_not_fit_is_refused(
+def test_invalid_anchor_is_rejected(
     bench: ChainBench,
     chain: bytes,
     wrong: Callable[[ChainBench, bytes], Signed],
@@ -88,20 +88,18 @@ def test_an_anchor_that_does_not_fit_is_refused(
     ],
     ids=["none", "too few", "another record", "another height", "another chain", "damaged"],
 )
-def test_the_master_does_not_believe_the_sender(
-    bench: ChainBench, proof: tuple[bytes, bytes]
-) -> None:
+def test_anchor_needs_a_valid_commit_proof(bench: ChainBench, proof: tuple[bytes, bytes]) -> None:
     bench.refuse(anchor(bench, PROVED, 0, 1, proof=proof), Verdict.DECISION_UNPROVED)
 
 
-def test_only_its_anchorer_anchors_a_chain(bench: ChainBench) -> None:
+def test_only_the_registering_party_can_anchor_a_chain(bench: ChainBench) -> None:
     bench.accept(bench.register("north"), bench.grant("north", transactions.Role.SUBSTATION))
     bench.barrier()
     signed = bench.write("north", Kind.ANCHOR, *CHAIN_BODIES[Kind.ANCHOR])
     bench.refuse(signed, Verdict.ANCHORER_FOREIGN)
 
 
-def test_a_chain_is_registered_once_with_validators_whose_proofs_can_be_checked(
+def test_chain_registers_once_and_needs_verifiable_validators(
     bench: ChainBench,
 ) -> None:
     other = b"\x09" * 32
@@ -117,7 +115,7 @@ def test_a_chain_is_registered_once_with_validators_whose_proofs_can_be_checked(
         bench.refuse(signed, verdict or Verdict.CHAIN_VALIDATORS_WRONG)
 
 
-def test_of_two_who_register_a_chain_in_one_phase_the_first_signed_counts(
+def test_earlier_signed_of_two_competing_registrations_wins(
     bench: ChainBench,
 ) -> None:
     other = b"\x09" * 32
@@ -129,7 +127,7 @@ def test_of_two_who_register_a_chain_in_one_phase_the_first_signed_counts(
 
 
 def fork_of(bench: ChainBench, chain: bytes, height: int, branch: str) -> tuple[bytes, bytes]:
-    """What shows a second record: a decision, or an anchor that its sender never sent."""
+    """Return fork evidence: a commit proof, or a signed anchor that was never submitted."""
     if chain == PROVED:
         return decision(chain, height, record(chain, height, branch))
     envelope, _ = anchor(bench, chain, height - 1, height, branch=branch)
@@ -138,7 +136,7 @@ def fork_of(bench: ChainBench, chain: bytes, height: int, branch: str) -> tuple[
 
 
 @CHAINS
-def test_a_second_record_at_an_anchored_height_ends_the_chain_and_costs_the_deposit(
+def test_fork_report_ends_anchoring_and_forfeits_the_deposit(
     bench: ChainBench, chain: bytes
 ) -> None:
     bench.accept(anchor(bench, chain, 0, 2))
@@ -158,7 +156,7 @@ def test_a_second_record_at_an_anchored_height_ends_the_chain_and_costs_the_depo
     bench.refuse(fork(bench, chain, *fork_of(bench, chain, 2, "x")), Verdict.CHAIN_FORKED)
 
 
-def test_nobody_is_blamed_for_what_it_has_not_signed(bench: ChainBench) -> None:
+def test_fork_report_needs_valid_signatures(bench: ChainBench) -> None:
     bench.accept(anchor(bench, PLAIN, 0, 2), anchor(bench, PROVED, 0, 2))
     envelope, _ = fork_of(bench, PLAIN, 2, "x")
     for forged in (envelope[:-1] + bytes([envelope[-1] ^ 1]), bench.tariff()[0]):
@@ -168,7 +166,7 @@ def test_nobody_is_blamed_for_what_it_has_not_signed(bench: ChainBench) -> None:
     bench.refuse(fork(bench, PROVED, envelope), Verdict.DECISION_UNPROVED)
 
 
-def test_a_deposit_comes_back_when_a_whole_day_has_passed(bench: ChainBench) -> None:
+def test_deposit_is_released_after_a_whole_day(bench: ChainBench) -> None:
     def ask() -> Signed:
         return bench.write(ANCHORER, Kind.CHAIN_DEPOSIT, ReturnDeposit(PLAIN))
 
@@ -186,42 +184,42 @@ def test_a_deposit_comes_back_when_a_whole_day_has_passed(bench: ChainBench) -> 
     bench.refuse(ask(), Verdict.DEPOSIT_BOUND)
 
 
-def anchored(bench: ChainBench, chain: bytes) -> list[tuple[int, int, bytes]]:
+def read_anchors(bench: ChainBench, chain: bytes) -> list[tuple[int, int, bytes]]:
     """All anchors of a chain in the state, by height."""
-    found = []
+    anchors = []
     for key, entry in bench.application.state.entries.items():
         if key.startswith(f"anchor/{chain.hex()}/") and isinstance(entry.value, Anchor):
-            found.append((int(key.split("/")[2]), entry.value.after, entry.value.record))
-    return sorted(found)
+            anchors.append((int(key.split("/")[2]), entry.value.after, entry.value.record))
+    return sorted(anchors)
 
 
-def play(bench: ChainBench, random: Random) -> list[tuple[int, int, bytes]]:
-    """Let a confused anchorer send ranges of two branches in any order, some twice."""
+def anchor_randomly(bench: ChainBench, random: Random) -> list[tuple[int, int, bytes]]:
+    """Submit ranges of two branches in random order, some of them twice."""
     for _ in range(60):
         after = random.randrange(8)
         height = after + random.randint(1, 3)
         branch = random.choice(["", "", "x"])
         bench.told(anchor(bench, PLAIN, after, height, branch=branch))
-    return anchored(bench, PLAIN)
+    return read_anchors(bench, PLAIN)
 
 
-def gaps(found: Sequence[tuple[int, int, bytes]]) -> list[int]:
-    """Heights at which a range does not begin where the one before it has ended."""
-    ends = [0, *(height for height, _, _ in found)]
-    return [after for end, (_, after, _) in zip(ends, found, strict=False) if after != end]
+def gaps(anchors: Sequence[tuple[int, int, bytes]]) -> list[int]:
+    """Return the heights at which a range does not continue the previous one."""
+    ends = [0, *(height for height, _, _ in anchors)]
+    return [after for end, (_, after, _) in zip(ends, anchors, strict=False) if after != end]
 
 
-def test_whatever_is_sent_in_whatever_order_leaves_one_chain_without_gaps() -> None:
+def test_any_submission_order_leaves_one_chain_without_gaps() -> None:
     for seed in range(5):
-        found = play(ChainBench(), Random(seed))
-        assert found, "something was anchored"
-        assert not gaps(found)
+        anchors = anchor_randomly(ChainBench(), Random(seed))
+        assert anchors, "something was anchored"
+        assert not gaps(anchors)
 
 
-def test_a_twin_that_does_not_look_at_the_order_leaves_gaps(
+def test_mutant_without_order_check_leaves_gaps(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The check above must see it."""
+    """The gap check must detect a handler that ignores the order of ranges."""
     kinds = transactions.ANCHORING_KINDS
     rule = kinds[transactions.Kind.ANCHOR]
 
@@ -239,16 +237,17 @@ def test_a_twin_that_does_not_look_at_the_order_leaves_gaps(
     twin = transactions.KindRule(rule.roles, careless, since=5)
     changed = {**application.KINDS, transactions.Kind.ANCHOR: twin}
     monkeypatch.setattr(application, "KINDS", changed)
-    assert any(gaps(play(ChainBench(), Random(seed))) for seed in range(5))
+    assert any(gaps(anchor_randomly(ChainBench(), Random(seed))) for seed in range(5))
 
 
-def lie(bench: ChainBench, random: Random) -> set[int]:
-    """Let an anchorer send what its chain has decided, or another branch that two of four signed.
+def anchor_dishonestly(bench: ChainBench, random: Random) -> set[int]:
+    """Submit committed blocks, or blocks of a branch that only two of four validators signed.
 
-    It looks at the master chain now and then only, as after a restart or while answers are late.
+    The anchoring party reads the master chain only occasionally, as after a restart or with delayed
+    responses.
 
     Returns:
-        Heights at which a record is anchored that was never decided.
+        Heights at which an uncommitted record was anchored.
     """
     seen = 0
     for _ in range(40):
@@ -259,21 +258,23 @@ def lie(bench: ChainBench, random: Random) -> set[int]:
         few = DECIDING[:2] if branch else DECIDING[1:]
         proof = decision(PROVED, height, record(PROVED, height, branch), few)
         bench.told(anchor(bench, PROVED, seen, height, branch=branch, proof=proof))
-    found = anchored(bench, PROVED)
-    assert not gaps(found)
-    return {height for height, _, of in found if of != record(PROVED, height)}
+    anchors = read_anchors(bench, PROVED)
+    assert not gaps(anchors)
+    return {height for height, _, of in anchors if of != record(PROVED, height)}
 
 
-def test_no_anchorer_gets_a_record_anchored_that_was_not_decided() -> None:
-    """Nor can it keep the chain from being anchored once it, or another process, is honest."""
+def test_uncommitted_record_is_never_anchored() -> None:
+    """Earlier dishonest attempts also cannot block later honest anchoring."""
     for seed in range(5):
         bench = ChainBench()
-        assert not lie(bench, Random(seed))
+        assert not anchor_dishonestly(bench, Random(seed))
         held = bench.chain(PROVED).height
         bench.accept(anchor(bench, PROVED, held, held + 5))
 
 
-def test_a_twin_that_believes_the_anchorer_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The check above must see it."""
+def test_mutant_without_proof_check_anchors_uncommitted_records(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The safety check must detect a handler that skips commit proof verification."""
     monkeypatch.setattr(transactions, "verify_commit", lambda *_: True)
-    assert any(lie(ChainBench(), Random(seed)) for seed in range(5))
+    assert any(anchor_dishonestly(ChainBench(), Random(seed)) for seed in range(5))

@@ -1,8 +1,8 @@
-"""Goal: the application is one deterministic state machine behind any engine.
+"""The application is one deterministic state machine for any engine.
 
-Coherence: what an honest proposer makes, every honest replica accepts. Determinism: verdicts and
-roots depend on the block and the state before it, and on nothing else: not on the engine's name,
-the header time, or whether the state was lived through or read back from a store.
+Coherence: every honest replica accepts an honest proposer's block. Determinism: verdicts and roots
+depend only on the block and the preceding state, not on the engine, the header time, or whether the
+state was restored from a store.
 """
 
 from __future__ import annotations
@@ -76,11 +76,11 @@ PAYLOAD = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
 
 
 def order_at(nonce: int, bench: Bench, **more: object) -> Signed:
-    """A small bid by Ann with a nonce of the test's choosing."""
+    """Return a small bid by Ann with the given nonce."""
     return bench.sign("ann", Kind.ORDER, PlaceOrder(MARKET, SLOT), PAYLOAD, nonce=nonce, **more)
 
 
-# The chain's start
+# Genesis
 
 
 def test_a_chain_starts_with_a_clock_three_accounts_and_its_parties() -> None:
@@ -102,7 +102,7 @@ def test_a_chain_starts_with_a_clock_three_accounts_and_its_parties() -> None:
     assert bench.application.init_chain().keys() == expected.keys()
 
 
-def test_every_field_of_the_genesis_is_in_the_chains_name() -> None:
+def test_every_genesis_field_affects_the_chain_id() -> None:
     genesis = Bench().genesis
     names = {genesis_hash(genesis)}
     for field, value in {
@@ -124,7 +124,7 @@ def test_every_field_of_the_genesis_is_in_the_chains_name() -> None:
     assert len(names) == 1 + len(named)
 
 
-# At the door
+# Mempool admission
 
 
 @pytest.mark.parametrize(
@@ -140,14 +140,14 @@ def test_every_field_of_the_genesis_is_in_the_chains_name() -> None:
         (lambda b: order_at(2**62, b), Verdict.NONCE_AHEAD),
         (lambda b: order_at(1, b, expiry_s=SLOT - 1), Verdict.EXPIRED),
         (lambda b: order_at(1, b, expiry_s=SLOT), Verdict.ACCEPTED),
-        # with two faults the smaller number
+        # with two faults, the lower code wins
         (lambda b: b.sign("nobody", Kind.ROTATE_KEY, ROTATE, nonce=9), Verdict.UNKNOWN_SENDER),
         (lambda b: order_at(2, b, key_of="bob", expiry_s=0), Verdict.BAD_SIGNATURE),
         (lambda b: b.sign(OPERATOR, 4, ROTATE, nonce=1, expiry_s=0), Verdict.NONCE_USED),
         (lambda b: order_at(2, b, expiry_s=0), Verdict.NONCE_AHEAD),
     ],
 )
-def test_envelopes_are_judged_against_the_state(
+def test_envelopes_are_validated_against_the_state(
     bench: Bench, transaction: Callable[[Bench], Signed], verdict: Verdict
 ) -> None:
     """The gate of the first slot has closed."""
@@ -160,7 +160,7 @@ def test_envelopes_are_judged_against_the_state(
 ROTATE = RotateKey(bytes(32), 0)
 
 
-def test_a_mempool_counts_on_from_what_waits(bench: Bench) -> None:
+def test_mempool_nonce_continues_from_pending_transactions(bench: Bench) -> None:
     candidate = bench.candidate(*order_at(3, bench))
     assert isinstance(candidate, Candidate)
     check = bench.application.check_tx
@@ -171,7 +171,7 @@ def test_a_mempool_counts_on_from_what_waits(bench: Bench) -> None:
 
 
 def test_a_signature_checked_under_another_key_is_checked_again(bench: Bench) -> None:
-    """A candidate says what was checked; what it says under a wrong key counts for nothing."""
+    """A cached signature check is ignored if it was made against another key."""
     candidate = bench.candidate(*order_at(1, bench))
     forged = bench.candidate(*order_at(1, bench, key_of="bob"))
     assert isinstance(candidate, Candidate)
@@ -181,8 +181,8 @@ def test_a_signature_checked_under_another_key_is_checked_again(bench: Bench) ->
     for checked_key in (b"", bytes(32)):
         for good in (False, True):
             told = [
-                check(Candidate(each.transaction, each.sealed, checked_key, good))
-                for each in (candidate, forged)
+                check(Candidate(case.transaction, case.sealed, checked_key, good))
+                for case in (candidate, forged)
             ]
             assert told == [Verdict.ACCEPTED, Verdict.BAD_SIGNATURE]
     believed = Candidate(candidate.transaction, candidate.sealed, key, False)
@@ -192,23 +192,23 @@ def test_a_signature_checked_under_another_key_is_checked_again(bench: Bench) ->
 # Coherence
 
 
-def mixed(bench: Bench, chance: Random) -> list[Candidate]:
-    """Good, refusable, replayed, gapped, forged, expired and early transactions, shuffled."""
+def mixed_candidates(bench: Bench, rng: Random) -> list[Candidate]:
+    """Shuffle valid, rejectable, replayed, gapped, forged, expired and early transactions."""
     transactions = [
         *(order_at(nonce, bench) for nonce in (1, 2, 3, 4, 6)),
         order_at(2, bench, key_of="bob"),
         order_at(3, bench, expiry_s=SLOT - 1),
         bench.sign("nobody", Kind.ROTATE_KEY, ROTATE, nonce=1),
-        bench.bid("bob", 200_000, 10**6),  # beyond its funds: included and refused
+        bench.bid("bob", 200_000, 10**6),  # exceeds the funds: included but rejected
         bench.cancel("bob", 9),
         bench.phase(Phase.CLOSED, not_before_s=500),
         bench.deposit("ann", 5),
         bench.tariff(first_s=SLOT + 9_000),
         *bench_validators(bench),
     ]
-    chance.shuffle(transactions)
-    found = bench.candidates([*transactions, *transactions[:3]])
-    return [candidate for candidate in found if isinstance(candidate, Candidate)]
+    rng.shuffle(transactions)
+    candidates = bench.candidates([*transactions, *transactions[:3]])
+    return [candidate for candidate in candidates if isinstance(candidate, Candidate)]
 
 
 def bench_validators(bench: Bench) -> list[Signed]:
@@ -220,11 +220,11 @@ def bench_validators(bench: Bench) -> list[Signed]:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_what_a_proposer_makes_a_replica_accepts(bench: Bench, seed: int) -> None:
-    """And what was left out could not have been added."""
+def test_replica_accepts_an_honest_proposal(bench: Bench, seed: int) -> None:
+    """The proposal is also maximal: no skipped transaction could have been added."""
     bench.move(Phase.CLOSED, first_s=SLOT + LENGTH_S)
     application = bench.application
-    candidates = mixed(bench, Random(seed))
+    candidates = mixed_candidates(bench, Random(seed))
     for time_s in (0, 499, 500, NEVER):
         proposal, chosen = application.prepare_proposal(candidates, time_s)
         assert proposal.transactions == [candidate.transaction.raw for candidate in chosen]
@@ -241,8 +241,8 @@ def test_what_a_proposer_makes_a_replica_accepts(bench: Bench, seed: int) -> Non
             assert not is_early(candidate.transaction, time_s)
 
 
-def test_a_proposer_leaves_out_what_it_cannot_show(bench: Bench) -> None:
-    """A payload that is missing or another one: no replica would accept the block."""
+def test_proposer_skips_transactions_without_a_matching_payload(bench: Bench) -> None:
+    """No replica would accept a block with a missing or wrong payload."""
     raw, sealed = order_at(1, bench)
     transaction = bench.application.readable(raw)
     assert not isinstance(transaction, Verdict)
@@ -253,7 +253,7 @@ def test_a_proposer_leaves_out_what_it_cannot_show(bench: Bench) -> None:
         assert bench.application.process_proposal(proposal, chosen)
 
 
-def test_a_sender_whose_transaction_is_left_out_waits_with_all_that_follow(bench: Bench) -> None:
+def test_skipping_a_transaction_skips_its_senders_later_ones(bench: Bench) -> None:
     early = bench.phase(Phase.CLOSED, not_before_s=1_000)
     after = bench.deposit("ann", 5)
     other = bench.tariff(first_s=SLOT + 9_000)
@@ -265,7 +265,7 @@ def test_a_sender_whose_transaction_is_left_out_waits_with_all_that_follow(bench
 
 
 def test_a_phase_before_its_time_is_in_no_valid_block(bench: Bench) -> None:
-    """The time delays a phase; executed later or earlier it does the same."""
+    """Header time can delay a phase but does not change its result."""
     early = bench.phase(Phase.CLOSED, not_before_s=1_000)
     for time_s, accepted in ((0, False), (999, False), (1_000, True), (NEVER, True)):
         proposal = proposal_of(bench, early, time_s=time_s)
@@ -303,7 +303,7 @@ def test_a_block_has_a_cap() -> None:
         {"transactions": [b"x", b"y", b"z"]},
     ],
 )
-def test_a_proposal_that_does_not_follow_is_refused(
+def test_proposal_that_does_not_extend_the_chain_is_rejected(
     bench: Bench, fields: dict[str, object]
 ) -> None:
     transactions = [order_at(1, bench), bench.deposit("ann", 1)]
@@ -329,7 +329,7 @@ def test_a_proposal_that_does_not_follow_is_refused(
         lambda b: [(order_at(1, b)[0], bytes(40))],
     ],
 )
-def test_a_proposal_with_what_should_not_be_there_is_refused(
+def test_proposal_with_an_invalid_transaction_is_rejected(
     bench: Bench, transactions: Callable[[Bench], Sequence[Signed]]
 ) -> None:
     bench.move(Phase.CLOSED)
@@ -341,8 +341,8 @@ def test_a_proposal_with_what_should_not_be_there_is_refused(
 # Execution
 
 
-def test_a_decided_block_is_executed_whatever_is_in_it(bench: Bench) -> None:
-    """Each fault is named, and below 20 not even a nonce is used."""
+def test_committed_block_executes_despite_invalid_transactions(bench: Bench) -> None:
+    """Each fault gets its verdict, and codes below 20 do not consume a nonce."""
     bench.move(Phase.CLOSED)
     before = bench.market_root
     sent = [
@@ -372,11 +372,11 @@ def test_a_decided_block_is_executed_whatever_is_in_it(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("verdict", Verdict)
-def test_from_20_on_a_verdict_uses_the_nonce(verdict: Verdict) -> None:
+def test_verdicts_from_20_consume_the_nonce(verdict: Verdict) -> None:
     assert uses_nonce(verdict) == (verdict == Verdict.ACCEPTED or verdict >= 20)
 
 
-def test_a_key_that_rotates_inside_a_block_is_the_new_one_right_after_the_barrier(
+def test_key_rotated_within_a_block_applies_right_after_the_barrier(
     bench: Bench,
 ) -> None:
     """Candidates were checked before the block, against the old key."""
@@ -395,7 +395,7 @@ def test_a_key_that_rotates_inside_a_block_is_the_new_one_right_after_the_barrie
     ]
 
 
-def test_a_party_that_a_block_registers_may_speak_in_it(bench: Bench) -> None:
+def test_party_can_send_in_the_block_that_registers_it(bench: Bench) -> None:
     result = bench.decide(
         bench.register("eve"),
         bench.withdraw("eve", 1),
@@ -410,7 +410,7 @@ def test_a_party_that_a_block_registers_may_speak_in_it(bench: Bench) -> None:
     ]
 
 
-def test_a_block_out_of_turn_is_our_bug(bench: Bench) -> None:
+def test_block_at_the_wrong_height_violates_an_invariant(bench: Bench) -> None:
     height = bench.application.height
     for wrong in (height, height + 2, 0):
         proposal = msgspec.structs.replace(proposal_of(bench), height=wrong)
@@ -418,8 +418,8 @@ def test_a_block_out_of_turn_is_our_bug(bench: Bench) -> None:
             bench.application.finalize_block(proposal, [])
 
 
-def test_a_payload_that_is_not_here_stops_the_replica(bench: Bench) -> None:
-    """Every replica executes the same; one without the payload fetches it or waits."""
+def test_missing_payload_stops_the_replica(bench: Bench) -> None:
+    """All replicas must execute identically, so one without the payload must fetch it first."""
     raw, _ = order_at(1, bench)
     transaction = bench.application.readable(raw)
     assert not isinstance(transaction, Verdict)
@@ -428,7 +428,7 @@ def test_a_payload_that_is_not_here_stops_the_replica(bench: Bench) -> None:
         bench.application.finalize_block(proposal_of(bench, (raw, b"")), [bare])
 
 
-def test_nothing_is_official_before_commit(bench: Bench) -> None:
+def test_chain_head_advances_only_on_commit(bench: Bench) -> None:
     application = bench.application
     info, root = application.info(), bench.market_root
     sent = order_at(1, bench)
@@ -439,7 +439,7 @@ def test_nothing_is_official_before_commit(bench: Bench) -> None:
     assert bench.market_root == result.record.market_root != root
 
 
-def test_a_record_says_all_that_its_block_was(bench: Bench) -> None:
+def test_record_commits_to_the_whole_block(bench: Bench) -> None:
     parent = bench.application.last_hash
     sent = [order_at(1, bench), bench.deposit("ann", 1), bench.tariff(first_s=SLOT + 9_000)]
     proposal = proposal_of(bench, *sent, time_s=77)
@@ -466,7 +466,7 @@ def test_a_record_says_all_that_its_block_was(bench: Bench) -> None:
 
 
 def test_the_changes_of_a_block_are_the_difference_of_states(bench: Bench) -> None:
-    """Also where a key is written and deleted in one block."""
+    """This includes a key that is written and deleted in the same block."""
     before = dict(bench.application.state.entries)
     result = bench.decide(
         order_at(1, bench),
@@ -489,7 +489,7 @@ def test_the_changes_of_a_block_are_the_difference_of_states(bench: Bench) -> No
 
 
 def day(bench: Bench) -> list[tuple[list[Signed], int]]:
-    """A short day as blocks with header times."""
+    """Return a short day as blocks with header times."""
     after = SLOT + LENGTH_S
     return [
         ([bench.register("ann"), bench.meter("ann"), bench.deposit("ann", UNIT)], 1),
@@ -507,22 +507,22 @@ def day(bench: Bench) -> list[tuple[list[Signed], int]]:
     ]
 
 
-def played(bench: Bench, blocks: list[tuple[list[Signed], int]]) -> list[Record]:
+def execute_blocks(bench: Bench, blocks: list[tuple[list[Signed], int]]) -> list[Record]:
     return [bench.decide(*sent, time_s=time_s).record for sent, time_s in blocks]
 
 
 def test_the_same_blocks_give_the_same_records() -> None:
     first, second = Bench(), Bench()
-    assert played(first, day(first)) == played(second, day(second))
+    assert execute_blocks(first, day(first)) == execute_blocks(second, day(second))
     told = set(first.told_by_id.values())
     assert told == {Verdict.ACCEPTED, Verdict.PRICE_OUT_OF_BAND, Verdict.GATE_CLOSED}
 
 
 @pytest.mark.parametrize("cut", range(13))
-def test_a_restored_application_goes_on_like_the_living_one(cut: int) -> None:
+def test_restored_application_matches_the_original(cut: int) -> None:
     live = Bench()
     blocks = day(live)
-    before = played(live, blocks[:cut])
+    before = execute_blocks(live, blocks[:cut])
     entries = list(live.application.state.entries.items())
     Random(cut).shuffle(entries)
     again = Bench()
@@ -531,7 +531,7 @@ def test_a_restored_application_goes_on_like_the_living_one(cut: int) -> None:
     again.application.restore(entries, cut, tip)
     assert again.application.info() == live.application.info()
     assert again.market_root == live.market_root
-    assert played(again, blocks[cut:]) == played(live, blocks[cut:])
+    assert execute_blocks(again, blocks[cut:]) == execute_blocks(live, blocks[cut:])
     assert again.application.state.entries == live.application.state.entries
     assert again.groups() == live.groups()
 
@@ -541,16 +541,15 @@ def test_engine_and_header_time_are_outside_the_market_root() -> None:
     other.application = Application(other.genesis, engine_of(other.genesis, "raft"), verify_once)
     other.application.init_chain()
     other.decide()  # and one block higher all the way
-    ours = played(live, day(live))
-    theirs = played(other, [(sent, 1_000 - time_s) for sent, time_s in day(other)])
+    ours = execute_blocks(live, day(live))
+    theirs = execute_blocks(other, [(sent, 1_000 - time_s) for sent, time_s in day(other)])
     assert [record.market_root for record in ours] == [record.market_root for record in theirs]
     assert [r.receipts_root for r in ours] == [r.receipts_root for r in theirs]
     for name in ("engine_root", "state_root", "parent", "proposal", "height", "time_s"):
         assert all(getattr(a, name) != getattr(b, name) for a, b in zip(ours, theirs, strict=True))
 
 
-def test_a_proposal_does_not_depend_on_what_was_judged_before(bench: Bench) -> None:
-    """Judging a proposal changes nothing, however often."""
+def test_proposal_validation_has_no_side_effects(bench: Bench) -> None:
     application = bench.application
     sent = [order_at(1, bench), bench.phase(Phase.CLOSED)]
     entries = dict(application.state.entries)
@@ -564,7 +563,7 @@ def test_a_proposal_does_not_depend_on_what_was_judged_before(bench: Bench) -> N
     )
 
 
-# Looking things up
+# Queries
 
 
 def test_a_query_comes_with_a_proof_of_presence_or_absence(bench: Bench) -> None:
@@ -581,7 +580,7 @@ def test_a_query_comes_with_a_proof_of_presence_or_absence(bench: Bench) -> None
         assert verify_map_proof(root, key.encode(), None, proof)
 
 
-def test_who_is_a_party(bench: Bench) -> None:
+def test_party_lookup(bench: Bench) -> None:
     ann = bench.application.party("ann")
     assert ann is not None
     assert ann.public_key == bench.keys.pair("ann")[0]

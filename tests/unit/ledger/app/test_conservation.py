@@ -1,6 +1,6 @@
-"""Goal: the sums an auditor draws are zero on an honest chain, and tell of whatever is tampered.
+"""Conservation residuals are zero on an honest chain and reveal tampering.
 
-The bench asks for all of them after every block of every test; here a twin changes one value.
+The bench checks them after every block of every test; these tests corrupt one value at a time.
 """
 
 from __future__ import annotations
@@ -35,8 +35,10 @@ NEXT = SLOT + LENGTH_S
 
 @pytest.fixture
 def bench() -> Bench:
-    """`SLOT` is settled with a trade and both directions of the grid; `NEXT` has an open order;
-    Ann waits for a withdrawal."""
+    """`SLOT` is settled with a trade, grid import and grid export.
+
+    `NEXT` has an open order, and Ann has a pending withdrawal.
+    """
     bench = Bench()
     bench.join("ann", "bob", deposit_nano=10 * UNIT)
     bench.open(slots=2)
@@ -50,7 +52,7 @@ def bench() -> Bench:
 
 
 def tamper(bench: Bench, key: str, **changes: object) -> None:
-    """Changes fields of one value behind everybody's back."""
+    """Overwrite fields of one state value without a transaction."""
     entry = bench.application.state.entries[key]
     value = msgspec.structs.replace(entry.value, **changes)
     bench.application.state.entries[key] = msgspec.structs.replace(entry, value=value)
@@ -78,21 +80,21 @@ def test_an_honest_chain_balances(bench: Bench) -> None:
 @pytest.mark.parametrize(
     "key", [account_key("ann"), system_key("grid"), system_key("network.north")]
 )
-def test_money_that_appears_is_seen(bench: Bench, key: str, name: str) -> None:
+def test_created_money_is_detected(bench: Bench, key: str, name: str) -> None:
     tamper(bench, key, **{name: field(bench, key, Account, name) + 3})
     assert money_residual_nano(bench.application.state) == 3
     assert balance_violations(bench.application.state)[0] == "money: accounts sum to 3 nano, not 0"
 
 
-def test_money_that_changes_hands_unseen_is_not_seen_here(bench: Bench) -> None:
-    """Sums cannot tell; re-execution does."""
+def test_balanced_tampering_is_not_detected_by_sums(bench: Bench) -> None:
+    """Only re-execution can detect money that was moved between accounts."""
     for owner, amount in (("ann", 3), ("bob", -3)):
         key = account_key(owner)
         tamper(bench, key, available_nano=bench.account(owner)[0] + amount)
     assert balance_violations(bench.application.state) == []
 
 
-def test_escrow_that_nothing_asks_for_is_seen(bench: Bench) -> None:
+def test_unbacked_escrow_is_detected(bench: Bench) -> None:
     available, escrow = bench.account("bob")
     tamper(bench, account_key("bob"), available_nano=available - 4, escrow_nano=escrow + 4)
     assert escrow_residual_nano(bench.application.state) == 4
@@ -101,7 +103,7 @@ def test_escrow_that_nothing_asks_for_is_seen(bench: Bench) -> None:
     ]
 
 
-def test_an_order_withdrawal_or_contract_that_loses_its_escrow_is_seen(bench: Bench) -> None:
+def test_missing_escrow_of_an_order_withdrawal_or_contract_is_detected(bench: Bench) -> None:
     state = bench.application.state
     tamper(bench, position_key("orders", "ann", MARKET, NEXT), orders=[])
     assert escrow_residual_nano(state) == 220_000_000
@@ -109,7 +111,7 @@ def test_an_order_withdrawal_or_contract_that_loses_its_escrow_is_seen(bench: Be
     assert escrow_residual_nano(state) == 220_000_005
 
 
-def test_a_seal_that_loses_its_deposit_is_seen() -> None:
+def test_missing_deposit_of_a_sealed_order_is_detected() -> None:
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys, sealed_deposit_nano=5), keys)
     bench.join("ann", deposit_nano=UNIT)
@@ -123,8 +125,8 @@ def test_a_seal_that_loses_its_deposit_is_seen() -> None:
     assert escrow_residual_nano(bench.application.state) == 10
 
 
-def test_what_only_one_side_lost_to_the_grid_is_seen(bench: Bench) -> None:
-    """From the two contracts and the public total, each against the other."""
+def test_one_sided_curtailment_is_detected(bench: Bench) -> None:
+    """The two contracts and the public total are checked against each other."""
     key = position_key("contracts", "bob", MARKET, SLOT)
     (contract,) = bench.value(key, SlotContracts).contracts
     tamper(bench, key, contracts=[msgspec.structs.replace(contract, curtailed_wh=4)])
@@ -151,15 +153,15 @@ def test_contracts_hold_escrow_from_clearing_to_settlement(bench: Bench) -> None
     assert residual_wh(bench, NEXT) == 1_200  # sold 0, bought 600, traded 600
 
 
-def test_energy_sold_but_not_bought_is_seen(bench: Bench) -> None:
+def test_energy_sold_but_not_bought_is_detected(bench: Bench) -> None:
     key = position_key("contracts", "bob", MARKET, SLOT)
     (contract,) = bench.value(key, SlotContracts).contracts
     more = msgspec.structs.replace(contract, energy_wh=601)
     tamper(bench, key, contracts=[more])
-    assert residual_wh(bench) == 1 + 1  # against what was bought and against the public total
+    assert residual_wh(bench) == 1 + 1  # mismatches both the purchases and the public total
 
 
-def test_a_public_total_that_is_wrong_is_seen(bench: Bench) -> None:
+def test_wrong_public_total_is_detected(bench: Bench) -> None:
     for name, change in (("traded_wh", 2), ("grid_import_wh", 3), ("grid_export_wh", -4)):
         honest = bench.slot()
         key = slot_key(MARKET, SLOT)
@@ -169,8 +171,8 @@ def test_a_public_total_that_is_wrong_is_seen(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("corrected", [False, True])
-def test_a_reading_changed_after_its_settlement_is_seen(bench: Bench, corrected: bool) -> None:
-    """With a later version on its way, those that were settled are kept apart."""
+def test_reading_changed_after_settlement_is_detected(bench: Bench, corrected: bool) -> None:
+    """When a later version arrives, the billed readings are stored separately."""
     if corrected:
         bench.accept(bench.reading("bob", 0, 650, version=2))
         assert residual_wh(bench) == 0

@@ -1,4 +1,4 @@
-"""Goal: what can be refused without knowing the state is refused, the first reason first."""
+"""Stateless validation rejects bad transactions, with codes in the documented order."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ def bench() -> Bench:
     return Bench()
 
 
-def changed(raw: bytes, **fields: object) -> bytes:
-    """The envelope with other fields, canonical again."""
+def replace_fields(raw: bytes, **fields: object) -> bytes:
+    """Return the canonical envelope with some fields replaced."""
     return encode(msgspec.structs.replace(decode(Envelope, raw), **fields))
 
 
@@ -61,7 +61,7 @@ def order(bench: Bench) -> tuple[bytes, bytes]:
     return bench.sign("auditor", Kind.ORDER, BODY, PAYLOAD, nonce=1)
 
 
-def test_a_good_envelope_is_read(bench: Bench) -> None:
+def test_valid_envelope_is_decoded(bench: Bench) -> None:
     raw, sealed = order(bench)
     transaction = bench.application.readable(raw)
     assert transaction == Transaction(
@@ -74,7 +74,7 @@ def test_a_good_envelope_is_read(bench: Bench) -> None:
     assert judge_payload(transaction, sealed, bench.application.rules) == Verdict.ACCEPTED
 
 
-def test_the_size_is_judged_before_anything_else() -> None:
+def test_size_is_checked_first() -> None:
     keys = SimulatedKeys(7)
     raw, sealed = order(Bench())
     limits = genesis_with(keys).limits
@@ -128,11 +128,9 @@ def test_malformed_envelopes(bench: Bench, spoil: object) -> None:
         ({"payload_hash": bytes(31)}, Verdict.PAYLOAD_MISMATCH),
     ],
 )
-def test_the_first_fault_is_named(
-    bench: Bench, fields: dict[str, object], verdict: Verdict
-) -> None:
+def test_first_fault_is_reported(bench: Bench, fields: dict[str, object], verdict: Verdict) -> None:
     raw, _ = order(bench)
-    assert bench.application.readable(changed(raw, **fields)) == verdict
+    assert bench.application.readable(replace_fields(raw, **fields)) == verdict
 
 
 @pytest.mark.parametrize("kind", Kind)
@@ -143,7 +141,7 @@ def test_an_envelope_names_a_payload_if_and_only_if_its_kind_has_one(
     raw, _ = order(bench)
     fields = {"kind": int(kind), "public": encode(BODIES[kind])}
     for payload_hash in (b"", bytes(32)):
-        read = bench.application.readable(changed(raw, payload_hash=payload_hash, **fields))
+        read = bench.application.readable(replace_fields(raw, payload_hash=payload_hash, **fields))
         fits = bool(payload_hash) == has_payload
         assert (read if isinstance(read, Verdict) else Verdict.ACCEPTED) == (
             Verdict.ACCEPTED if fits else Verdict.PAYLOAD_MISMATCH
@@ -209,7 +207,7 @@ def test_the_bench_writes_every_kind() -> None:
     assert set(BODIES) == set(Kind)
 
 
-def test_a_payload_is_the_one_that_the_envelope_names(bench: Bench) -> None:
+def test_payload_must_match_the_hash_in_the_envelope(bench: Bench) -> None:
     raw, sealed = order(bench)
     transaction = bench.application.readable(raw)
     assert isinstance(transaction, Transaction)

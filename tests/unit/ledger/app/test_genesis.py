@@ -1,4 +1,4 @@
-"""Goal: the genesis file says the same as what is hashed, and a wrong one says what to mend."""
+"""Genesis files round-trip to the hashed bytes, and invalid files get actionable errors."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_bytes_are_hexadecimal_and_keys_are_named() -> None:
     assert genesis_to_json(GENESIS).endswith(b"}\n")
 
 
-def changed(path: str, value: object) -> bytes:
+def edit_file(path: str, value: object) -> bytes:
     """The file with one value replaced; `None` removes it."""
     file = json.loads(json.dumps(FILE))
     *way, last = path.split(".")
@@ -73,15 +73,15 @@ RELEASED = Path(__file__).parents[3] / "released/6c60bda/every-kind/ledger/genes
 
 def with_carbon(**rules: object) -> bytes:
     """The file with carbon in its first market."""
-    return changed("markets.0.registers", [{"name": "carbon", "rules": CARBON | rules}])
+    return edit_file("markets.0.registers", [{"name": "carbon", "rules": CARBON | rules}])
 
 
 def bargaining(**rules: object) -> bytes:
     """The file with a first market of microgrids."""
-    return changed("markets.0.mechanism", {"name": "microgrid", "rules": BARGAIN | rules})
+    return edit_file("markets.0.mechanism", {"name": "microgrid", "rules": BARGAIN | rules})
 
 
-def test_a_register_is_read_and_written_again() -> None:
+def test_registry_rules_round_trip() -> None:
     genesis = genesis_from_json(with_carbon(), "g")
     assert [market.carbon for market in genesis.markets] == [CarbonRules(40_000, 527_000), None]
     assert genesis_from_json(genesis_to_json(genesis), "g") == genesis
@@ -98,7 +98,7 @@ def test_a_market_names_its_mechanism_and_nests_its_rules() -> None:
 
 
 def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
-    """Copies of it are the same file, and the hash that names the chain is still its own."""
+    """Rewriting a released file preserves its bytes and its chain id."""
     data = RELEASED.read_bytes()
     genesis = genesis_from_json(data, "g")
     assert (genesis.version, genesis.app_version) == (3, RELEASED_RULES)
@@ -118,7 +118,7 @@ def test_a_released_file_keeps_its_bytes_and_its_rules() -> None:
         ({"bargain": BARGAIN | {"weights": [ANN, ANN]}}, "each party once"),
     ],
 )
-def test_a_wrong_file_of_a_released_version_says_what_is_wrong(
+def test_invalid_file_of_a_released_version_gets_a_clear_error(
     market: dict[str, object], said: str
 ) -> None:
     file = json.loads(RELEASED.read_bytes())
@@ -134,34 +134,46 @@ def test_a_wrong_file_of_a_released_version_says_what_is_wrong(
         (lambda: b"[]", "not a genesis file"),
         (lambda: b"[" * 100_000, "not a genesis file"),
         (lambda: genesis_to_json(GENESIS)[:-3], "not a genesis file"),
-        (lambda: changed("chain", None), "has the keys"),
-        (lambda: changed("colour", "red"), "has the keys"),
-        (lambda: changed("limits.colour", "red"), "Limits has the keys"),
-        (lambda: changed("markets", {}), "has the keys"),
-        (lambda: changed("markets.0.slot_length_s", 0), "not a genesis file"),
-        (lambda: changed("markets.0.slot_length_s", 900.0), "not a genesis file"),
-        (lambda: changed("markets.0.mechanism.rules.tie", 3), "not a genesis file"),
-        (lambda: changed("markets.0.mechanism.rules.sealed_deposit_nano", -1), "not a genesis fil"),
-        (lambda: changed("markets.0.mechanism.rules.tie", None), "OrderBookRules has the keys"),
-        (lambda: changed("markets.0.mechanism.name", "haggling"), "'haggling' is no mechanism"),
-        (lambda: changed("markets.0.mechanism", None), "Market has the keys"),
-        (lambda: changed("chain", "Bench"), "not a genesis file"),
-        (lambda: changed("currency", "euro"), "not a genesis file"),
-        (lambda: changed("parties.0.public_key", "00"), "not a genesis file"),
-        (lambda: changed("parties.0.public_key", "zz" * 32), "not a genesis file"),
-        (lambda: changed("parties.0.roles", 2**63), "not a genesis file"),
-        (lambda: changed("parties", [FILE["parties"][0]] * 2), "parties: at least one, each id"),
-        (lambda: changed("markets", []), "markets: at least one"),
-        (lambda: changed("validators", []), "validators: at least one"),
+        (lambda: edit_file("chain", None), "has the keys"),
+        (lambda: edit_file("colour", "red"), "has the keys"),
+        (lambda: edit_file("limits.colour", "red"), "Limits has the keys"),
+        (lambda: edit_file("markets", {}), "has the keys"),
+        (lambda: edit_file("markets.0.slot_length_s", 0), "not a genesis file"),
+        (lambda: edit_file("markets.0.slot_length_s", 900.0), "not a genesis file"),
+        (lambda: edit_file("markets.0.mechanism.rules.tie", 3), "not a genesis file"),
         (
-            lambda: changed("validators.0.party", "zoe"),
+            lambda: edit_file("markets.0.mechanism.rules.sealed_deposit_nano", -1),
+            "not a genesis fil",
+        ),
+        (lambda: edit_file("markets.0.mechanism.rules.tie", None), "OrderBookRules has the keys"),
+        (lambda: edit_file("markets.0.mechanism.name", "haggling"), "'haggling' is no mechanism"),
+        (lambda: edit_file("markets.0.mechanism", None), "Market has the keys"),
+        (lambda: edit_file("chain", "Bench"), "not a genesis file"),
+        (lambda: edit_file("currency", "euro"), "not a genesis file"),
+        (lambda: edit_file("parties.0.public_key", "00"), "not a genesis file"),
+        (lambda: edit_file("parties.0.public_key", "zz" * 32), "not a genesis file"),
+        (lambda: edit_file("parties.0.roles", 2**63), "not a genesis file"),
+        (lambda: edit_file("parties", [FILE["parties"][0]] * 2), "parties: at least one, each id"),
+        (lambda: edit_file("markets", []), "markets: at least one"),
+        (lambda: edit_file("validators", []), "validators: at least one"),
+        (
+            lambda: edit_file("validators.0.party", "zoe"),
             "validators: 'zoe' is not among parties; add",
         ),
-        (lambda: changed("validators.0.party", "prices"), "roles of 'prices' are 2048, .*; add 4"),
-        (lambda: changed("validators.0.weight", 0), "not a genesis file"),
-        (lambda: changed("validators.0.weight", 10**6 + 1), "is 1000001, allowed are 1 to 1000000"),
-        (lambda: changed("validators.0.weight", 2), "a minority that fails could stop the others"),
-        (lambda: changed("voting", "by-hand"), "voting is 'by-hand'; known are fixed, turns"),
+        (
+            lambda: edit_file("validators.0.party", "prices"),
+            "roles of 'prices' are 2048, .*; add 4",
+        ),
+        (lambda: edit_file("validators.0.weight", 0), "not a genesis file"),
+        (
+            lambda: edit_file("validators.0.weight", 10**6 + 1),
+            "is 1000001, allowed are 1 to 1000000",
+        ),
+        (
+            lambda: edit_file("validators.0.weight", 2),
+            "a minority that fails could stop the others",
+        ),
+        (lambda: edit_file("voting", "by-hand"), "voting is 'by-hand'; known are fixed, turns"),
         (lambda: bargaining(gap_ppb=0), "not a genesis file"),
         (lambda: bargaining(gap_ppb=10**6 + 1), "not a genesis file"),
         (lambda: bargaining(weights=[{"party": "ann"}]), "BargainWeight has the keys"),
@@ -170,27 +182,30 @@ def test_a_wrong_file_of_a_released_version_says_what_is_wrong(
         (lambda: with_carbon(generation_mg_per_kwh=-1), "not a genesis file"),
         (lambda: with_carbon(supplier_mg_per_kwh=2**31), "not a genesis file"),
         (lambda: with_carbon(supplier_mg_per_kwh=0.5), "not a genesis file"),
-        (lambda: changed("version", 9), "version 9 is of a newer gridpact, this one reads 3 to 4"),
-        (lambda: changed("version", 1), "install gridpact 0.1.0, the last that reads it"),
-        (lambda: changed("version", 2), "genesis version 2 is of no released gridpact"),
-        (lambda: changed("app_version", 99), "app_version 99 is of a newer gridpact"),
-        (lambda: changed("app_version", 4), "app_version is 4; a file of version 4 may have 5"),
+        (
+            lambda: edit_file("version", 9),
+            "version 9 is of a newer gridpact, this one reads 3 to 4",
+        ),
+        (lambda: edit_file("version", 1), "install gridpact 0.1.0, the last that reads it"),
+        (lambda: edit_file("version", 2), "genesis version 2 is of no released gridpact"),
+        (lambda: edit_file("app_version", 99), "app_version 99 is of a newer gridpact"),
+        (lambda: edit_file("app_version", 4), "app_version is 4; a file of version 4 may have 5"),
     ],
 )
-def test_a_wrong_file_says_what_is_wrong(data: Callable[[], bytes], said: str) -> None:
+def test_invalid_file_gets_a_clear_error(data: Callable[[], bytes], said: str) -> None:
     with pytest.raises(InputError, match=said) as caught:
         genesis_from_json(data(), "folder/genesis.json")
     assert {problem.where for problem in caught.value.problems} == {"folder/genesis.json"}
 
 
-def test_newer_rules_are_named_before_what_they_bring() -> None:
-    """A later release's mechanism is in a file whose shape has not changed."""
-    file = json.loads(changed("markets.0.mechanism.name", "haggling")) | {"app_version": 99}
+def test_newer_rules_version_is_reported_before_unknown_mechanisms() -> None:
+    """A later release can add a mechanism without changing the file schema."""
+    file = json.loads(edit_file("markets.0.mechanism.name", "haggling")) | {"app_version": 99}
     with pytest.raises(InputError, match=r"reads 4 to .*; install gridpact 9\.1 or newer"):
         genesis_from_json(json.dumps(file).encode(), "g", "9.1")
 
 
-def test_all_problems_are_told_at_once() -> None:
+def test_all_problems_are_reported_together() -> None:
     file = {**FILE, "validators": [], "markets": [], "parties": []}
     with pytest.raises(InputError) as caught:
         genesis_from_json(json.dumps(file).encode(), "g")

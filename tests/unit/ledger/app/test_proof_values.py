@@ -1,7 +1,7 @@
-"""Goal: a proof shows one thing, and whatever is changed in it is refused by name.
+"""Proofs verify their claim, and any modification is rejected with a specific error.
 
-Method: proofs are put together from a living chain, as a host does from its store, then every
-part is changed in turn.
+Proofs are built from a running chain, as a host builds them from its store, and each part is then
+modified in turn.
 """
 
 from __future__ import annotations
@@ -86,8 +86,8 @@ def proofs() -> Proofs:
     return Proofs()
 
 
-def opened(proofs: Proofs, claim: StateClaim) -> Statement:
-    """All the way from the file's bytes to the value."""
+def open_proof(proofs: Proofs, claim: StateClaim) -> Statement:
+    """Parse, verify and decode a proof, starting from its file bytes."""
     data = proof_bytes(state_proof(proofs.record, claim))
     proved = check_proof(read_proof(data), proofs.root)
     assert proved.state == claim
@@ -96,19 +96,19 @@ def opened(proofs: Proofs, claim: StateClaim) -> Statement:
 
 def test_a_value_of_every_privacy_is_proved_and_opened(proofs: Proofs) -> None:
     for key in (account_key("ann"), f"slot/{MARKET}/{SLOT}", "party/bob", "claim/ann/2"):
-        statement = opened(proofs, proofs.state(key))
+        statement = open_proof(proofs, proofs.state(key))
         assert statement.value == proofs.bench.application.state.entries[key].value
         assert statement.lines == ()
 
 
 def test_absence_is_proved_too(proofs: Proofs) -> None:
-    assert opened(proofs, proofs.state("party/nobody")) == Statement("party/nobody", None, ())
+    assert open_proof(proofs, proofs.state("party/nobody")) == Statement("party/nobody", None, ())
     with pytest.raises(ProofError, match="is absent"):
-        opened(proofs, msgspec.structs.replace(proofs.state("party/bob"), value=None))
+        open_proof(proofs, msgspec.structs.replace(proofs.state("party/bob"), value=None))
 
 
 def test_a_bill_comes_with_all_its_lines(proofs: Proofs) -> None:
-    statement = opened(proofs, proofs.state(BILL))
+    statement = open_proof(proofs, proofs.state(BILL))
     assert statement.value == proofs.bench.bill("ann")
     assert [line.kind for line in statement.lines] == [
         LineKind.PURCHASE,
@@ -129,7 +129,7 @@ def test_a_bill_comes_with_all_its_lines(proofs: Proofs) -> None:
         lambda lines: [*lines[:2], ProvedDocument(lines[2].salt, lines[0].data)],
     ],
 )
-def test_lines_that_are_not_those_of_the_bill_are_refused(
+def test_lines_of_another_bill_are_rejected(
     proofs: Proofs, tamper: Callable[[list[ProvedDocument]], list[ProvedDocument]]
 ) -> None:
     claim = proofs.state(BILL)
@@ -137,7 +137,7 @@ def test_lines_that_are_not_those_of_the_bill_are_refused(
         open_claim(msgspec.structs.replace(claim, documents=tamper(claim.documents)))
 
 
-def test_a_line_that_is_no_line_is_refused(proofs: Proofs) -> None:
+def test_malformed_line_is_rejected(proofs: Proofs) -> None:
     claim = proofs.state(BILL)
     odd = ProvedDocument(claim.documents[0].salt, b"\x90")
     with pytest.raises(ProofError, match="not a BillLine"):
@@ -170,7 +170,7 @@ def test_no_part_of_a_state_proof_can_be_changed(
 @pytest.mark.parametrize(
     ("key", "said"), [("nothing/x", "no kind of key"), ("account/ann", "not a Account")]
 )
-def test_a_value_of_another_kind_is_refused(proofs: Proofs, key: str, said: str) -> None:
+def test_value_of_the_wrong_type_is_rejected(proofs: Proofs, key: str, said: str) -> None:
     claim = msgspec.structs.replace(proofs.state("party/bob"), key=key)
     with pytest.raises(ProofError, match=said):
         open_claim(claim)
@@ -204,7 +204,7 @@ def test_no_part_of_a_transaction_proof_can_be_changed(proofs: Proofs) -> None:
             check_proof(transaction_proof(proofs.record, claim), proofs.root)
 
 
-def test_a_proof_is_about_one_record(proofs: Proofs) -> None:
+def test_proof_is_bound_to_one_record(proofs: Proofs) -> None:
     proof = state_proof(proofs.record, proofs.state("party/bob"))
     with pytest.raises(ProofError, match="not about the given root"):
         check_proof(proof, bytes(32))
@@ -215,7 +215,7 @@ def test_a_proof_is_about_one_record(proofs: Proofs) -> None:
         check_proof(msgspec.structs.replace(proof, record=b"\x90"), proofs.root)
 
 
-def test_a_proof_carries_what_it_says(proofs: Proofs) -> None:
+def test_claim_type_must_match_the_proof_content(proofs: Proofs) -> None:
     state, transaction = proofs.state("party/bob"), proofs.transaction(0)
     record = encode(proofs.record)
     for claim, first, second in (
@@ -230,6 +230,6 @@ def test_a_proof_carries_what_it_says(proofs: Proofs) -> None:
 
 
 @pytest.mark.parametrize("data", [b"", b"{}", b"[1]", b"\xff", b'{"format": "other"}'])
-def test_what_is_no_proof_file(data: bytes) -> None:
+def test_malformed_proof_file_is_rejected(data: bytes) -> None:
     with pytest.raises(ProofError, match="not a gridpact proof"):
         read_proof(data)

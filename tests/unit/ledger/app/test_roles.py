@@ -1,4 +1,4 @@
-"""Goal: every kind is open to the roles of the table in the documentation, and to nobody else."""
+"""Each transaction type is permitted to exactly the roles in the documentation."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
 }
-"""As in docs/transactions.md."""
+"""Permitted roles according to docs/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
 REPORT = ReportParticipation(MARKET, 1, "val-1", bytes(64), [("val-2", bytes(64))], 0)
 MICROGRID = bids_of()["ann"]
@@ -233,8 +233,8 @@ def test_one_of_several_roles_is_enough(kind: Kind) -> None:
 
 
 @pytest.mark.parametrize("kind", Kind)
-def test_whatever_has_expired_uses_its_nonce_and_nothing_else(kind: Kind) -> None:
-    """Sent by somebody who may, and judged before anything else that the rules ask."""
+def test_expired_transaction_only_consumes_its_nonce(kind: Kind) -> None:
+    """The sender is authorized, and expiry is checked before any handler rule."""
     bench = one_party_per_role()
     bench.move(Phase.CLOSED)
     sender = name_of(min(OPEN_TO[kind]))
@@ -252,7 +252,7 @@ def test_whatever_has_expired_uses_its_nonce_and_nothing_else(kind: Kind) -> Non
     bench.refuse(late, Verdict.EXPIRED)
 
 
-def test_a_party_without_any_role_may_do_nothing_at_all() -> None:
+def test_party_without_roles_can_send_nothing() -> None:
     bench = one_party_per_role()
     bench.accept(bench.grant(METERING, Role.METERING_OPERATOR, granted=0))
     bench.open(first_s=SLOT + 900)
@@ -261,8 +261,8 @@ def test_a_party_without_any_role_may_do_nothing_at_all() -> None:
         bench.refuse(WRITERS[kind](bench, METERING), Verdict.ROLE_MISSING)
 
 
-def test_a_malformed_payload_is_told_before_a_missing_role() -> None:
-    """A refusal by bytes says nothing about roles, and its number is smaller."""
+def test_malformed_payload_takes_precedence_over_a_missing_role() -> None:
+    """A decoding error is independent of roles and has the lower code."""
     bench = one_party_per_role()
     body = PlaceOrder(MARKET, SLOT)
     transaction = bench.write("auditor", Kind.ORDER, body, PlaceOrder(MARKET, SLOT))

@@ -1,5 +1,7 @@
-"""Goal: a reading that is corrected after `final` changes money, certificates and carbon, and
-nobody who bought or used certificates in good faith loses them."""
+"""Corrections after `final` adjust money, certificates and carbon.
+
+Members that bought or retired certificates in good faith keep them.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,7 @@ from tests.support.certificate_harness import CertificateBench, next_slot
 from tests.support.ledger_harness import TARIFF
 
 
-def test_a_correction_withdraws_what_is_held_and_offsets_the_rest() -> None:
+def test_correction_withdraws_held_certificates_and_offsets_the_rest() -> None:
     bench = CertificateBench()
     bench.trade_day(sun=[2_000], ann=[-1_200])
     bench.end_day()

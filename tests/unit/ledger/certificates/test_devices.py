@@ -1,4 +1,4 @@
-"""Goal: what happens behind a meter gets its certificates, and no Wh gets two."""
+"""Devices behind a meter earn certificates, and no Wh is certified twice."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def with_battery() -> CertificateBench:
     return bench
 
 
-def test_sun_used_at_home_is_certified_and_used() -> None:
+def test_self_consumed_solar_energy_is_certified_and_counted_as_consumption() -> None:
     """1,000 generated, 300 used at once, 700 fed in: the meter alone would see 700 and no use."""
     bench = with_battery()
     bench.trade_day(ann=[700])
@@ -37,7 +37,7 @@ def test_sun_used_at_home_is_certified_and_used() -> None:
     assert (bench.use("ann").retired_wh, bench.held("ann")) == ([300], [700])
 
 
-def test_a_battery_gives_back_what_was_charged_with_certificates() -> None:
+def test_battery_output_is_certified_up_to_its_certified_charging() -> None:
     """Charged with 1,000 at noon, it gives 950 in the evening; 900 of them have certificates."""
     bench = with_battery()
     bench.trade_day(ann=[0, -50])
@@ -58,7 +58,7 @@ def test_a_battery_gives_back_what_was_charged_with_certificates() -> None:
     assert bench.use("ann").retired_wh == [0, 900]
 
 
-def test_what_is_charged_at_noon_says_nothing_about_the_night_before() -> None:
+def test_charging_at_noon_does_not_cover_the_previous_night() -> None:
     bench = with_battery()
     bench.trade_day(ann=[0, 0])
     bench.accept(
@@ -101,7 +101,7 @@ def test_a_second_market_has_no_certificates() -> None:
     bench.refuse(bench.zone(GRANULAR, zone="hill", market="lv2"), Verdict.ZONE_WRONG)
 
 
-def test_official_certificates_take_ours_back() -> None:
+def test_official_certificates_withdraw_local_ones() -> None:
     bench = CertificateBench()
     bench.trade_day(sun=[900], ann=[-300])
     bench.end_day()
@@ -119,8 +119,8 @@ def test_official_certificates_take_ours_back() -> None:
     bench.refuse(bench.issue(100, "roof"), Verdict.OFFICIAL_CERTIFICATE)
 
 
-def test_whole_certificates_are_carried_by_their_device() -> None:
-    """Of 1 kWh: 900 and 700 Wh make one, in the slot that completes it; 600 Wh go on."""
+def test_remainder_is_carried_per_device() -> None:
+    """With 1 kWh certificates, 900 and 700 Wh make one in the second slot and 600 Wh carry over."""
     scheme = msgspec.structs.replace(GRANULAR, certificate_wh=1_000, same_slot=0)
     bench = CertificateBench(scheme)
     bench.trade_day(sun=[900, 700], ann=[-300, -800])
@@ -136,7 +136,7 @@ def test_whole_certificates_are_carried_by_their_device() -> None:
     assert bench.use("ann").retired_wh == [300, 700]
 
 
-def test_old_certificates_leave_all_holdings() -> None:
+def test_expired_certificates_are_removed_from_all_holdings() -> None:
     bench = CertificateBench(msgspec.structs.replace(GRANULAR, valid_days=1))
     bench.trade_day(sun=[900])
     bench.end_day()
@@ -164,7 +164,7 @@ def test_a_wrong_reading_gets_no_certificates_beyond_the_capacity() -> None:
 
 
 def test_an_auditor_sees_certificates_beyond_the_capacity(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Issue without the limit, as a wrong release would."""
+    """A mutant that issues without the capacity limit is caught by the audit."""
     bench = CertificateBench()
     bench.trade_day(sun=[3_000])
     bench.end_day()
@@ -172,5 +172,5 @@ def test_an_auditor_sees_certificates_beyond_the_capacity(monkeypatch: pytest.Mo
         patch.setattr(issuance, "output_max_wh", lambda *_: 3_000)
         bench.accept(bench.issue(3_000))
         bench.barrier()
-    found = beyond_capacity(bench.application.rules, bench.application.state, [DAY])
-    assert found == [f"certificates of roof, {DAY}: more than its capacity allows"]
+    problems = beyond_capacity(bench.application.rules, bench.application.state, [DAY])
+    assert problems == [f"certificates of roof, {DAY}: more than its capacity allows"]

@@ -1,4 +1,4 @@
-"""Goal: energy that is certified elsewhere is found slot by slot, reported once, and gets none."""
+"""Externally certified energy is detected per slot, reported once and never certified locally."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ def test_a_slot_that_a_period_overlaps_is_official() -> None:
     """The period begins in the second slot and ends with the third, of which 400 Wh count."""
     bench = with_roof()
     periods = Periods([(next_slot() + 60, next_slot(2)), (next_slot(2), next_slot(3))])
-    found = findings(bench, roof=periods, mill=periods)
-    assert (found.known, found.unknown, found.waiting) == (["roof"], ["mill"], [])
-    ((issuer, body, payload),) = found.reports
+    result = findings(bench, roof=periods, mill=periods)
+    assert (result.known, result.unknown, result.waiting) == (["roof"], ["mill"], [])
+    ((issuer, body, payload),) = result.reports
     assert (issuer, body.day, payload.device, payload.slots) == ("issuer", DAY, "roof", [1, 2])
     bench.accept(bench.official("roof", *payload.slots))
     bench.barrier()
@@ -43,7 +43,7 @@ def test_a_slot_that_a_period_overlaps_is_official() -> None:
 
 
 def test_later_readings_of_official_slots_get_no_certificates() -> None:
-    """Of the second slot, which had none, nothing is known but that others of the day are."""
+    """The second slot had no output, so it counts as official because others of its day are."""
     bench = with_roof()
     bench.accept(bench.official("roof", 2))
     bench.barrier()
@@ -55,16 +55,16 @@ def test_later_readings_of_official_slots_get_no_certificates() -> None:
     assert bench.held("sun") == [1_000, 0, 0]
 
 
-def test_what_is_not_final_waits() -> None:
+def test_periods_beyond_the_last_final_slot_are_pending() -> None:
     bench = with_roof()
-    found = findings(bench, roof=Periods([(SLOT, SLOT + 4 * LENGTH_S)]))
-    assert found.waiting == ["roof"]
+    result = findings(bench, roof=Periods([(SLOT, SLOT + 4 * LENGTH_S)]))
+    assert result.waiting == ["roof"]
     bench.refuse(bench.official("roof", 3), Verdict.DAY_NOT_FINAL)
     assert not findings(CertificateBench(is_open=False), roof=Periods([(0, 1)])).known
 
 
-def test_what_is_certified_elsewhere_is_not_in_the_residual_mix() -> None:
-    """Of 1,300 Wh 900 turn out to be official: nothing is left that nobody claims."""
+def test_officially_certified_energy_is_excluded_from_the_residual_mix() -> None:
+    """Of 1,300 Wh, 900 turn out to be official, and no unclaimed energy remains."""
     bench = with_roof()
     bench.accept(bench.official("roof", 0))
     bench.barrier()

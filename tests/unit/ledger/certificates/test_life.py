@@ -1,4 +1,4 @@
-"""Goal: a metered Wh becomes one certificate, changes its owner, and is retired once."""
+"""The life cycle of a certificate: issued for a metered Wh, transferred and retired once."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from tests.support.certificate_harness import CertificateBench
 from gridpact.core.model import Verdict
 
 
-def test_from_a_roof_to_a_claim() -> None:
+def test_issue_transfer_and_retire() -> None:
     bench = CertificateBench()
     bench.trade_day(sun=[900, 0, 400], ann=[-300, -200, -600])
     bench.end_day(slots=3)

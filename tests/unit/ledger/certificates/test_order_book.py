@@ -1,6 +1,6 @@
-"""Certificates on the order book: what a good is, what is locked, who gets what, and when it ends.
+"""Certificates on the order book: good names, locking, delivery and expiry.
 
-The roof has 900 Wh in the first slot. Prices are micro-currency for a kWh.
+The rooftop plant generates 900 Wh in the first slot. Prices are micro-currency per kWh.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ MONTH = f"{ZONE}/pv-rooftop/{DAY[:7]}"
 SHORT = msgspec.structs.replace(GRANULAR, valid_days=1, transfers_max=1)
 
 
-def issued(scheme: Scheme = GRANULAR) -> CertificateBench:
+def issued_bench(scheme: Scheme = GRANULAR) -> CertificateBench:
     bench = CertificateBench(scheme)
     bench.trade_day(sun=[900, 400], ann=[-300, -200])
     bench.end_day(slots=2)
@@ -34,16 +34,16 @@ def issued(scheme: Scheme = GRANULAR) -> CertificateBench:
 
 
 def orders(bench: CertificateBench, member: str, good: str = GOOD) -> list[int]:
-    """What is left of a member's orders."""
+    """Return the unfilled quantities of a member's orders."""
     key = orders_key(member, REGISTER, good)
     if bench.entry(key) is None:
         return []
     return [order.quantity for order in bench.value(key, GoodsOrders).orders]
 
 
-def test_a_buyer_gets_what_it_can_use_at_one_price() -> None:
+def test_buyer_receives_usable_certificates_at_the_uniform_price() -> None:
     """Ann bids 30 for a kWh, Sun asks 20: for 300 Wh she pays 300 x 20 nano."""
-    bench = issued()
+    bench = issued_bench()
     before = bench.account("sun")[0]
     bench.accept(bench.book("sun", OFFER, 20, 900), bench.book("ann", BID, 30, 300))
     bench.accept(bench.match())
@@ -56,8 +56,8 @@ def test_a_buyer_gets_what_it_can_use_at_one_price() -> None:
     assert bench.use("ann").retired_wh == [300, 0]
 
 
-def test_what_is_on_offer_can_only_be_sold() -> None:
-    bench = issued()
+def test_certificates_on_offer_are_locked() -> None:
+    bench = issued_bench()
     bench.accept(bench.book("sun", OFFER, 20, 900))
     nonce = bench.party("sun").nonce
     locked = Verdict.CERTIFICATES_LOCKED
@@ -71,8 +71,8 @@ def test_what_is_on_offer_can_only_be_sold() -> None:
     bench.accept(bench.transfer("sun", "ann", [900]))
 
 
-def test_why_certificates_cannot_be_offered() -> None:
-    bench = issued(SHORT)
+def test_offer_rejections() -> None:
+    bench = issued_bench(SHORT)
     bench.refuse(bench.book("sun", OFFER, 20, 901), Verdict.CERTIFICATES_NOT_HELD)
     bench.accept(bench.transfer("sun", "ann", [100]))
     bench.barrier()
@@ -93,16 +93,16 @@ def test_why_certificates_cannot_be_offered() -> None:
         MONTH,
     ],
 )
-def test_goods_that_are_not(good: str) -> None:
-    bench = issued()
+def test_unknown_goods_are_rejected(good: str) -> None:
+    bench = issued_bench()
     bench.refuse(bench.book("ann", BID, 20, 1, good=good), Verdict.UNKNOWN_GOOD)
     bench.refuse(bench.match(good=good), Verdict.UNKNOWN_GOOD)
 
 
-def test_certificates_for_any_use_are_sold_by_the_month() -> None:
-    """Of 1,000 Wh each: one from the first day, which ends with 300 Wh over, one from the next."""
+def test_certificates_without_slot_matching_trade_by_month() -> None:
+    """With 1,000 Wh certificates, each of two days yields one; the first carries 300 Wh over."""
     scheme = msgspec.structs.replace(SCHEMES["eu-go"], certificate_wh=1_000)
-    bench = issued(scheme)
+    bench = issued_bench(scheme)
     bench.trade_day("2023-11-15", first_s=next_slot(2), sun=[700])
     bench.end_day(first_s=next_slot(2))
     bench.accept(bench.issue(700, day="2023-11-15"))
@@ -116,9 +116,9 @@ def test_certificates_for_any_use_are_sold_by_the_month() -> None:
     assert before - bench.account("ann")[0] == 2 * 1_000 * 5_000
 
 
-def test_an_offer_shrinks_with_what_is_withdrawn() -> None:
-    """Of 900 Wh 500 are offered, 300 first; the reading was 350 Wh: free ones go first."""
-    bench = issued()
+def test_withdrawal_reduces_offers() -> None:
+    """500 of 900 Wh are offered (300 first) and the reading becomes 350; unlocked ones go first."""
+    bench = issued_bench()
     bench.accept(bench.book("sun", OFFER, 20, 300), bench.book("sun", OFFER, 20, 200))
     bench.accept(bench.correct("sun", 0, 350))
     bench.barrier()
@@ -128,10 +128,10 @@ def test_an_offer_shrinks_with_what_is_withdrawn() -> None:
     assert (bench.held("sun"), orders(bench, "sun")) == ([], [])
 
 
-def test_an_offer_that_did_not_shrink_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Broken twin: what was withdrawn stays on offer, and cannot be delivered."""
+def test_mutant_that_keeps_withdrawn_offers_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Withdrawn certificates that stay on offer cannot be delivered."""
     monkeypatch.setattr(corrections, "cut_to_holding", lambda *_: None)
-    bench = issued()
+    bench = issued_bench()
     bench.accept(bench.book("sun", OFFER, 20, 900), bench.book("ann", BID, 20, 900))
     bench.accept(bench.correct("sun", 0, 350))
     bench.barrier()
@@ -141,7 +141,7 @@ def test_an_offer_that_did_not_shrink_is_noticed(monkeypatch: pytest.MonkeyPatch
 
 
 def test_expired_certificates_leave_the_book() -> None:
-    bench = issued(SHORT)
+    bench = issued_bench(SHORT)
     bench.accept(bench.book("sun", OFFER, 20, 900), bench.book("ann", BID, 10, 300))
     second = f"{ZONE}/pv-rooftop/{next_slot()}"
     bench.accept(bench.book("ann", BID, 10, 300, good=second))

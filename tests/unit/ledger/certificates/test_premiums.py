@@ -1,6 +1,6 @@
-"""Goal: who pays a premium gets certificates that it would not have got, and nobody loses by it.
+"""A premium buys additional certificates and leaves no member worse off.
 
-Sun sells 500 Wh with certificates to Ann, Bob 300 Wh without to Cem.
+Sun sells 500 Wh with certificates to Ann, and Bob sells 300 Wh without to Cem.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def balances(bench: CertificateBench) -> dict[str, int]:
 
 
 def issue(bench: CertificateBench, energy_wh: int = 500, *devices: str) -> dict[str, int]:
-    """Return what each account changes by."""
+    """Issue certificates and return the change in each account's balance."""
     before = balances(bench)
     bench.accept(bench.issue(energy_wh, *devices))
     bench.barrier()
@@ -62,10 +62,10 @@ def issue(bench: CertificateBench, energy_wh: int = 500, *devices: str) -> dict[
         ({"cem": 1}, [200, 300], (1, 0.5, 0.5)),
     ],
 )
-def test_who_pays_what(
+def test_premium_is_split_between_buyer_and_producer(
     premiums: dict[str, int], held: list[int], paid_micro: tuple[float, float, float]
 ) -> None:
-    """Cem pays its premium, Ann gets the middle of both premiums, Sun the rest."""
+    """Cem pays its premium, Ann receives the midpoint of both premiums, and Sun the rest."""
     bench = market()
     bench.accept(*(bench.premium(name, rate) for name, rate in premiums.items()))
     trade(bench)
@@ -100,8 +100,8 @@ def test_a_premium_has_a_line_on_credit_notes_that_names_the_trade() -> None:
     assert (bundle.trades, bundle.counts) == ([1], [300])
 
 
-def test_who_cannot_pay_is_passed_over() -> None:
-    """Cem has what its energy costs and 0.005 more; its certificates would cost 0.006."""
+def test_member_that_cannot_pay_is_skipped() -> None:
+    """Cem has 0.005 beyond the cost of its energy, but its certificates would cost 0.006."""
     bench = market(deposit_nano=300 * (250_000 + 20_000))
     bench.accept(bench.premium("cem", 400_000))
     trade(bench)
@@ -109,7 +109,7 @@ def test_who_cannot_pay_is_passed_over() -> None:
     assert [bench.held(name) for name in ("ann", "cem")] == [[500], []]
 
 
-def test_devices_one_by_one_or_together_come_to_the_same() -> None:
+def test_issuing_per_device_or_together_gives_the_same_result() -> None:
     """Dee has a roof too, and sells to Ann as well."""
     results = []
     for turns in (
@@ -145,8 +145,8 @@ def test_devices_one_by_one_or_together_come_to_the_same() -> None:
             issue(bench, energy_wh, *devices)
         held = {
             name: [
-                (one.origin.device, one.firsts, one.counts, one.trades)
-                for one in bench.value(holding_key(name, DAY), Holding).bundles
+                (bundle.origin.device, bundle.firsts, bundle.counts, bundle.trades)
+                for bundle in bench.value(holding_key(name, DAY), Holding).bundles
             ]
             for name in ("ann", "cem")
         }
@@ -158,7 +158,7 @@ def test_devices_one_by_one_or_together_come_to_the_same() -> None:
 def test_a_premium_holds_from_its_day_on() -> None:
     bench = market()
     bench.accept(bench.premium("cem", 20_000, day="2023-11-15"))
-    bench.accept(bench.premium("cem", 10_000, day="2023-11-14"))  # takes the place of the first
+    bench.accept(bench.premium("cem", 10_000, day="2023-11-14"))  # replaces the first
     trade(bench)
     bench.refuse(bench.premium("cem", 30_000, day="2023-11-14"), Verdict.PREMIUM_LATE)
     bench.accept(bench.premium("cem", 0, day="2023-11-16"))
@@ -172,7 +172,7 @@ def test_a_premium_holds_from_its_day_on() -> None:
     assert bench.entry(premium_key("ann")) is None
 
 
-def test_who_takes_a_premium_back_too_late_is_passed_over() -> None:
+def test_member_that_withdraws_its_premium_late_is_skipped() -> None:
     """A slot that belongs to an earlier day closes last, so the premium can still be changed."""
     bench = market()
     bench.accept(bench.premium("cem", 20_000))

@@ -1,4 +1,4 @@
-"""Certificates in scores: whose they are, and for how long they count."""
+"""The certificate score component: attribution and validity period."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def with_certificates(scheme: Scheme = GRANULAR) -> CertificateBench:
 
 
 def points_after(bench: CertificateBench, day: str, place: int = 1) -> list[int]:
-    """Let a day pass in which little happens; return W_gc of Sun, Ann and Bob."""
+    """Complete a quiet day and return W_gc of Sun, Ann and Bob."""
     first_s = next_slot(place)
     bench.trade_day(day, first_s=first_s, sun=[0])
     bench.end_day(first_s=first_s)
@@ -37,7 +37,7 @@ def points_after(bench: CertificateBench, day: str, place: int = 1) -> list[int]
     ]
 
 
-def test_what_was_sold_counts_for_the_buyer_also_once_it_is_retired() -> None:
+def test_sold_certificates_count_for_the_buyer_even_after_retirement() -> None:
     """Source: [XIONG23], eq. (20)."""
     bench = with_certificates()
     assert points_after(bench, "one") == [100, 0, 0]
@@ -48,7 +48,7 @@ def test_what_was_sold_counts_for_the_buyer_also_once_it_is_retired() -> None:
     assert points_after(bench, "three", 3) == [50, 50, 0]
 
 
-def test_expired_certificates_count_no_more_and_are_forgotten() -> None:
+def test_expired_certificates_stop_counting_and_are_pruned() -> None:
     bench = with_certificates(msgspec.structs.replace(GRANULAR, valid_days=1))
     assert points_after(bench, "next", DAY_SLOTS) == [100, 0, 0]
     assert points_after(bench, "later", DAY_SLOTS + 1) == [0, 0, 0]

@@ -1,4 +1,4 @@
-"""Goal: where a scheme says so, certificates go with the energy that members sold."""
+"""In schemes with `with_trades`, certificates are delivered with the energy sold."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.settlement import trade_id
 
 
-def traded(bench: CertificateBench) -> None:
+def trade_energy(bench: CertificateBench) -> None:
     """Sun sells 500 Wh to Ann and 200 to Bob, and feeds 900 in."""
     bench.open()
     bench.accept(
@@ -31,20 +31,20 @@ def traded(bench: CertificateBench) -> None:
 
 def test_buyers_of_energy_get_its_certificates() -> None:
     bench = CertificateBench(SCHEMES["granular"])
-    traded(bench)
+    trade_energy(bench)
     bench.accept(bench.issue(900))
     bench.barrier()
     assert [bench.held(name) for name in ("sun", "ann", "bob")] == [[200], [500], [200]]
 
 
 def went_with(bench: CertificateBench, owner: str) -> list[tuple[list[int], list[int]]]:
-    """(certificates, trades) in each slot of each bundle that a member holds."""
+    """Return the per-slot counts and trades of each bundle that a member holds."""
     bundles = bench.value(holding_key(owner, DAY), Holding).bundles
-    return [(one.counts, one.trades) for one in bundles]
+    return [(bundle.counts, bundle.trades) for bundle in bundles]
 
 
 def test_certificates_name_the_trade_that_sold_their_energy() -> None:
-    """Bob sells 300 Wh without certificates. By the order of ids Ann would get those of the sun."""
+    """Bob sells 300 Wh without certificates; pairing by id alone would give Ann those of Sun."""
     bench = CertificateBench(SCHEMES["granular"])
     bench.join("cem", mode=AccountMode.POSTPAID)
     bench.barrier()
@@ -73,8 +73,8 @@ def test_certificates_name_the_trade_that_sold_their_energy() -> None:
     assert bench.held("ann") == []
 
 
-def test_two_trades_of_a_slot_are_told_apart() -> None:
-    """Ann buys 200 and 300 Wh of the sun; what she retires still says which is which."""
+def test_two_trades_of_a_slot_stay_distinguishable() -> None:
+    """Ann buys 200 and 300 Wh from Sun, and her retirements still name each trade."""
     bench = CertificateBench(SCHEMES["granular"])
     bench.open()
     bench.accept(
@@ -97,9 +97,9 @@ def test_two_trades_of_a_slot_are_told_apart() -> None:
 
 
 def test_an_audit_finds_more_certificates_than_a_trade_had_energy() -> None:
-    """Broken twin: all certificates of the sun claim to have come with the trade of 200 Wh."""
+    """In this mutant, all of Sun's certificates name the trade of 200 Wh."""
     bench = CertificateBench(SCHEMES["granular"])
-    traded(bench)
+    trade_energy(bench)
     bench.accept(bench.issue(900))
     bench.barrier()
     state = bench.application.state
@@ -114,18 +114,18 @@ def test_an_audit_finds_more_certificates_than_a_trade_had_energy() -> None:
     ]
 
 
-def test_otherwise_the_producer_gets_all() -> None:
+def test_producer_keeps_all_certificates_without_with_trades() -> None:
     bench = CertificateBench(msgspec.structs.replace(SCHEMES["granular"], with_trades=0))
-    traded(bench)
+    trade_energy(bench)
     bench.accept(bench.issue(900))
     bench.barrier()
     assert [bench.held(name) for name in ("sun", "ann", "bob")] == [[900], [], []]
 
 
-def test_a_correction_settles_with_the_grid_what_was_sold_and_not_delivered() -> None:
-    """Of 900 fed in 700 were sold. It was 400: the grid took 200 less and replaced 300."""
+def test_correction_settles_undelivered_sales_with_the_grid() -> None:
+    """Export falls from 900 to 400 Wh with 700 sold: 200 less grid export and 300 grid import."""
     bench = CertificateBench(SCHEMES["granular"])
-    traded(bench)
+    trade_energy(bench)
     tariff = bench.slot().tariff
     bench.accept(bench.correct("sun", 0, 400))
     bench.barrier()

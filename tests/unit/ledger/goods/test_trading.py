@@ -1,6 +1,6 @@
-"""The order book of goods, with allowances: what is held, who trades, at what price.
+"""The order book for goods, tested with allowances: reservations, matching and prices.
 
-Three members have ten each. Prices are micro-currency for one.
+Three members hold ten allowances each. Prices are micro-currency per allowance.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def bench() -> AllowanceBench:
     return bench
 
 
-def held(bench: AllowanceBench) -> dict[str, int]:
+def read_holdings(bench: AllowanceBench) -> dict[str, int]:
     return {name: bench.holding(name).flows.held for name in ("ann", "bob", "dan")}
 
 
@@ -43,9 +43,11 @@ def test_one_price_between_the_marginal_orders(bench: AllowanceBench) -> None:
     )
     assert bench.account("ann") == (MONEY - 120_000, 120_000)
     bench.accept(bench.matching())
-    assert held(bench) == {"ann": 10, "bob": 10, "dan": 10}, "nothing moves before the barrier"
+    assert read_holdings(bench) == {"ann": 10, "bob": 10, "dan": 10}, (
+        "nothing moves before the barrier"
+    )
     bench.barrier()
-    assert held(bench) == {"ann": 14, "bob": 7, "dan": 9}
+    assert read_holdings(bench) == {"ann": 14, "bob": 7, "dan": 9}
     assert bench.account("ann") == (MONEY - 80_000, 0)
     assert bench.account("bob") == (MONEY + 60_000, 0)
     assert bench.account("dan") == (MONEY + 20_000, 0)
@@ -61,10 +63,10 @@ def test_the_earlier_of_equal_orders_is_served(bench: AllowanceBench) -> None:
         bench.matching(),
     )
     bench.barrier()
-    assert held(bench) == {"ann": 16, "bob": 9, "dan": 5}
+    assert read_holdings(bench) == {"ann": 16, "bob": 9, "dan": 5}
 
 
-def test_an_order_comes_back_with_what_it_held(bench: AllowanceBench) -> None:
+def test_cancellation_releases_the_reservation(bench: AllowanceBench) -> None:
     bench.accept(bench.good("ann", Side.BID, 30, 4), bench.good("bob", Side.OFFER, 40, 10))
     bench.refuse(bench.cancellation("bob", 1), Verdict.HOLDING_SHORT)
     bench.accept(
@@ -75,27 +77,27 @@ def test_an_order_comes_back_with_what_it_held(bench: AllowanceBench) -> None:
     bench.accept(bench.cancellation("bob", 10))
 
 
-def test_prices_that_do_not_meet_trade_nothing(bench: AllowanceBench) -> None:
+def test_orders_that_do_not_cross_do_not_trade(bench: AllowanceBench) -> None:
     bench.accept(bench.good("ann", Side.BID, 9, 4), bench.good("bob", Side.OFFER, 10, 3))
     bench.accept(bench.matching())
     bench.barrier()
-    assert held(bench) == {"ann": 10, "bob": 10, "dan": 10}
+    assert read_holdings(bench) == {"ann": 10, "bob": 10, "dan": 10}
     assert bench.entry(trades_key("allowances", SCHEME)) is None
 
 
-def test_a_book_too_large_to_add_up_stays_as_it_is(
+def test_book_that_would_overflow_is_unchanged(
     bench: AllowanceBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("gridpact.ledger.orderbook.orders.ENERGY_TOTAL_MAX", 4)
     bench.accept(bench.good("ann", Side.BID, 9, 5), bench.good("bob", Side.OFFER, 1, 3))
     assert bench.by_claim(bench.matching()) == Verdict.OVERFLOW
-    assert held(bench) == {"ann": 10, "bob": 10, "dan": 10}
+    assert read_holdings(bench) == {"ann": 10, "bob": 10, "dan": 10}
     monkeypatch.undo()
     assert bench.by_claim(bench.matching()) == Verdict.ACCEPTED
-    assert held(bench) == {"ann": 13, "bob": 7, "dan": 10}
+    assert read_holdings(bench) == {"ann": 13, "bob": 7, "dan": 10}
 
 
-def test_nobody_trades_with_itself(bench: AllowanceBench) -> None:
+def test_self_trading_is_rejected(bench: AllowanceBench) -> None:
     bench.accept(bench.good("ann", Side.BID, 9, 1))
     bench.refuse(bench.good("ann", Side.OFFER, 1, 1), Verdict.OTHER_SIDE)
 
@@ -119,10 +121,10 @@ def test_part_of_a_budget_is_auctioned() -> None:
     assert bench.account("treasury") == (10 * 50_000, 0)
 
 
-def test_any_register_can_sell_on_the_book(
+def test_any_registry_can_trade_on_the_book(
     bench: AllowanceBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Sand, whose register is a dictionary: the book asks it for four things and knows no more."""
+    """A dictionary-backed registry of sand shows that the four callbacks are sufficient."""
     free, locked = {"bob": 7}, {"bob": 0}
 
     def unit_nano(_: Rules, __: Draft, good: str) -> int | Verdict:

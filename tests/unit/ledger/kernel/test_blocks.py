@@ -1,6 +1,6 @@
-"""Goal: a block's hash changes with everything in it, and every root is over what it says.
+"""Block hashes cover every field, and each root commits to the right data.
 
-Method: roots against RFC 6962 trees written out by hand; hashes against every field changed.
+Roots are compared with hand-built RFC 6962 trees, and each hashed field is changed in turn.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ RECORD = Record(
 
 
 def another(value: object) -> object:
-    """A value of the same type that is different."""
+    """Return a different value of the same type."""
     match value:
         case int():
             return value + 1
@@ -94,7 +94,7 @@ def test_the_order_of_transactions_is_part_of_a_proposal() -> None:
     assert proposal_hash(swapped) != proposal_hash(PROPOSAL)
 
 
-def test_each_hash_has_its_own_purpose() -> None:
+def test_hashes_are_domain_separated() -> None:
     def tagged(tag: bytes, data: bytes) -> bytes:
         return sha256(bytes([len(tag)]) + tag + data).digest()
 
@@ -103,7 +103,7 @@ def test_each_hash_has_its_own_purpose() -> None:
     assert engine_root(ENGINE) == tagged(b"gridpact/engine/v1", encode(ENGINE))
 
 
-def test_the_validators_id_is_about_who_decides_with_which_weight_and_nothing_else() -> None:
+def test_validators_id_depends_only_on_validators_and_weights() -> None:
     known = validators_id(ENGINE)
     other_time = msgspec.structs.replace(ENGINE, height=9, epoch=9, engine="raft")
     assert validators_id(other_time) == known
@@ -127,8 +127,8 @@ def test_two_validator_sets_never_share_an_id() -> None:
 def test_roots_of_a_block() -> None:
     assert transactions_root([]) == payloads_root([]) == receipts_root([]) == sha256().digest()
     assert transactions_root([b"one"]) == leaf(b"one")
-    one, two, three = leaf(b"one"), leaf(b"two"), leaf(b"three")
-    assert transactions_root([b"one", b"two", b"three"]) == inner(inner(one, two), three)
+    first, second, third = leaf(b"one"), leaf(b"two"), leaf(b"three")
+    assert transactions_root([b"one", b"two", b"three"]) == inner(inner(first, second), third)
     assert payloads_root([A, b"", B]) == inner(inner(leaf(A), leaf(b"")), leaf(B))
     receipts = [Receipt(A, 0, b""), Receipt(B, 42, C)]
     assert receipts_root(receipts) == inner(leaf(encode(receipts[0])), leaf(encode(receipts[1])))

@@ -1,6 +1,6 @@
-"""Goal: a signature covers the chain and every field of an envelope but itself.
+"""A signature covers the chain id and every other field of the envelope.
 
-Method: the signed bytes are put together again from the fields, without the slice of the code.
+The signed bytes are rebuilt from the fields, independently of the implementation's slicing.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ PUBLIC_KEY, SIGNING_KEY = crypto_sign_seed_keypair(b"k" * 32)
 SEALED = sealed_payload(b"s" * 32, Payload(5))
 
 
-def signed(chain: bytes = CHAIN, nonce: int = 1, sealed: bytes = SEALED) -> bytes:
+def sign_example(chain: bytes = CHAIN, nonce: int = 1, sealed: bytes = SEALED) -> bytes:
     return sign_envelope(
         genesis_hash=chain,
         signing_key=SIGNING_KEY,
@@ -78,16 +78,16 @@ def signature_is_good(raw: bytes, chain: bytes) -> bool:
     return True
 
 
-def test_an_envelope_says_who_what_when_and_names_its_payload() -> None:
-    envelope = decode(Envelope, signed())
+def test_envelope_contains_its_fields_and_the_payload_hash() -> None:
+    envelope = decode(Envelope, sign_example())
     assert unsigned(envelope) == Unsigned(
         ENVELOPE_VERSION, 21, "ann", 1, 900, encode(Body(7)), sha256(SEALED).digest()
     )
-    assert decode(Envelope, signed(sealed=b"")).payload_hash == b""
+    assert decode(Envelope, sign_example(sealed=b"")).payload_hash == b""
 
 
 def test_the_signature_is_the_last_field_behind_a_header_of_two_bytes() -> None:
-    raw = signed()
+    raw = sign_example()
     envelope = decode(Envelope, raw)
     assert Envelope.__struct_fields__ == (*Unsigned.__struct_fields__, "signature")
     assert raw[0] == 0x98  # an array of eight
@@ -116,11 +116,11 @@ def test_the_digest_is_over_the_chain_and_the_seven_fields(
     assert signing_digest(chain, encode(envelope)) == sha256(message).digest()
 
 
-def test_a_signature_holds_on_its_own_chain_only() -> None:
-    raw = signed()
+def test_signature_is_valid_only_on_its_own_chain() -> None:
+    raw = sign_example()
     assert signature_is_good(raw, CHAIN)
     assert not signature_is_good(raw, OTHER_CHAIN)
-    assert signature_is_good(signed(OTHER_CHAIN), OTHER_CHAIN)
+    assert signature_is_good(sign_example(OTHER_CHAIN), OTHER_CHAIN)
 
 
 @pytest.mark.parametrize(
@@ -137,14 +137,14 @@ def test_a_signature_holds_on_its_own_chain_only() -> None:
     ],
 )
 def test_no_field_can_be_changed_under_a_signature(field: str, value: object) -> None:
-    raw = signed()
+    raw = sign_example()
     forged = encode(msgspec.structs.replace(decode(Envelope, raw), **{field: value}))
     assert signing_digest(CHAIN, forged) != signing_digest(CHAIN, raw)
     assert not signature_is_good(forged, CHAIN)
 
 
 def test_no_byte_of_a_signature_can_be_changed() -> None:
-    raw = signed()
+    raw = sign_example()
     for place in range(len(raw) - 64, len(raw)):
         forged = raw[:place] + bytes([raw[place] ^ 1]) + raw[place + 1 :]
         assert signing_digest(CHAIN, forged) == signing_digest(CHAIN, raw)
@@ -152,8 +152,8 @@ def test_no_byte_of_a_signature_can_be_changed() -> None:
 
 
 def test_signing_is_repeatable() -> None:
-    assert signed() == signed()
-    assert signed(nonce=2) != signed()
+    assert sign_example() == sign_example()
+    assert sign_example(nonce=2) != sign_example()
 
 
 @pytest.mark.parametrize(
@@ -173,7 +173,7 @@ def test_signing_is_repeatable() -> None:
     ],
 )
 def test_fields_have_bounds(field: str, value: object) -> None:
-    envelope = msgspec.structs.replace(decode(Envelope, signed()), **{field: value})
+    envelope = msgspec.structs.replace(decode(Envelope, sign_example()), **{field: value})
     with pytest.raises(CodecError):
         decode(Envelope, encode(envelope))
 
@@ -198,12 +198,14 @@ def test_a_salt_alone_is_no_payload(sealed: bytes) -> None:
         b"s" * 33 + b"\x91\x05",
     ],
 )
-def test_what_is_no_payload(sealed: bytes) -> None:
+def test_malformed_payload_is_rejected(sealed: bytes) -> None:
     with pytest.raises(CodecError):
         open_payload(Payload, sealed)
 
 
 def test_the_same_payload_has_another_hash_under_another_salt() -> None:
     other = sealed_payload(b"t" * 32, Payload(5))
-    hashes = {decode(Envelope, signed(sealed=sealed)).payload_hash for sealed in (SEALED, other)}
+    hashes = {
+        decode(Envelope, sign_example(sealed=sealed)).payload_hash for sealed in (SEALED, other)
+    }
     assert len(hashes) == 2

@@ -1,7 +1,7 @@
-"""Goal: a draft applies whole or not at all, money only moves, and salts hide what is personal.
+"""Drafts are atomic, postings conserve money, and salts hide personal values.
 
-Method: a kernel with made-up namespaces, since it knows nothing of what values mean; salts and
-commitments are computed again with the standard library.
+The tests use made-up namespaces, since the kernel does not interpret values. Salts and commitments
+are recomputed with the standard library.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ def test_nothing_is_in_the_state_before_commit() -> None:
     assert set(state.group("account")) == {ANN}
 
 
-def test_a_draft_reads_what_it_wrote() -> None:
+def test_draft_reads_its_own_writes() -> None:
     state = kernel()
     draft = Draft(state, 2)
     assert draft.get("board/a", Note) is None
@@ -124,7 +124,7 @@ def test_a_draft_reads_what_it_wrote() -> None:
 
 
 @pytest.mark.parametrize("kind", [Account, Secret, Entry, Leg, Document, Event])
-def test_what_the_kernel_keeps_cannot_be_changed_in_place(kind: type[msgspec.Struct]) -> None:
+def test_stored_values_are_immutable(kind: type[msgspec.Struct]) -> None:
     assert kind.__struct_config__.frozen
 
 
@@ -136,7 +136,7 @@ def test_a_draft_that_is_dropped_leaves_nothing() -> None:
     assert state.entries == before
 
 
-def test_keys_that_are_wrong_are_our_bug() -> None:
+def test_wrong_keys_violate_an_invariant() -> None:
     draft = Draft(kernel(), 2)
     with pytest.raises(InvariantError, match="board/a is missing"):
         draft.require("board/a", Note)
@@ -151,7 +151,7 @@ def test_keys_that_are_wrong_are_our_bug() -> None:
 # Groups
 
 
-def test_groups_are_the_states_with_the_drafts_changes_sorted() -> None:
+def test_groups_include_staged_changes_and_are_sorted() -> None:
     state = kernel()
     draft = Draft(state, 2)
     for owner in ("bob", "ann"):
@@ -170,7 +170,7 @@ def test_groups_are_the_states_with_the_drafts_changes_sorted() -> None:
     assert later.group("nothing") == []
 
 
-def test_groups_lose_what_is_deleted() -> None:
+def test_deleted_keys_leave_their_groups() -> None:
     state = kernel()
     draft = Draft(state, 2)
     draft.put("note/ann/x", Note(1))
@@ -182,7 +182,7 @@ def test_groups_lose_what_is_deleted() -> None:
     later.commit()
     assert list(state.group("note/x")) == []
     assert "note/ann/x" not in state.entries
-    assert "note/x" not in state._groups  # slots come and go; their lists must not stay
+    assert "note/x" not in state._groups  # empty groups must not accumulate as slots are archived
 
 
 def test_a_namespace_without_groups_lists_nothing() -> None:
@@ -197,8 +197,8 @@ def test_a_namespace_without_groups_lists_nothing() -> None:
     assert "board/a" not in state.entries
 
 
-def test_entries_put_back_are_listed_as_before() -> None:
-    """What a restart does: every entry again, in another order."""
+def test_restored_entries_rebuild_the_groups() -> None:
+    """A restart inserts all entries again in another order."""
     state = kernel()
     draft = Draft(state, 2)
     draft.put("note/ann/x", Note(1))
@@ -218,7 +218,7 @@ def test_entries_put_back_are_listed_as_before() -> None:
     [
         (0, 100, 100, True),  # prepaid: to zero
         (0, 100, 101, False),
-        (0, -1, 0, False),  # in debt after a settlement, nothing more is held
+        (0, -1, 0, False),  # in debt after a settlement, so nothing more can be reserved
         (50, 100, 150, True),  # credit limit: to -50
         (50, 100, 151, False),
         (50, -50, 0, True),
@@ -227,7 +227,9 @@ def test_entries_put_back_are_listed_as_before() -> None:
         (NO_LIMIT, -(2**62), 1, False),
     ],
 )
-def test_one_rule_for_all_modes(limit: int, available: int, amount: int, allowed: bool) -> None:
+def test_credit_rule_in_all_account_modes(
+    limit: int, available: int, amount: int, allowed: bool
+) -> None:
     assert Account(1, limit, available, 7).can_hold(amount) is allowed
 
 
@@ -285,7 +287,7 @@ def test_a_set_that_does_not_balance_cannot_be_posted(legs: list[Leg]) -> None:
     ],
 )
 def test_an_amount_beyond_64_bits_moves_nothing(before: Account, leg: Leg) -> None:
-    """The overflowing leg comes last, when the others have been looked at already."""
+    """The overflowing leg comes last, after the others have been processed."""
     draft = Draft(kernel(ann=before), 2)
     rest = -(leg.available_nano + leg.escrow_nano)
     with pytest.raises(AmountOverflowError):
@@ -359,8 +361,8 @@ def test_a_value_written_again_in_a_phase_keeps_its_salt_and_in_the_next_gets_an
     assert salts == [owned_salt("ann", "note/ann/x", phase) for phase in (3, 3, 4, 4)]
 
 
-def test_a_value_that_was_deleted_in_between_has_the_salt_that_it_would_have_had() -> None:
-    """So the order of what different senders do inside a phase never shows."""
+def test_deleting_and_rewriting_a_value_keeps_its_salt() -> None:
+    """Otherwise the salt would reveal the order of transactions within a phase."""
     state = kernel()
     draft = Draft(state, 3)
     draft.put("note/ann/x", Note(1))
@@ -394,7 +396,7 @@ def test_public_values_have_no_salt_and_sealed_ones_bring_theirs() -> None:
 @pytest.mark.parametrize(
     ("key", "salt"), [("board/a", SALT), ("note/ann/x", SALT), ("letter/a", b"")]
 )
-def test_a_salt_that_does_not_fit_is_our_bug(key: str, salt: bytes) -> None:
+def test_salt_of_the_wrong_privacy_violates_an_invariant(key: str, salt: bytes) -> None:
     draft = Draft(kernel(), 2)
     with pytest.raises(InvariantError, match="salt does not fit"):
         draft.put(key, Note(1), salt)
@@ -407,14 +409,14 @@ def test_without_a_secret_nothing_personal_can_be_written() -> None:
         draft.put("note/eve/x", Note(1))
 
 
-def test_a_member_who_joins_in_this_draft_has_a_secret_already() -> None:
+def test_secret_staged_in_a_draft_is_usable_immediately() -> None:
     draft = Draft(kernel(), 2)
     draft.put(secret_key("eve"), Secret(b"\x03" * 32), SALT)
     draft.put("note/eve/x", Note(1))
     assert draft.group("note/x") == ["note/eve/x"]
 
 
-def test_nothing_of_a_secret_is_kept_after_it_has_left_the_state() -> None:
+def test_deleted_secret_is_purged_from_the_cache() -> None:
     state = kernel()
     draft = Draft(state, 2)
     draft.post(Leg(ANN, 5, 0), Leg(BANK, -5, 0))
@@ -428,7 +430,7 @@ def test_nothing_of_a_secret_is_kept_after_it_has_left_the_state() -> None:
 # Documents and postings
 
 
-def test_a_document_lies_beside_the_state() -> None:
+def test_document_is_stored_outside_the_state() -> None:
     state = kernel()
     before = dict(state.entries)
     draft = Draft(state, 5)
@@ -457,19 +459,19 @@ def test_the_postings_hash_commits_to_every_leg_under_its_owners_salt() -> None:
 
 
 def test_the_postings_hash_hides_amounts_behind_the_secret() -> None:
-    """Whoever knows everything but the secret cannot try amounts against the receipt."""
+    """Without the secret, candidate amounts cannot be tested against the receipt."""
 
-    def told(amount: int, secret: bytes, purpose: bytes = b"id", phase: int = 2) -> bytes:
+    def receipt_hash(amount: int, secret: bytes, purpose: bytes = b"id", phase: int = 2) -> bytes:
         draft = Draft(kernel(secrets={**SECRETS, "ann": secret}), phase)
         draft.post(Leg(ANN, amount, 0), Leg(BOB, -amount, 0))
         return draft.postings_hash(purpose)
 
-    usual = told(5, b"\x01" * 32)
-    assert usual == told(5, b"\x01" * 32)
+    usual = receipt_hash(5, b"\x01" * 32)
+    assert usual == receipt_hash(5, b"\x01" * 32)
     others = [
-        told(6, b"\x01" * 32),
-        told(5, b"\x09" * 32),
-        told(5, b"\x01" * 32, purpose=b"other"),
-        told(5, b"\x01" * 32, phase=3),
+        receipt_hash(6, b"\x01" * 32),
+        receipt_hash(5, b"\x09" * 32),
+        receipt_hash(5, b"\x01" * 32, purpose=b"other"),
+        receipt_hash(5, b"\x01" * 32, phase=3),
     ]
     assert len({usual, *others}) == 5

@@ -1,7 +1,7 @@
-"""The state's Merkle map: small trees by hand, the work of a batch, and what a verifier refuses.
+"""The state's Merkle map: hand-built trees, batch efficiency and proof verification.
 
-Where a test needs leaves at a chosen depth, it makes the key its own hash; no one can choose key
-hashes that freely otherwise. `tests/properties` compares with the definition on random content.
+Tests that need leaves at a chosen depth patch the key hash to the identity, since real hashes
+cannot be chosen. `tests/properties` compares the map with its definition on random content.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from gridpact.ledger.kernel.statemap import (
 )
 
 A, B, C, D = (bytes([letter]) * 32 for letter in b"abcd")
-"""Contents."""
+"""Content hashes."""
 EMPTY = StateMap.empty()
 
 
 def at(bits: str) -> bytes:
-    """A key whose hash starts with these bits, the rest being zero; only with `own_hash`."""
+    """Return a key whose hash is these bits followed by zeros; requires `own_hash`."""
     return int(bits.ljust(256, "0"), 2).to_bytes(32, "big")
 
 
@@ -71,7 +71,7 @@ def test_one_leaf_is_the_whole_tree() -> None:
 
 
 @pytest.mark.usefixtures("own_hash")
-def test_leaves_stand_where_their_paths_part() -> None:
+def test_leaves_sit_where_their_paths_diverge() -> None:
     left, high, low = at("0"), at("1101"), at("1100")
     tree = EMPTY.updated({left: A, high: B, low: C})
     fork = inner(leaf(low, C), leaf(high, B))
@@ -109,10 +109,10 @@ def test_the_root_of_a_thousand_keys_never_changes_unannounced() -> None:
     assert tree.root.hex() == "1aabc98c68a8e602f354f40f92cd8ffe6b3bfd3df150b05f7c3af18cca37df73"
 
 
-# Change
+# Updates
 
 
-def test_a_map_is_a_value() -> None:
+def test_updating_a_map_leaves_the_original_unchanged() -> None:
     first = EMPTY.updated(many(50))
     root, proof = first.root, first.prove(b"key 7")
     second = first.updated({b"key 7": A, b"key 8": None, b"new": B})
@@ -132,9 +132,9 @@ def test_removing_an_absent_key_changes_nothing() -> None:
         assert len(tree.updated(absent)) == 50
         assert EMPTY.updated(absent).root == EMPTY_ROOT
         assert len(EMPTY.updated(absent)) == 0
-        one = EMPTY.updated({b"key": A})
-        assert one.updated(absent).root == one.root
-        assert len(one.updated(absent)) == 1
+        single = EMPTY.updated({b"key": A})
+        assert single.updated(absent).root == single.root
+        assert len(single.updated(absent)) == 1
 
 
 def test_the_same_content_again_changes_nothing() -> None:
@@ -151,7 +151,7 @@ def test_keys_may_be_of_any_length() -> None:
 
 
 @pytest.mark.parametrize("content", [b"", b"short", bytes(31), bytes(33)])
-def test_a_content_that_is_no_hash_is_refused_whole(content: bytes) -> None:
+def test_content_of_the_wrong_length_rejects_the_whole_batch(content: bytes) -> None:
     tree = EMPTY.updated(many(5))
     root = tree.root
     with pytest.raises(InvariantError, match=f"{len(content)} bytes; 32 are needed"):
@@ -161,7 +161,7 @@ def test_a_content_that_is_no_hash_is_refused_whole(content: bytes) -> None:
 
 
 def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The keys, their leaves, and the inner nodes on their paths, shared ones once."""
+    """Only the keys, their leaves and the inner nodes on their paths are hashed, once each."""
     tree = EMPTY.updated(many(2000))
     changes = {b"key %d" % i: A for i in range(0, 2000, 10)}
     touched = {
@@ -171,13 +171,13 @@ def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) 
     }
     calls = 0
 
-    def counted(data: bytes) -> object:
+    def counting_sha256(data: bytes) -> object:
         nonlocal calls
         calls += 1
         return sha256(data)
 
     key_hash.cache_clear()
-    monkeypatch.setattr(statemap, "sha256", counted)
+    monkeypatch.setattr(statemap, "sha256", counting_sha256)
     tree.updated(changes)
     assert calls == 2 * len(changes) + len(touched)
 
@@ -212,7 +212,7 @@ def test_everything_is_absent_from_the_empty_map() -> None:
     assert not verify_map_proof(A, b"key", None, proof)
 
 
-def test_a_proof_travels() -> None:
+def test_proof_round_trips_through_the_codec() -> None:
     tree = EMPTY.updated(many(200))
     for key in (b"key 7", b"absent 1", b"absent 2", b"absent 3", b"absent 4"):
         proof = tree.prove(key)
@@ -229,7 +229,7 @@ def test_a_proof_travels() -> None:
         MapProof((), MapLeaf(bytes(32), b"")),
     ],
 )
-def test_a_malformed_proof_does_not_travel(proof: MapProof) -> None:
+def test_malformed_proof_fails_to_decode(proof: MapProof) -> None:
     with pytest.raises(CodecError):
         decode(MapProof, encode(proof))
 
@@ -246,7 +246,7 @@ def proven() -> Iterator[tuple[bytes, bytes, bytes | None, MapProof]]:
 
 
 def flips(value: bytes) -> Iterator[bytes]:
-    """All values that differ in one bit."""
+    """Yield all values that differ in one bit."""
     number = int.from_bytes(value, "big")
     for bit in range(8 * len(value)):
         yield (number ^ 1 << bit).to_bytes(len(value), "big")
@@ -275,7 +275,7 @@ def test_every_flipped_bit_is_noticed(claim: tuple[bytes, bytes, bytes | None, M
 
 @pytest.mark.usefixtures("own_hash")
 def test_an_empty_sibling_has_one_form() -> None:
-    """And the last before the end of a path is never empty."""
+    """The lowest sibling of a path is also never empty."""
     low, high = at("100"), at("101")
     tree = EMPTY.updated({low: A, high: B})
     proof = tree.prove(low)
@@ -290,7 +290,7 @@ def test_an_empty_sibling_has_one_form() -> None:
 
 
 @pytest.mark.usefixtures("own_hash")
-def test_a_path_of_257_is_refused_even_if_the_hashes_agree() -> None:
+def test_path_of_257_is_rejected_even_if_the_hashes_agree() -> None:
     key, root = at(""), leaf(at(""), A)
     for _ in range(257):
         root = inner(root, B)
@@ -332,7 +332,7 @@ def test_a_path_of_257_is_refused_even_if_the_hashes_agree() -> None:
         {"proof": MapProof((A,) * 5000, None)},
     ],
 )
-def test_what_is_malformed_is_refused_without_an_error(wrong: dict[str, object]) -> None:
+def test_malformed_arguments_return_false(wrong: dict[str, object]) -> None:
     tree = EMPTY.updated({b"key": A})
     right = {"root": tree.root, "key": b"key", "content": A, "proof": tree.prove(b"key")}
     assert verify_map_proof(**right) is True
@@ -342,11 +342,11 @@ def test_what_is_malformed_is_refused_without_an_error(wrong: dict[str, object])
     assert verify_map_proof(**absent | wrong) is False
 
 
-# Forgeries, and the broken twins that take them
+# Forgeries, and mutants that accept them
 
 
-def test_a_leaf_cannot_be_cut_elsewhere() -> None:
-    """The bytes of a key's own leaf, divided after 31, would look like another key's."""
+def test_leaf_bytes_cannot_be_split_at_another_offset() -> None:
+    """Split after 31 bytes, a key's own leaf would look like another key's."""
     root = EMPTY.updated({b"key": A}).root
     both = key_hash(b"key") + A
     for cut in (0, 31, 33, 64):
@@ -362,12 +362,12 @@ def posing_node() -> tuple[bytes, MapProof]:
 
 
 def test_an_inner_node_cannot_pose_as_the_leaf_of_another_key() -> None:
-    """It would prove every key absent, present ones included."""
+    """Such a proof would show any key as absent, including present ones."""
     root, forged = posing_node()
     assert not verify_map_proof(root, b"1", None, forged)
 
 
-def test_broken_twin_without_tags_takes_an_inner_node_for_a_leaf(
+def test_mutant_without_tags_accepts_an_inner_node_as_a_leaf(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(statemap, "_LEAF", b"")
@@ -377,7 +377,7 @@ def test_broken_twin_without_tags_takes_an_inner_node_for_a_leaf(
 
 
 def careless_verify(root: bytes, key: bytes, content: bytes | None, proof: MapProof) -> bool:
-    """The rule of the real verifier without its question whether the other key is another one."""
+    """A mutant verifier that does not check that the other leaf belongs to a different key."""
     own = int.from_bytes(key_hash(key), "big")
     if proof.other:
         node = sha256(b"\x03" + proof.other.key_hash + proof.other.content).digest()
@@ -397,12 +397,12 @@ def own_leaf_as_other() -> tuple[bytes, MapProof]:
     return tree.root, MapProof(tree.prove(b"key 7").siblings, MapLeaf(key_hash(b"key 7"), content))
 
 
-def test_a_key_is_not_absent_because_its_own_leaf_is_there() -> None:
+def test_own_leaf_does_not_prove_absence() -> None:
     root, forged = own_leaf_as_other()
     assert not verify_map_proof(root, b"key 7", None, forged)
 
 
-def test_broken_twin_takes_the_own_leaf_for_another() -> None:
+def test_mutant_accepts_the_own_leaf_as_another() -> None:
     root, forged = own_leaf_as_other()
     assert careless_verify(root, b"key 7", None, forged)
     for top, key, content, proof in proven():
@@ -411,7 +411,7 @@ def test_broken_twin_takes_the_own_leaf_for_another() -> None:
 
 @pytest.mark.usefixtures("own_hash")
 def test_another_leaf_must_share_the_whole_path() -> None:
-    """A root over a leaf in the wrong place is no map's, but a forger may own the root."""
+    """No real map has a misplaced leaf, but a forger may control the root."""
     stray = leaf(at("1"), A)
     root = inner(stray, B)
     assert not verify_map_proof(root, at("01"), None, MapProof((B,), MapLeaf(at("1"), A)))

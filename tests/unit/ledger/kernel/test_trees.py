@@ -1,4 +1,4 @@
-"""Trees over lists: the reference values of Certificate Transparency, and what a verifier refuses.
+"""Merkle trees: Certificate Transparency test vectors and proof verification.
 
 The eight leaves, the roots and the proofs are those that implementations of RFC 6962 share.
 """
@@ -42,7 +42,7 @@ ROOTS = [
     "ddb89be403809e325750d3d263cd78929c2942b7942a34b77e122c9594a74c8c",
     "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328",
 ]
-"""By number of leaves."""
+"""Expected roots by number of leaves."""
 PROOFS = {
     (0, 1): [],
     (0, 8): [
@@ -62,7 +62,7 @@ PROOFS = {
         "bc1a0643b12e4d2d7c77918f44e0f4f79a838b6cf9ec5b5c283e1f4d88599e6b",
     ],
 }
-"""By (leaf, number of leaves)."""
+"""Expected proofs by leaf index and number of leaves."""
 
 
 @pytest.mark.parametrize("size", range(9))
@@ -87,7 +87,7 @@ def test_proofs_are_those_of_the_standard(place: tuple[int, int], proof: list[st
 
 @pytest.mark.parametrize("index", range(7))
 def test_every_flipped_bit_is_noticed(index: int) -> None:
-    """In the proof, in the leaf and in the root; on seven leaves, so that one path is short."""
+    """Flip bits in the proof, leaf and root of a seven-leaf tree, which has one short path."""
     leaves, root = LEAVES[:7], merkle_root(LEAVES[:7])
     parts = [leaves[index], root, *inclusion_proof(leaves, index)]
     leaf, top, *proof = parts
@@ -99,7 +99,7 @@ def test_every_flipped_bit_is_noticed(index: int) -> None:
             assert not verify_inclusion(leaf, index, 7, proof, top)
 
 
-def test_a_proof_is_for_one_place_only() -> None:
+def test_proof_is_valid_for_one_index_only() -> None:
     for size in range(1, 9):
         root = merkle_root(LEAVES[:size])
         for index in range(size):
@@ -121,11 +121,11 @@ def test_a_proof_has_one_length() -> None:
                 assert not verify_inclusion(LEAVES[index], index, size, wrong, root)
 
 
-def test_a_proof_too_long_for_the_size_is_refused_even_if_the_hashes_agree() -> None:
+def test_proof_too_long_for_the_size_is_rejected_even_if_the_hashes_agree() -> None:
     assert not verify_inclusion(LEAVES[1], 0, 1, [LEAVES[0]], merkle_root(LEAVES[:2]))
 
 
-def test_hashes_cannot_be_cut_elsewhere() -> None:
+def test_hashes_cannot_be_split_at_another_offset() -> None:
     both, root = LEAVES[0] + LEAVES[1], merkle_root(LEAVES[:2])
     assert verify_inclusion(both[:32], 0, 2, [both[32:]], root)
     for cut in (0, 1, 31, 33, 64):
@@ -169,7 +169,7 @@ def test_nothing_is_in_the_empty_tree() -> None:
         {"root": ROOTS[3]},
     ],
 )
-def test_what_is_malformed_is_refused_without_an_error(claim: dict[str, object]) -> None:
+def test_malformed_arguments_return_false(claim: dict[str, object]) -> None:
     right = {
         "leaf_hash": LEAVES[2],
         "index": 2,
@@ -194,7 +194,7 @@ def test_there_is_no_proof_of_a_leaf_that_is_not_there() -> None:
         inclusion_proof([], 0)
 
 
-def test_a_growing_tree_is_a_value() -> None:
+def test_appending_leaves_the_original_frontier_unchanged() -> None:
     three = Frontier().append(LEAVES[0]).append(LEAVES[1]).append(LEAVES[2])
     before = Frontier(three.count, three.hashes)
     three.append(LEAVES[3])
@@ -223,7 +223,7 @@ def test_an_inner_node_cannot_pose_as_a_leaf() -> None:
     assert not verify_inclusion(forged, 0, 2, proof, root)
 
 
-def test_broken_twin_without_prefixes_takes_an_inner_node_for_a_leaf(
+def test_mutant_without_prefixes_accepts_an_inner_node_as_a_leaf(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(trees, "_LEAF", b"")

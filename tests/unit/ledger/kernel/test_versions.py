@@ -1,4 +1,4 @@
-"""Goal: whoever has a file of another version learns what to install."""
+"""Errors about unsupported versions tell the user which release to install."""
 
 from __future__ import annotations
 
@@ -35,9 +35,7 @@ def this_one(monkeypatch: pytest.MonkeyPatch) -> None:
         (1, "", f"is of an older gridpact, {READ}; install gridpact 0.1.0, the last that reads it"),
     ],
 )
-def test_a_version_that_is_not_read_comes_with_a_remedy(
-    found: object, writer: str, said: str
-) -> None:
+def test_unsupported_version_comes_with_a_remedy(found: object, writer: str, said: str) -> None:
     expected = f"genesis version {found} {said}" if said else ""
     assert version_problem("genesis version", found, [3, 4], writer) == expected
 
@@ -55,5 +53,5 @@ def test_versions_are_compared_by_their_numbers(version: str, newer: bool) -> No
 
 
 @pytest.mark.parametrize("text", ["", "new", "1 2", "1\n", "1;", "1" * 41, b"1", 1, None])
-def test_what_is_no_version(text: object) -> None:
+def test_malformed_version_strings(text: object) -> None:
     assert not is_version(text)

@@ -1,6 +1,6 @@
-"""The pieces of the kernel whose mistakes whole books would hide: wide numbers, sorting, selection.
+"""Kernel parts that whole-book tests could miss: wide arithmetic, sorting and selection.
 
-Method: each piece against Python integers and Python's sort, at the ends of its range.
+Each is compared with Python integers or Python's sort at the limits of its range.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def test_rank_order_of_dense_and_of_sparse_ranks(gap: int) -> None:
 
 @pytest.mark.parametrize("span", [999, 1000, 1001])
 def test_rank_order_where_pigeonholes_just_suffice_and_just_do_not(span: int) -> None:
-    """A thousand holes hold ranks 3..1002; the word after them is somebody else's."""
+    """A thousand pigeonholes hold ranks 3..1002, and the word after them must stay untouched."""
     rank = np.random.default_rng(span).permutation([*range(499), span]) + 3
     order = np.empty(500, np.int64)
     memory = np.full(1001, -7)

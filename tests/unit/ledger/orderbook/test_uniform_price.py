@@ -1,4 +1,4 @@
-"""The one price on books that can be cleared by hand."""
+"""Uniform-price clearing of books that can be checked by hand."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from gridpact.ledger.orderbook.orders import Orders
 from gridpact.ledger.orderbook.uniform_price import match
 
 Side = list[tuple[int, int]]
-"""(price, Wh)"""
+"""Pairs of price and Wh."""
 
 
 def orders(side: Side) -> Orders:
@@ -20,7 +20,7 @@ def orders(side: Side) -> Orders:
 @pytest.mark.parametrize(
     ("offers", "bids", "price"),
     [
-        ([(50, 10)], [(60, 10)], 55),  # nobody else: the midpoint
+        ([(50, 10)], [(60, 10)], 55),  # no other orders: the midpoint
         ([(50, 20)], [(60, 10)], 50),  # the offer is filled in part
         ([(50, 10)], [(60, 20)], 60),  # the bid is filled in part
         ([(50, 10), (54, 5)], [(60, 10)], 52),  # 50..54: above it the second offer would sell

@@ -1,7 +1,7 @@
-"""Goal: a closed account leaves nothing personal in the state, and nobody can be closed too early.
+"""Closure removes all personal state and is rejected while the account is in use.
 
-Method: chains in memory; every refusal also shows that nothing changed. That closing commutes
-with everything else inside a phase is shown by permuting a phase's transactions.
+Every rejection also asserts that nothing changed. Permuting a phase's transactions shows that
+closure commutes with all of them.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def personal(bench: Bench, member: str) -> dict[str, Entry]:
     }
 
 
-def traded() -> Bench:
+def traded_bench() -> Bench:
     """Two members with a final slot behind them."""
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)]), keys)
@@ -75,7 +75,7 @@ def traded() -> Bench:
 
 @pytest.fixture
 def bench() -> Bench:
-    return traded()
+    return traded_bench()
 
 
 def test_closing_pays_out_and_leaves_a_root(bench: Bench) -> None:
@@ -100,7 +100,7 @@ def test_closing_pays_out_and_leaves_a_root(bench: Bench) -> None:
     assert set(leaves) == {secret_key("ann"), metering_key("ann"), bill_key("ann", DAY)}
 
 
-def test_the_archive_is_over_what_left_by_key() -> None:
+def test_archive_root_covers_the_deleted_entries_in_key_order() -> None:
     """Without a balance the account leaves as it was, so the root can be computed beforehand."""
     bench = Bench()
     bench.join("ann")
@@ -132,7 +132,7 @@ def test_a_closed_member_can_send_nothing_and_its_ids_stay_taken(bench: Bench) -
     late = [bench.deposit("ann", 5), bench.meter("ann", "ann.more"), close(bench, "ann")]
     bench.accept(*late)
     barrier(bench)
-    assert [event_of(bench, one) for one in late] == [Verdict.UNKNOWN_PARTY] * 3
+    assert [event_of(bench, attempt) for attempt in late] == [Verdict.UNKNOWN_PARTY] * 3
     bench.accept(bench.grant("ann", Role.MEMBER))
     barrier(bench)
     bench.refuse(bench.bid("ann", 200_000, KWH, slot_s=NEXT), Verdict.UNKNOWN_PARTY)
@@ -184,7 +184,7 @@ def test_a_debt_or_an_open_order_keeps_an_account_open(bench: Bench) -> None:
 
 
 def test_a_member_that_joins_and_leaves_at_one_barrier(bench: Bench) -> None:
-    """Its secret comes and goes with one draft and still salts what was posted."""
+    """Its secret is created and deleted in one draft and still salts the postings."""
     bench.accept(bench.register("zoe"), bench.meter("zoe"), bench.deposit("zoe", 77))
     asked = close(bench, "zoe")
     bench.accept(asked)
@@ -197,21 +197,21 @@ def test_a_member_that_joins_and_leaves_at_one_barrier(bench: Bench) -> None:
     assert bench.result.receipts[0].postings_hash
 
 
-def test_who_is_unknown_or_not_the_operator(bench: Bench) -> None:
+def test_unknown_member_or_unauthorized_sender_is_rejected(bench: Bench) -> None:
     asked = [close(bench, name) for name in ("nobody", OPERATOR, "ann.meter")]
     bench.accept(*asked)
     barrier(bench)
-    assert [event_of(bench, one) for one in asked] == [Verdict.UNKNOWN_PARTY] * 3
+    assert [event_of(bench, transaction) for transaction in asked] == [Verdict.UNKNOWN_PARTY] * 3
     for sender in ("ann", "ann.meter", METERING, VALIDATORS[0]):
         bench.refuse(close(bench, "bob", sender=sender), Verdict.ROLE_MISSING)
 
 
 def test_closing_commutes_with_the_rest_of_its_phase() -> None:
-    """All orders of what others send in the phase, the member and a rival operator among them."""
+    """Try all orders of the phase, including requests by the member and a rival operator."""
     outcomes = set()
     senders = [OPERATOR, SECOND, "ann", "bob"]
     for order in permutations(range(4)):
-        bench = traded()
+        bench = traded_bench()
         sent = [
             [close(bench, "ann")],
             [
@@ -231,7 +231,7 @@ def test_closing_commutes_with_the_rest_of_its_phase() -> None:
 
 
 def test_a_bare_barrier_moves_no_slot(bench: Bench) -> None:
-    """What waits takes effect; slots, contracts and money stay as they are."""
+    """Deferred transactions apply, while slots, contracts and money are unchanged."""
     slot, clock = bench.slot(), bench.application.phase
     bench.open(first_s=NEXT)
     open_slot = bench.slot(NEXT)
@@ -247,7 +247,7 @@ def test_a_bare_barrier_moves_no_slot(bench: Bench) -> None:
         bench.refuse(refused, Verdict.PHASE_STEP_WRONG)
 
 
-def test_validators_may_ask_for_a_bare_barrier_together_and_late(bench: Bench) -> None:
+def test_validators_can_pass_a_bare_barrier_with_a_late_quorum(bench: Bench) -> None:
     early = bench.phase(Phase.FINAL, sender=VALIDATORS[0], not_before_s=SLOT)
     bench.refuse(early, Verdict.TOO_EARLY, time_s=2**40)
     asked = bench.deposit("ann", 3)
@@ -258,7 +258,7 @@ def test_validators_may_ask_for_a_bare_barrier_together_and_late(bench: Bench) -
     assert event_of(bench, asked) == Verdict.ACCEPTED
 
 
-def test_what_concerns_a_member() -> None:
+def test_transactions_that_concern_a_member() -> None:
     bench = Bench()
     mine = {"ann", "ann.meter"}
     for transaction, expected in (

@@ -1,4 +1,4 @@
-"""Goal: slots of a market never overlap, whatever the last one of a day lasts."""
+"""A market's slots never overlap, regardless of the length of a day's last slot."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def slots_of(run: Run) -> dict[int, int]:
 
 
 def fits(have: dict[int, int], more: dict[int, int]) -> bool:
-    """No two different slots share a second."""
+    """Return whether no two distinct slots overlap."""
     return all(
         (start_s, end_s) == (other_s, other_end_s) or end_s <= other_s or other_end_s <= start_s
         for start_s, end_s in more.items()
@@ -38,7 +38,7 @@ def fits(have: dict[int, int], more: dict[int, int]) -> bool:
 
 
 @given(RUNS)
-def test_what_is_taken_is_what_overlaps_nothing(rows: list[tuple[int, int, int]]) -> None:
+def test_run_is_accepted_exactly_if_it_overlaps_nothing(rows: list[tuple[int, int, int]]) -> None:
     market = book_market(MARKET, LENGTH)
     draft = Draft(State(LEAVES.values()), 0)
     have: dict[int, int] = {}

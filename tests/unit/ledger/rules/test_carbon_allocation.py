@@ -1,6 +1,6 @@
-"""Goal: carbon is allotted whole or not at all, to the microgram, and every fault has its name.
+"""Carbon allocation is atomic and exact to the microgram, and each fault has its own code.
 
-The numbers of the good day are those of `carbon_harness`, worked out by hand there.
+The expected values of the valid day are hand-calculated in `carbon_harness`.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def allotted(bench: Bench) -> Bench:
     return bench
 
 
-# The good day
+# A valid day
 
 
 def test_nothing_happens_before_the_barrier(bench: Bench) -> None:
@@ -103,8 +103,8 @@ def test_nothing_happens_before_the_barrier(bench: Bench) -> None:
     assert {member: bench.account(member) for member in before} == before
 
 
-def test_who_only_draws_has_the_mix_of_the_line(allotted: Bench) -> None:
-    """Physical: 194.3 and 382.7 g. Contractual: 600 Wh of Bob's sun, the rest of a supplier."""
+def test_pure_consumer_gets_the_carbon_mix_of_its_line(allotted: Bench) -> None:
+    """Flow-traced: 194.3 and 382.7 g. Market-based: 600 Wh from Bob, the rest from the supplier."""
     assert lines_of(allotted, "ann") == [
         CarbonLine(
             SLOT,
@@ -125,8 +125,8 @@ def test_who_only_draws_has_the_mix_of_the_line(allotted: Bench) -> None:
     assert held_ug(allotted, "ann") == 0
 
 
-def test_who_has_the_sun_and_a_storage_keeps_what_is_in_it(allotted: Bench) -> None:
-    """8 g in, 6 g out, 2 g stay; nobody sold Bob anything and he drew nothing from outside."""
+def test_carbon_stays_in_a_prosumers_storage(allotted: Bench) -> None:
+    """8 g are charged, 6 g discharged and 2 g remain; Bob buys and imports nothing."""
     assert lines_of(allotted, "bob") == [
         CarbonLine(SLOT, MemberCarbon(100, 900, 200, 0, 4_000_000, 8_000_000, 0), 0, 0, 0, 0),
         CarbonLine(NEXT, MemberCarbon(100, 0, 0, 150, 4_000_000, 0, 6_000_000), 0, 0, 0, 0),
@@ -156,8 +156,8 @@ def test_the_sums_are_public_and_balance(allotted: Bench) -> None:
     assert carbon_residuals(allotted.application.state) == []
 
 
-def test_a_slot_that_feeds_out_gives_carbon_away() -> None:
-    """Bob's 1,000 Wh of sun leave the market but for 10 that are lost; Ann is not at home."""
+def test_export_carries_carbon_out_of_the_market() -> None:
+    """Bob's 1,000 Wh of solar energy are exported, less 10 Wh of losses; Ann consumes nothing."""
     bench = fresh()
     bench.join("ann", "bob", deposit_nano=UNIT)
     bench.open()
@@ -195,12 +195,12 @@ def test_slots_of_two_billing_days_are_on_two_statements() -> None:
 
 
 @pytest.mark.parametrize("together", [False, True], ids=["two barriers", "one barrier"])
-def test_slot_by_slot_comes_to_what_both_at_once_come_to(
+def test_allocating_per_slot_or_together_gives_the_same_result(
     bench: Bench, allotted: Bench, together: bool
 ) -> None:
     other = fresh()
     settle(other)
-    found: list[CarbonLine] = []
+    results: list[CarbonLine] = []
     proved: list[ProvedDocument] = []
     for place, start_s in enumerate((SLOT, NEXT)):
         other.accept(
@@ -210,13 +210,13 @@ def test_slot_by_slot_comes_to_what_both_at_once_come_to(
         )
         if not together or start_s == NEXT:
             barrier(other)
-            found += lines_of(other, "ann")
+            results += lines_of(other, "ann")
             proved += [ProvedDocument(d.salt, d.data) for d in documents_of(other, "ann")]
             last = documents_of(other, "ann")[-1]
             assert last.index == place
-    assert found == lines_of(allotted, "ann")
+    assert results == lines_of(allotted, "ann")
     claim = replace(proof_of(other, "ann"), documents=proved)
-    assert list(open_claim(claim).carbon) == found
+    assert list(open_claim(claim).carbon) == results
     for member in ("ann", "bob"):
         stated = replace(statement(other, member), frontier=[])
         assert stated == replace(statement(allotted, member), frontier=[])
@@ -232,7 +232,7 @@ def test_lines_are_proved_by_the_tree_in_the_statement(allotted: Bench) -> None:
 
 
 def proof_of(bench: Bench, member: str) -> StateClaim:
-    """A statement with its lines, as a host hands it out, its path left out."""
+    """Return a statement with its lines as a host serves it, without the Merkle path."""
     entry = bench.entry(carbon_key(member, DAY))
     assert entry is not None
     proved = [ProvedDocument(d.salt, d.data) for d in documents_of(bench, member)]
@@ -258,9 +258,7 @@ def test_other_lines_do_not_belong_to_the_statement(
 
 
 @pytest.mark.parametrize("field", CarbonStatement.__struct_fields__[:11])
-def test_a_statement_whose_lines_sum_to_something_else_is_refused(
-    allotted: Bench, field: str
-) -> None:
+def test_statement_whose_lines_have_another_sum_is_rejected(allotted: Bench, field: str) -> None:
     claim = proof_of(allotted, "bob")
     stated = statement(allotted, "bob")
     other = replace(stated, **{field: getattr(stated, field) + 1})
@@ -268,17 +266,17 @@ def test_a_statement_whose_lines_sum_to_something_else_is_refused(
         open_claim(replace(claim, value=encode(other)))
 
 
-def test_a_line_that_is_none_is_refused(allotted: Bench) -> None:
+def test_malformed_line_is_rejected(allotted: Bench) -> None:
     claim = proof_of(allotted, "ann")
     with pytest.raises(ProofError, match="not a CarbonLine"):
         open_claim(replace(claim, documents=[ProvedDocument(bytes(32), b"\x90")]))
 
 
-# Who sends what, in which order
+# Senders and ordering
 
 
 @pytest.mark.parametrize("sender", [OPERATOR, DSO])
-def test_who_may(bench: Bench, sender: str) -> None:
+def test_authorized_senders(bench: Bench, sender: str) -> None:
     sent = [
         bench.member_carbon("ann", *ANN, sender=sender),
         bench.member_carbon("bob", *BOB, sender=sender),
@@ -286,17 +284,17 @@ def test_who_may(bench: Bench, sender: str) -> None:
     ]
     bench.accept(*sent)
     barrier(bench)
-    assert [event_of(bench, one) for one in sent] == [Verdict.ACCEPTED] * 3
+    assert [event_of(bench, transaction) for transaction in sent] == [Verdict.ACCEPTED] * 3
 
 
 @pytest.mark.parametrize("sender", ["ann", "ann.meter", METERING, PRICES, AUDITOR])
-def test_who_may_not(bench: Bench, sender: str) -> None:
+def test_unauthorized_senders(bench: Bench, sender: str) -> None:
     bench.refuse(bench.member_carbon("ann", *ANN, sender=sender), Verdict.ROLE_MISSING)
     bench.refuse(bench.slot_carbon(*SLOTS, sender=sender), Verdict.ROLE_MISSING)
 
 
 def test_the_order_inside_a_phase_does_not_matter() -> None:
-    """Sums before their parts, a reading in between: the barrier sorts them."""
+    """The totals arrive before their parts with a reading in between; the barrier sorts them."""
     roots = set()
     for order in permutations(range(3)):
         bench = fresh()
@@ -306,7 +304,7 @@ def test_the_order_inside_a_phase_does_not_matter() -> None:
             [bench.slot_carbon(*SLOTS, sender=DSO)],
             [bench.batch("bob", [600, 50], version=2, sender="bob.meter")],
         ]
-        bench.accept(*(one for place in order for one in sent[place]))
+        bench.accept(*(transaction for place in order for transaction in sent[place]))
         barrier(bench)
         assert statement(bench, "ann").load_ug == 576_978_022
         roots.add(bench.market_root)
@@ -324,9 +322,9 @@ def test_parts_may_come_a_barrier_before_their_sums(bench: Bench) -> None:
     assert statement(bench, "ann").load_ug == 576_978_022
 
 
-def test_a_later_part_takes_the_place_of_an_earlier_one(bench: Bench) -> None:
-    """Signed later, not sent later."""
-    wrong = [replace(each, load_ug=1) for each in ANN]
+def test_later_part_replaces_an_earlier_one(bench: Bench) -> None:
+    """The signed time decides, not the order of arrival."""
+    wrong = [replace(part, load_ug=1) for part in ANN]
     bench.accept(
         bench.member_carbon("ann", *ANN, submitted_ms=2),
         bench.member_carbon("ann", *wrong, submitted_ms=1),
@@ -339,7 +337,7 @@ def test_a_later_part_takes_the_place_of_an_earlier_one(bench: Bench) -> None:
     assert statement(bench, "ann").load_ug == 576_978_022
 
 
-def test_the_sums_that_were_signed_first_stand(bench: Bench) -> None:
+def test_earliest_signed_totals_win(bench: Bench) -> None:
     bench.accept(bench.member_carbon("ann", *ANN), bench.member_carbon("bob", *BOB))
     first = bench.slot_carbon(*SLOTS, submitted_ms=1)
     second = bench.slot_carbon(*SLOTS, sender=DSO)
@@ -351,11 +349,11 @@ def test_the_sums_that_were_signed_first_stand(bench: Bench) -> None:
     assert statement(bench, "ann").lines == 2
 
 
-# Refusals before the barrier, by number; each leaves everything as it was
+# Rejections before the barrier, in code order; none changes the state
 
 
 def test_an_unknown_market(bench: Bench) -> None:
-    """Before a misaligned range and an unknown member."""
+    """This code takes precedence over a misaligned range and an unknown member."""
     part_of_nobody = bench.member_carbon("nobody", *ANN, market="lv9", first_s=1)
     bench.refuse(part_of_nobody, Verdict.UNKNOWN_MARKET)
     bench.refuse(bench.slot_carbon(*SLOTS, market="lv9", first_s=1), Verdict.UNKNOWN_MARKET)
@@ -368,13 +366,13 @@ def test_a_range_with_a_slot_that_is_not_there(bench: Bench, first_s: int) -> No
 
 
 @pytest.mark.parametrize("participant", ["nobody", OPERATOR, "ann.meter"])
-def test_who_has_no_account(bench: Bench, participant: str) -> None:
-    """Before anything that is wrong with the slots or the part."""
-    odd = [replace(each, load_wh=0) for each in ANN]
+def test_member_without_an_account(bench: Bench, participant: str) -> None:
+    """This code takes precedence over any fault of the slots or the part."""
+    odd = [replace(part, load_wh=0) for part in ANN]
     bench.refuse(bench.member_carbon(participant, *odd), Verdict.UNKNOWN_PARTY)
 
 
-def test_a_range_that_no_clock_reaches(bench: Bench) -> None:
+def test_range_that_ends_beyond_64_bits(bench: Bench) -> None:
     first_s = 2**63 - LENGTH_S
     bench.refuse(bench.member_carbon("ann", *ANN, first_s=first_s), Verdict.RANGE_WRONG)
     bench.refuse(bench.slot_carbon(*SLOTS, first_s=first_s), Verdict.RANGE_WRONG)
@@ -408,17 +406,18 @@ def test_the_rules_of_one_market_are_not_those_of_another(bench: Bench) -> None:
     bench.refuse(sent, Verdict.CARBON_UNRULED)
 
 
-def test_between_settlement_and_the_end_only() -> None:
-    """Before anything that is wrong with the numbers."""
+def test_allocation_needs_settled_slots_that_are_not_final() -> None:
+    """This code takes precedence over any fault in the numbers."""
     bench = fresh()
     deliver(bench)
-    odd = [replace(each, load_wh=0) for each in ANN]
-    wrong = [replace(each, lost_ug=0) for each in SLOTS]
+    odd = [replace(part, load_wh=0) for part in ANN]
+    wrong = [replace(slot, lost_ug=0) for slot in SLOTS]
     for phase in (Phase.METERED, Phase.SETTLED):
         bench.refuse(bench.member_carbon("ann", *odd), Verdict.NOT_SETTLED)
         bench.refuse(bench.slot_carbon(*wrong), Verdict.NOT_SETTLED)
         bench.move(phase, first_s=NEXT)
-    bench.refuse(bench.slot_carbon(*SLOTS), Verdict.NOT_SETTLED)  # one is, one is not
+    # only one of the two slots qualifies
+    bench.refuse(bench.slot_carbon(*SLOTS), Verdict.NOT_SETTLED)
     bench.walk(Phase.SETTLED)
     bench.accept(bench.member_carbon("ann", *ANN))
     bench.walk(Phase.FINAL)
@@ -427,11 +426,11 @@ def test_between_settlement_and_the_end_only() -> None:
 
 
 def test_nothing_is_allotted_twice(allotted: Bench) -> None:
-    odd = [replace(each, load_wh=0) for each in ANN]
+    odd = [replace(part, load_wh=0) for part in ANN]
     for first_s, places in ((SLOT, slice(2)), (SLOT, slice(1)), (NEXT, slice(1, 2))):
         again = allotted.member_carbon("ann", *odd[places], first_s=first_s)
         allotted.refuse(again, Verdict.CARBON_ALLOTTED)
-        wrong = [replace(each, lost_wh=0) for each in SLOTS[places]]
+        wrong = [replace(slot, lost_wh=0) for slot in SLOTS[places]]
         allotted.refuse(allotted.slot_carbon(*wrong, first_s=first_s), Verdict.CARBON_ALLOTTED)
 
 
@@ -460,7 +459,7 @@ def test_a_part_with_carbon_where_no_energy_is(bench: Bench, field: str) -> None
 
 @pytest.mark.parametrize(("lost_wh", "exported_wh"), [(0, 50), (-10, 60), (50, 0)])
 def test_sums_with_carbon_where_no_energy_is(bench: Bench, lost_wh: int, exported_wh: int) -> None:
-    """Also where lines gain energy by the rounding of a power flow."""
+    """This includes negative losses caused by the rounding of a power flow."""
     slot = replace(SLOTS[0], lost_wh=lost_wh, exported_wh=exported_wh, lost_ug=714_286)
     slot = replace(slot, exported_ug=9_000_000)
     bench.refuse(bench.slot_carbon(slot, SLOTS[1]), Verdict.CARBON_WITHOUT_ENERGY)
@@ -480,7 +479,7 @@ def test_sums_with_carbon_where_no_energy_is(bench: Bench, lost_wh: int, exporte
     ],
 )
 def test_energy_that_does_not_add_up(bench: Bench, field: str, place: int) -> None:
-    """Before carbon that does not."""
+    """An energy imbalance takes precedence over a carbon imbalance."""
     slots = list(SLOTS)
     slots[place] = replace(SLOTS[place], **{field: getattr(SLOTS[place], field) + 1}, lost_ug=0)
     bench.refuse(bench.slot_carbon(*slots), Verdict.CARBON_ENERGY_WRONG)
@@ -509,7 +508,7 @@ def test_carbon_that_does_not_add_up(bench: Bench, field: str, place: int) -> No
     ("source", "other"), [("imported_ug", "generated_ug"), ("generated_ug", "imported_ug")]
 )
 def test_emissions_are_factor_times_energy(bench: Bench, source: str, other: str) -> None:
-    """What balances all the same: one source a microgram more, the other or the losses less."""
+    """These totals balance, because a source's extra microgram is offset elsewhere."""
     slot = SLOTS[0]
     for balanced in (
         replace(slot, **{source: getattr(slot, source) + 1, other: getattr(slot, other) - 1}),

@@ -1,6 +1,6 @@
-"""Goal: what is wrong with parts and sums shows at the barrier, where the claim fails whole.
+"""Mismatches between carbon parts and totals are rejected atomically at the barrier.
 
-The numbers of the good day are those of `carbon_harness`, worked out by hand there.
+The expected values of the valid day are hand-calculated in `carbon_harness`.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def allotted(bench: Bench) -> Bench:
 
 
 def fails(bench: Bench, asked: Signed, verdict: Verdict) -> None:
-    """The claim comes to this at the barrier, and nothing of it is written."""
+    """Assert that the barrier rejects the transaction with this verdict and writes nothing."""
     before, parts = carbon_of(bench), waiting_parts(bench)
     barrier(bench)
     told = event_of(bench, asked)
@@ -77,12 +77,12 @@ def fails(bench: Bench, asked: Signed, verdict: Verdict) -> None:
     assert bench.result.documents == []
 
 
-# Refusals at the barrier
+# Rejections at the barrier
 
 
 @pytest.mark.parametrize("missing", ["ann", "bob"])
 def test_a_part_that_is_missing(bench: Bench, missing: str) -> None:
-    """The others' parts wait on, and go with it when it comes."""
+    """The other parts stay pending and are applied once the missing one arrives."""
     parts = {"ann": ANN, "bob": BOB}
     late = parts.pop(missing)
     bench.accept(*(bench.member_carbon(owner, *mine) for owner, mine in parts.items()))
@@ -104,7 +104,7 @@ def test_parts_that_begin_elsewhere_are_missing_here(bench: Bench) -> None:
 
 @pytest.mark.parametrize("owner", ["ann", "bob"])
 def test_a_part_of_another_length(bench: Bench, owner: str) -> None:
-    """Shorter than the sums are, or longer."""
+    """The part covers fewer or more slots than the totals."""
     parts = {"ann": ANN, "bob": BOB}
     for slots in (SLOTS, SLOTS[:1]):
         mine = {name: part[: len(slots)] for name, part in parts.items()}
@@ -116,7 +116,7 @@ def test_a_part_of_another_length(bench: Bench, owner: str) -> None:
 
 
 def test_a_member_whose_meter_came_later_has_no_part(bench: Bench) -> None:
-    """Told at once, so that its part cannot keep the others' from counting."""
+    """The part is rejected immediately, so that it cannot block the others."""
     bench.join("cyd")
     barrier(bench)
     bench.refuse(bench.member_carbon("cyd", part(), part()), Verdict.CARBON_MEMBERS_WRONG)
@@ -142,19 +142,19 @@ def test_slots_with_different_members_are_allotted_apart() -> None:
     for first_s in (SLOT, NEXT):
         bench.walk(Phase.SETTLED, first_s=first_s)
     mine = part(load=(100, 40_000_000))
-    one, two = sums([mine], 100), sums([mine, mine], 200)
+    transaction, two = sums([mine], 100), sums([mine, mine], 200)
     bench.refuse(bench.member_carbon("cyd", mine, mine), Verdict.CARBON_MEMBERS_WRONG)
     bench.accept(
         bench.member_carbon("ann", mine, mine),
         bench.member_carbon("cyd", mine, first_s=NEXT),
     )
-    asked = bench.slot_carbon(one, two)
+    asked = bench.slot_carbon(transaction, two)
     bench.accept(asked)
     fails(bench, asked, Verdict.CARBON_MEMBERS_WRONG)
     bench.accept(
         bench.member_carbon("ann", mine),
         bench.member_carbon("ann", mine, first_s=NEXT),
-        bench.slot_carbon(one),
+        bench.slot_carbon(transaction),
         bench.slot_carbon(two, first_s=NEXT),
     )
     barrier(bench)
@@ -171,10 +171,10 @@ def test_slots_with_different_members_are_allotted_apart() -> None:
         ("bob", 1, {"discharged_wh": 151}),
     ],
 )
-def test_energy_that_the_meter_did_not_see(
+def test_energy_that_differs_from_the_readings(
     bench: Bench, member: str, place: int, changes: dict[str, int]
 ) -> None:
-    """The sums say the same as the parts, and the grid or the losses make up for it."""
+    """The totals match the parts, and the grid or the losses absorb the difference."""
     parts = {"ann": list(ANN), "bob": list(BOB)}
     parts[member][place] = replace(parts[member][place], **changes)
     of_slot = [mine[place] for mine in parts.values()]
@@ -196,7 +196,7 @@ ENERGIES = ("load_wh", "generated_wh", "charged_wh", "discharged_wh")
 def test_parts_whose_energy_is_not_that_of_the_sums(
     bench: Bench, more: int, also: int, place: int
 ) -> None:
-    """1 Wh more behind Bob's meter, in and out, which no meter sees."""
+    """Bob's part has 1 Wh more load and generation, which leaves his net energy unchanged."""
     hidden = {name: getattr(BOB[place], name) + 1 for name in (ENERGIES[more], ENERGIES[also])}
     bob = list(BOB)
     bob[place] = replace(BOB[place], **hidden)
@@ -221,20 +221,20 @@ def test_parts_whose_carbon_is_not_that_of_the_sums(
     fails(bench, asked, Verdict.CARBON_UNBALANCED)
 
 
-def drained(given_ug: tuple[int, int]) -> list[MemberCarbon]:
+def discharging_parts(given_ug: tuple[int, int]) -> list[MemberCarbon]:
     """Bob's storage gives 10 Wh in each slot behind his meter."""
     return [part(load=(10, ug), discharged=(10, ug)) for ug in given_ug]
 
 
 def alone(bench: Bench, *parts: MemberCarbon) -> Signed:
-    """A day of Bob alone whose meter saw nothing: his parts are in, and his sums are asked for."""
+    """Submit parts and totals for a day with Bob as the only member and zero readings."""
     bench.join("bob")
     bench.open(slots=len(parts))
     bench.walk(Phase.DELIVERED, slots=len(parts))
     bench.accept(bench.batch("bob", [0] * len(parts), sender="bob.meter"))
     bench.walk(Phase.SETTLED, slots=len(parts))
     bench.accept(bench.member_carbon("bob", *parts))
-    asked = bench.slot_carbon(*(sums([each], 0) for each in parts))
+    asked = bench.slot_carbon(*(sums([member_part], 0) for member_part in parts))
     bench.accept(asked)
     return asked
 
@@ -245,27 +245,29 @@ SUN = part(generated_wh=10, charged=(10, 400_000))
 @pytest.mark.parametrize(
     "parts",
     [
-        drained((1, 0)),
-        [SUN, *drained((400_001, 0))],
-        [SUN, *drained((200_000, 200_001)), SUN],
-        [*drained((1, 0)), SUN],
+        discharging_parts((1, 0)),
+        [SUN, *discharging_parts((400_001, 0))],
+        [SUN, *discharging_parts((200_000, 200_001)), SUN],
+        [*discharging_parts((1, 0)), SUN],
     ],
 )
-def test_a_storage_gives_no_more_than_it_holds_then(parts: list[MemberCarbon]) -> None:
-    """What it takes in later is not there yet, and what another slot needs is gone."""
+def test_storage_cannot_release_more_carbon_than_it_holds_at_the_time(
+    parts: list[MemberCarbon],
+) -> None:
+    """Carbon that is charged later or already discharged in another slot is unavailable."""
     bench = fresh()
     fails(bench, alone(bench, *parts), Verdict.CARBON_STORE_SHORT)
 
 
 def test_a_storage_gives_all_that_it_holds() -> None:
     bench = fresh()
-    asked = alone(bench, SUN, *drained((200_000, 200_000)), SUN)
+    asked = alone(bench, SUN, *discharging_parts((200_000, 200_000)), SUN)
     barrier(bench)
     assert event_of(bench, asked) == Verdict.ACCEPTED
     assert held_ug(bench, "bob") == 400_000
 
 
-def test_what_a_storage_takes_in_a_slot_it_gives_back_later() -> None:
+def test_carbon_charged_in_a_slot_is_available_only_later() -> None:
     both = part(
         load=(10, 400_000), generated_wh=10, charged=(10, 400_000), discharged=(10, 400_000)
     )
@@ -278,8 +280,8 @@ def test_what_a_storage_takes_in_a_slot_it_gives_back_later() -> None:
     assert held_ug(bench, "bob") == 400_000
 
 
-def test_a_storage_of_an_earlier_range_goes_on(allotted: Bench) -> None:
-    """2,000,000 ug are left of the first two slots, and no microgram more."""
+def test_storage_content_carries_over_between_ranges(allotted: Bench) -> None:
+    """Exactly 2,000,000 ug remain from the first two slots."""
     third_s = NEXT + LENGTH_S
     allotted.open(first_s=third_s)
     allotted.walk(Phase.DELIVERED, first_s=third_s)
@@ -288,7 +290,7 @@ def test_a_storage_of_an_earlier_range_goes_on(allotted: Bench) -> None:
     allotted.walk(Phase.SETTLED, first_s=third_s)
     allotted.accept(allotted.member_carbon("ann", part(), first_s=third_s))
     for ug in (2_000_001, 2_000_000):
-        (mine,) = drained((ug, 0))[:1]
+        (mine,) = discharging_parts((ug, 0))[:1]
         allotted.accept(allotted.member_carbon("bob", mine, first_s=third_s))
         asked = allotted.slot_carbon(sums([mine], 0), first_s=third_s)
         allotted.accept(asked)
@@ -303,11 +305,11 @@ def test_a_storage_of_an_earlier_range_goes_on(allotted: Bench) -> None:
 
 WIDE = 2**42
 HEAVY = CarbonRules(generation_mg_per_kwh=2**20, supplier_mg_per_kwh=0)
-"""A TWh of sun behind a meter emits 2^62 ug: all that one part may have."""
+"""A TWh of solar energy behind a meter emits 2^62 ug, the maximum for one part."""
 
 
 def two_slots(second_day: str = DAY) -> Bench:
-    """Ann and Bob, whose meters saw nothing in either slot."""
+    """Return a bench on which Ann's and Bob's meters read zero in both slots."""
     bench = fresh(HEAVY)
     bench.join("ann", "bob")
     bench.accept(
@@ -333,8 +335,8 @@ HERS = part(generated_wh=1, charged=(1, 2**20))
     [(USED, DAY), (STORED, DAY), (STORED, "2023-11-15")],
     ids=["a statement", "a statement and a storage", "a storage"],
 )
-def test_what_leaves_64_bits_is_refused_whole(mine: MemberCarbon, second_day: str) -> None:
-    """Ann comes before Bob, and hers would fit."""
+def test_overflow_rejects_the_whole_allocation(mine: MemberCarbon, second_day: str) -> None:
+    """Ann is processed before Bob, and her values alone would fit."""
     bench = two_slots(second_day)
     slot = sums([HERS, mine], 0, rules=HEAVY)
     bench.accept(bench.member_carbon("ann", HERS, HERS), bench.member_carbon("bob", mine, mine))
@@ -372,7 +374,7 @@ def test_a_late_reading_before_the_barrier_undoes_it(bench: Bench) -> None:
     assert bench.credit("ann").change.grid_import_wh == 1
 
 
-def test_readings_are_over_with_the_allotment(allotted: Bench) -> None:
+def test_allocation_closes_the_readings(allotted: Bench) -> None:
     for start_s in (SLOT, NEXT):
         late = allotted.reading("ann", 1_001, version=2, slot_s=start_s)
         allotted.refuse(late, Verdict.READING_CLOSED)
@@ -396,20 +398,20 @@ def test_readings_of_another_slot_stay_open(bench: Bench) -> None:
     bench.accept(bench.reading("ann", 1_001, version=2, slot_s=NEXT))
 
 
-# The end of a slot and of a membership
+# Finalization and account closure
 
 
 def test_parts_left_over_are_archived_with_their_slot(bench: Bench) -> None:
-    """A second chain without them ends with another root over what its members held."""
+    """A second chain without the parts ends with a different archive root."""
     other = fresh()
     settle(other)
-    for each in (bench, other):
-        each.accept(*allotment(each))
-        barrier(each)
+    for chain in (bench, other):
+        chain.accept(*allotment(chain))
+        barrier(chain)
     roots = []
-    for each in (bench, other):
-        each.walk(Phase.FINAL, slots=2)
-        roots.append([each.slot(start_s).archive for start_s in (SLOT, NEXT)])
+    for chain in (bench, other):
+        chain.walk(Phase.FINAL, slots=2)
+        roots.append([chain.slot(start_s).archive for start_s in (SLOT, NEXT)])
     assert roots[0] == roots[1]
     third = fresh()
     settle(third)
@@ -422,15 +424,15 @@ def test_parts_left_over_are_archived_with_their_slot(bench: Bench) -> None:
     assert third.slot(NEXT).archive != roots[0][1]
 
 
-def test_parts_and_the_end_at_one_barrier(bench: Bench) -> None:
-    """What waits takes effect first: the slots still are settled."""
+def test_allocation_and_finalization_at_one_barrier(bench: Bench) -> None:
+    """Deferred transactions apply first, while the slots are still settled."""
     bench.accept(*allotment(bench))
     bench.move(Phase.FINAL, slots=2)
     assert statement(bench, "ann").load_ug == 576_978_022
     assert waiting_parts(bench) == {}
 
 
-def test_carbon_is_too_late_when_the_slots_have_ended(bench: Bench) -> None:
+def test_allocation_is_rejected_for_final_slots(bench: Bench) -> None:
     bench.accept(bench.member_carbon("ann", *ANN))
     bench.move(Phase.FINAL, slots=2)
     assert waiting_parts(bench) == {}
@@ -441,8 +443,8 @@ def close(bench: Bench, member: str) -> Signed:
     return bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount(member, 0))
 
 
-def test_who_has_a_part_waiting_cannot_leave(bench: Bench) -> None:
-    """Also when no slot awaits its meter any more."""
+def test_pending_part_blocks_account_closure(bench: Bench) -> None:
+    """This holds even if no slot needs the member's readings any more."""
     bench.accept(bench.member_carbon("bob", BOB[0]))
     barrier(bench)
     asked = close(bench, "bob")
@@ -452,7 +454,7 @@ def test_who_has_a_part_waiting_cannot_leave(bench: Bench) -> None:
     assert bench.entry(position_key("parts", "bob", MARKET, SLOT)) is not None
 
 
-def test_who_leaves_takes_statements_and_storage_along(bench: Bench) -> None:
+def test_closure_deletes_statements_and_storage(bench: Bench) -> None:
     bench.accept(*allotment(bench))
     bench.move(Phase.FINAL, slots=2)
     assert held_ug(bench, "bob") == 2_000_000
@@ -466,8 +468,8 @@ def test_who_leaves_takes_statements_and_storage_along(bench: Bench) -> None:
     assert carbon_residuals(bench.application.state) == []
 
 
-def test_carbon_goes_on_when_somebody_has_left(bench: Bench) -> None:
-    """Ann alone, on the day on which Bob's share of the first slots is missing."""
+def test_allocation_continues_after_a_closure(bench: Bench) -> None:
+    """Ann is allocated alone on a day from which Bob's share of the first slots was deleted."""
     bench.accept(*allotment(bench))
     bench.move(Phase.FINAL, slots=2)
     bench.accept(close(bench, "bob"))

@@ -1,6 +1,6 @@
-"""Goal: the sums that an auditor draws over carbon are silent on an honest chain and tell of lies.
+"""The carbon audit passes on an honest chain and detects corruption.
 
-First one value is changed behind everybody's back, then the handler itself is made to lie.
+The tests first corrupt single state values and then mutate the handler itself.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ STORE = carbon_store_key("bob", MARKET)
 Patch = pytest.MonkeyPatch
 
 
-def settled() -> Bench:
+def settled_bench() -> Bench:
     bench = fresh()
     settle(bench)
     return bench
@@ -50,39 +50,37 @@ def settled() -> Bench:
 @pytest.fixture
 def bench() -> Bench:
     """Both slots have their carbon."""
-    bench = settled()
+    bench = settled_bench()
     bench.accept(*allotment(bench))
     barrier(bench)
     return bench
 
 
 def tamper(bench: Bench, key: str, **changes: object) -> None:
-    """Changes fields of one value behind everybody's back."""
+    """Overwrite fields of one state value without a transaction."""
     entry = bench.application.state.entries[key]
     value = msgspec.structs.replace(entry.value, **changes)
     bench.application.state.entries[key] = msgspec.structs.replace(entry, value=value)
 
 
-def found(bench: Bench) -> list[str]:
+def audit_carbon(bench: Bench) -> list[str]:
     return carbon_residuals(bench.application.state)
 
 
 def test_an_honest_chain_adds_up(bench: Bench) -> None:
-    assert found(bench) == []
-    assert found(fresh()) == []
+    assert audit_carbon(bench) == []
+    assert audit_carbon(fresh()) == []
 
 
 @pytest.mark.parametrize("by", [-1, 1])
 @pytest.mark.parametrize("field", SUMMED)
 @pytest.mark.parametrize("member", ["ann", "bob"])
-def test_a_statement_that_says_something_else(
-    bench: Bench, member: str, field: str, by: int
-) -> None:
+def test_altered_statement_is_detected(bench: Bench, member: str, field: str, by: int) -> None:
     key = carbon_key(member, DAY)
     here = getattr(bench.value(key, CarbonStatement), field) + by
     tamper(bench, key, **{field: here})
     there = sum(getattr(slot, field) for slot in SLOTS)
-    assert found(bench) == [
+    assert audit_carbon(bench) == [
         f"carbon of {DAY}: statements say {field} {there + by}, slots {there}",
     ]
 
@@ -90,65 +88,65 @@ def test_a_statement_that_says_something_else(
 def test_a_statement_of_a_day_without_carbon(bench: Bench) -> None:
     state = bench.application.state
     state.put(carbon_key("ann", "2023-11-16"), state.entries[carbon_key("ann", DAY)])
-    assert "carbon of 2023-11-16: statements say load_wh 2000, slots 0" in found(bench)
+    assert "carbon of 2023-11-16: statements say load_wh 2000, slots 0" in audit_carbon(bench)
 
 
 @pytest.mark.parametrize("field", SlotCarbon.__struct_fields__[1:])
 def test_sums_that_do_not_balance(bench: Bench, field: str) -> None:
     tamper(bench, FIRST, **{field: getattr(slot_sums(bench), field) + 3})
-    told = found(bench)[0]
+    told = audit_carbon(bench)[0]
     assert told.startswith(f"{FIRST}: ")
     assert told.endswith("3 Wh, 0 ug from balancing" if field.endswith("_wh") else "from balancing")
     assert slot_sums(bench).residual_wh in {0, 3, -3}
 
 
-def test_sums_that_balance_and_say_something_else(bench: Bench) -> None:
+def test_altered_but_balanced_totals_are_detected(bench: Bench) -> None:
     first = slot_sums(bench)
     tamper(bench, FIRST, load_ug=first.load_ug + 5, lost_ug=first.lost_ug - 5)
-    assert found(bench) == [
+    assert audit_carbon(bench) == [
         f"carbon of {DAY}: statements say load_ug 584978022, slots 584978027",
     ]
     tamper(bench, FIRST, load_ug=first.load_ug, charged_ug=first.charged_ug + 5)
-    assert len(found(bench)) == 2  # statements and storages
+    assert len(audit_carbon(bench)) == 2  # statements and storages
 
 
-def test_a_storage_that_holds_something_else(bench: Bench) -> None:
+def test_altered_storage_content_is_detected(bench: Bench) -> None:
     tamper(bench, STORE, held_ug=2_000_001)
     told = f"carbon of {MARKET}: storages hold 2000001 ug, slots say 2000000 ug"
-    assert found(bench) == [told]
+    assert audit_carbon(bench) == [told]
     draft = bench.application.state.draft(0)
     draft.delete(STORE)
     draft.commit()
-    assert found(bench) == [told.replace("2000001", "0")]
+    assert audit_carbon(bench) == [told.replace("2000001", "0")]
 
 
 def test_a_storage_in_a_market_without_carbon(bench: Bench) -> None:
     state = bench.application.state
     state.put(carbon_store_key("bob", "lv2"), state.entries[STORE])
-    assert found(bench) == ["carbon of lv2: storages hold 2000000 ug, slots say 0 ug"]
+    assert audit_carbon(bench) == ["carbon of lv2: storages hold 2000000 ug, slots say 0 ug"]
 
 
-def test_who_left_may_be_missing_and_nobody_may_have_more() -> None:
-    bench = settled()
+def test_after_a_closure_member_sums_may_be_lower_but_never_higher() -> None:
+    bench = settled_bench()
     bench.accept(*allotment(bench))
     bench.move(Phase.FINAL, slots=2)
     bench.accept(bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount("bob", 0)))
     bench.move(Phase.FINAL, slots=2)
-    assert found(bench) == []
+    assert audit_carbon(bench) == []
     tamper(bench, carbon_key("ann", DAY), load_ug=584_978_022)
-    assert found(bench) == []  # all that the slots say: nobody can tell any more
+    assert audit_carbon(bench) == []  # equal to the slot totals, so it is undetectable
     tamper(bench, carbon_key("ann", DAY), load_ug=584_978_023)
-    assert found(bench) == [
+    assert audit_carbon(bench) == [
         f"carbon of {DAY}: statements say load_ug 584978023, slots 584978022",
     ]
     tamper(bench, carbon_key("ann", DAY), load_ug=0)
     state = bench.application.state
     entry = msgspec.structs.replace(state.entries[FIRST], value=CarbonStore(2_000_001))
     state.put(carbon_store_key("ann", MARKET), entry)
-    assert len(found(bench)) == 1
+    assert len(audit_carbon(bench)) == 1
 
 
-# Broken twins: the bench, as an auditor, asks for these sums after every block
+# Mutants: the bench audits these sums after every block
 
 
 def booked_twice(patch: Patch) -> None:
@@ -202,7 +200,7 @@ def keeps_sums_off_by_one(bench: Bench) -> None:
 
 
 def keeps_shifted_sums(bench: Bench) -> None:
-    """A microgram of a load is a loss."""
+    """One microgram is moved from a load to the losses."""
     last = SLOTS[1]
     shifted = msgspec.structs.replace(last, load_ug=last.load_ug - 1, lost_ug=last.lost_ug + 1)
     *parts, _ = allotment(bench)
@@ -222,13 +220,13 @@ def keeps_shifted_sums(bench: Bench) -> None:
         (parts_nobody_checks, keeps_shifted_sums, "slots 584978021"),
     ],
 )
-def test_a_handler_that_lies_is_found_out(
+def test_mutant_handler_is_detected(
     monkeypatch: Patch,
     twin: Callable[[Patch], None],
     play: Callable[[Bench], None],
     said: str,
 ) -> None:
-    bench = settled()
+    bench = settled_bench()
     twin(monkeypatch)
     with pytest.raises(AssertionError, match=said):
         play(bench)

@@ -1,4 +1,4 @@
-"""Goal: what waits takes effect at the next barrier in one order, whatever the order of arrival."""
+"""Deferred transactions apply at the next barrier in an order independent of their arrival."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from gridpact.ledger.rules.keys import claim_key
 from gridpact.ledger.rules.transactions import Claim, CloseAccount, Kind
 
 
-def test_every_kind_that_waits_has_a_place_of_its_own_in_the_order() -> None:
+def test_every_deferred_type_has_a_distinct_rank() -> None:
     assert set(KINDS) == set(Kind)
     waiting = {kind: rule.rank for kind, rule in KINDS.items() if rule.effect is not None}
     assert len(set(waiting.values())) == len(waiting)
@@ -35,7 +35,7 @@ def test_every_kind_that_waits_has_a_place_of_its_own_in_the_order() -> None:
 
 
 def test_claims_apply_by_kind_then_time_then_id() -> None:
-    """Kinds in the order in which one makes room for the next: a meter needs its owner."""
+    """Types are ranked by dependency; for example, a meter needs its owner."""
     told = set()
     for arrival in permutations(range(4)):
         bench = Bench()
@@ -71,8 +71,8 @@ def test_claims_apply_by_kind_then_time_then_id() -> None:
     assert len(told) == 1
 
 
-def test_parts_of_carbon_come_before_their_sums_and_both_before_anybody_leaves() -> None:
-    """However early the others were signed; the slots are not final yet, so Bob stays."""
+def test_carbon_parts_precede_totals_and_both_precede_closures() -> None:
+    """Rank beats signed time. The slots are not final yet, so Bob's closure is rejected."""
     bench = fresh()
     settle(bench)
     sent = [
@@ -94,7 +94,7 @@ def test_parts_of_carbon_come_before_their_sums_and_both_before_anybody_leaves()
     assert statement(bench, "bob").lines == 2
 
 
-def test_nothing_waits_longer_than_to_the_next_barrier() -> None:
+def test_barrier_leaves_no_deferred_transaction_pending() -> None:
     bench = Bench()
     bench.accept(bench.deposit("nobody", 1), bench.meter("nobody", "x"), bench.tariff())
     assert len(bench.groups()["claim"]) == 3
@@ -104,7 +104,7 @@ def test_nothing_waits_longer_than_to_the_next_barrier() -> None:
 
 
 def test_a_claim_without_a_payload_is_salted_with_its_own_id() -> None:
-    """What it says is public; the leaf needs a salt all the same."""
+    """Its content is public, but the sealed namespace still requires a salt."""
     bench = Bench()
     transaction = bench.tariff()
     bench.accept(transaction)
@@ -115,8 +115,8 @@ def test_a_claim_without_a_payload_is_salted_with_its_own_id() -> None:
     assert entry.value.payload == b""
 
 
-def test_money_that_comes_in_at_a_barrier_is_there_for_the_next_phase_only() -> None:
-    """A withdrawal is held when it is sent, so a deposit of the same barrier cannot pay it."""
+def test_deposit_is_available_only_from_the_next_phase() -> None:
+    """A withdrawal is escrowed on submission, so a deposit at the same barrier cannot fund it."""
     bench = Bench()
     bench.join("ann", deposit_nano=10)
     bench.open()

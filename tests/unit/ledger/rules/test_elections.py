@@ -1,4 +1,4 @@
-"""Members elect the validators that decide, with effect when a billing day is over."""
+"""Members elect the validator set, which takes effect at the end of a billing day."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def vote(bench: Bench, **named: str) -> None:
 
 
 def end_day(bench: Bench, day: int = 0) -> list[tuple[str, int]]:
-    """Trade a day of one slot to its end; return who decides then."""
+    """Complete a one-slot day and return the resulting validator weights."""
     start_s = SLOT + day * LENGTH_S
     if day:
         prices = msgspec.structs.replace(TARIFF, billing_day=f"day-{day}")
@@ -81,7 +81,7 @@ def equal(numbers: str) -> list[tuple[str, int]]:
     return [(f"v{number}", 1) for number in numbers]
 
 
-def test_more_than_half_of_those_who_vote_elect_when_the_day_is_over(bench: Bench) -> None:
+def test_majority_of_ballots_elects_at_the_end_of_the_day(bench: Bench) -> None:
     vote(bench, ann="1234", bob="2345", cyd="2345", dan="6")
     before = bench.application.engine_state
     assert before.validators == ALL, "ballots alone change nothing"
@@ -102,12 +102,12 @@ def test_more_than_half_of_those_who_vote_elect_when_the_day_is_over(bench: Benc
     assert bench.application.engine_state.epoch == 1, "the same once more is no change"
 
 
-def test_nobody_votes_and_all_go_on(bench: Bench) -> None:
+def test_validators_are_unchanged_without_ballots(bench: Bench) -> None:
     assert end_day(bench) == ALL
     assert bench.entry(VOTING) is None
 
 
-def test_too_few_are_elected_and_those_before_go_on(bench: Bench) -> None:
+def test_validators_are_unchanged_if_too_few_are_elected(bench: Bench) -> None:
     vote(bench, ann="3456")
     assert end_day(bench) == equal("3456")
     vote(bench, ann="123")
@@ -116,7 +116,7 @@ def test_too_few_are_elected_and_those_before_go_on(bench: Bench) -> None:
     assert end_day(bench, 2) == equal("12345"), "who had no vote can be elected again"
 
 
-def test_the_last_ballot_of_a_member_counts_and_an_empty_one_is_none(bench: Bench) -> None:
+def test_latest_ballot_counts_and_an_empty_one_withdraws(bench: Bench) -> None:
     vote(bench, ann="1234", bob="3456", cyd="3456")
     vote(bench, ann="2345", bob="", cyd="")
     assert bench.entry(ballot_key("bob")) is None
@@ -125,7 +125,7 @@ def test_the_last_ballot_of_a_member_counts_and_an_empty_one_is_none(bench: Benc
     assert end_day(bench, 1) == equal("2345"), "without any ballot nothing changes"
 
 
-def test_a_ballot_goes_with_the_member(bench: Bench) -> None:
+def test_closure_deletes_the_ballot(bench: Bench) -> None:
     """Its account is closed at the barrier that ends the day, and it no longer counts there."""
     vote(bench, ann="1234", bob="3456", cyd="3456", dan="1234")
     assert end_day(bench) == ALL
@@ -135,7 +135,7 @@ def test_a_ballot_goes_with_the_member(bench: Bench) -> None:
     assert end_day(bench, 1) == equal("3456")
 
 
-def test_who_is_no_member_any_more_does_not_count(bench: Bench) -> None:
+def test_ballot_of_a_former_member_does_not_count(bench: Bench) -> None:
     vote(bench, ann="1234", bob="3456")
     bench.accept(bench.grant("ann", Role.MEMBER, granted=0))
     assert end_day(bench) == equal("3456")
@@ -151,7 +151,7 @@ def test_a_validator_that_is_a_member_votes_as_any_other() -> None:
     assert end_day(bench) == equal("1234")
 
 
-def test_others_see_that_a_member_votes_and_not_for_whom(bench: Bench) -> None:
+def test_voting_is_public_but_the_ballot_is_private(bench: Bench) -> None:
     signed = ballot(bench, "ann", "v1", "v2")
     bench.accept(signed)
     assert b"v1" not in signed[0]
@@ -170,17 +170,17 @@ def test_others_see_that_a_member_votes_and_not_for_whom(bench: Bench) -> None:
         (["v1", VALIDATORS[0]], Verdict.NOT_A_VALIDATOR),
     ],
 )
-def test_a_wrong_ballot_leaves_the_one_before(
+def test_rejected_ballot_keeps_the_previous_one(
     bench: Bench, named: list[str], verdict: Verdict
 ) -> None:
-    """The role alone, which `VALIDATORS` have here, makes nobody one that decides."""
+    """The validator role, which `VALIDATORS` have here, does not make a party a candidate."""
     vote(bench, ann="1234")
     bench.refuse(ballot(bench, "ann", *named), verdict)
     assert bench.value(ballot_key("ann"), Ballot).validators == ["v1", "v2", "v3", "v4"]
 
 
 @pytest.mark.parametrize("voting", ["fixed", "turns"])
-def test_where_members_elect_nobody_a_ballot_is_refused(voting: str) -> None:
+def test_ballot_is_rejected_without_elections(voting: str) -> None:
     keys = SimulatedKeys(7)
     bench = Bench(msgspec.structs.replace(genesis_with(keys), voting=voting), keys)
     bench.join("ann")
@@ -188,7 +188,7 @@ def test_where_members_elect_nobody_a_ballot_is_refused(voting: str) -> None:
     bench.refuse(ballot(bench, "ann", VALIDATORS[0]), Verdict.NO_ELECTION)
 
 
-def test_a_genesis_file_without_a_choice_is_refused() -> None:
+def test_genesis_with_too_few_candidates_is_rejected() -> None:
     few = elections(NAMES[:ELECTED_MIN]).genesis
     with pytest.raises(InputError, match="members have no choice; add validators, or take 'fixed'"):
         genesis_from_json(genesis_to_json(few), "genesis.json")
@@ -202,7 +202,7 @@ BALLOTS = st.dictionaries(
 
 
 @given(BALLOTS, st.sets(st.sampled_from(MEMBERS)))
-def test_an_election_counts_as_by_hand(ballots: Mapping[str, set[str]], left: set[str]) -> None:
+def test_election_matches_a_manual_count(ballots: Mapping[str, set[str]], left: set[str]) -> None:
     state = State(LEAVES.values())
     for member, named in ballots.items():
         roles = 0 if member in left else int(Role.MEMBER)
@@ -214,24 +214,24 @@ def test_an_election_counts_as_by_hand(ballots: Mapping[str, set[str]], left: se
         name: 1 for name in NAMES if sum(name in named for named in counted) > len(counted) / 2
     }
     held = {"v1": 5, "v2": 4, "v3": 4, "v4": 4}
-    found = elect(None, Draft(state, 1), held)  # type: ignore[arg-type]
-    assert found == (elected if len(elected) >= 4 else held)
+    weights = elect(None, Draft(state, 1), held)  # type: ignore[arg-type]
+    assert weights == (elected if len(elected) >= 4 else held)
 
 
-def delegated() -> Bench:
-    """Validators `v1` to `v6`, of whom members elect four by their scores."""
+def delegate_bench() -> Bench:
+    """Return a bench on which members elect four of `v1` to `v6` by score-weighted votes."""
     keys = SimulatedKeys(7)
     genesis = msgspec.structs.replace(decided_by(NAMES, keys), voting=DELEGATED)
-    markets = [msgspec.structs.replace(one, scores=PAPER_SCORING) for one in genesis.markets]
+    markets = [msgspec.structs.replace(market, scores=PAPER_SCORING) for market in genesis.markets]
     bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
     bench.join(*MEMBERS, mode=AccountMode.POSTPAID)
     bench.open()
     return bench
 
 
-def test_votes_weigh_as_much_as_their_member_has_delivered() -> None:
-    """Bob has sold, Ann has bought, the others have no score; so theirs are worth nothing."""
-    bench = delegated()
+def test_votes_are_weighted_by_score() -> None:
+    """Only Bob (seller) and Ann (buyer) have scores, so the other votes carry no weight."""
+    bench = delegate_bench()
     bench.accept(bench.offer("bob", 100_000, 500), bench.bid("ann", 200_000, 500))
     vote(bench, bob="3456", cyd="1234", dan="1234")
     bench.walk(Phase.DELIVERED)
@@ -256,14 +256,14 @@ SCORES = st.dictionaries(st.sampled_from(NAMES + MEMBERS), st.integers(0, 3), mi
 def test_delegates_have_more_votes_than_others(
     ballots: Mapping[str, set[str]], scores: Mapping[str, int], candidates: set[str], count: int
 ) -> None:
-    """Whatever ties there are, and however few can be elected."""
-    found = elect_by_score(ballots, scores, candidates, count)
-    assert found == sorted(set(found))
-    assert len(found) == min(count, len(candidates))
+    """This holds for any ties and any number of candidates."""
+    delegates = elect_by_score(ballots, scores, candidates, count)
+    assert delegates == sorted(set(delegates))
+    assert len(delegates) == min(count, len(candidates))
     best = sorted(candidates, key=lambda name: (-scores.get(name, 0), name))[:count]
     votes = {
         name: sum(score for voter, score in scores.items() if name in (ballots.get(voter) or best))
         for name in candidates
     }
-    left = candidates - set(found)
-    assert all(votes[one] >= votes[other] for one in found for other in left)
+    left = candidates - set(delegates)
+    assert all(votes[winner] >= votes[other] for winner in delegates for other in left)

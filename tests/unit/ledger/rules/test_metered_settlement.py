@@ -1,4 +1,4 @@
-"""A slot where metered energy decides, number by number."""
+"""Settlement by metered energy, with hand-calculated amounts."""
 
 from __future__ import annotations
 
@@ -45,21 +45,21 @@ def bench() -> Bench:
 
 
 def lines_of(bench: Bench, member: str) -> list[BillLine]:
-    """What the last block wrote for a member."""
+    """Return the bill lines that the last block wrote for a member."""
     assert bench.result is not None
     documents = bench.result.documents
-    return [decode(BillLine, one.data) for one in documents if one.owner == member]
+    return [decode(BillLine, document.data) for document in documents if document.owner == member]
 
 
-def shared(bench: Bench, start_s: int = SLOT) -> SharedEnergy:
+def shared_energy(bench: Bench, start_s: int = SLOT) -> SharedEnergy:
     return bench.value(shared_key(MARKET, start_s), SharedEnergy)
 
 
-def test_contracts_count_as_far_as_both_meters_bear_them_out(bench: Bench) -> None:
-    """Bob offers 1,000 Wh and feeds in 500, Ann bids 800 and takes 900, Dan takes 100 unasked.
+def test_contracts_are_settled_only_as_far_as_both_meters_confirm_them(bench: Bench) -> None:
+    """Bob offers 1,000 Wh and exports 500; Ann bids 800 and imports 900; Dan imports 100.
 
-    The contract is over 800 Wh at 0.15: 800 x 500 / 1,000 = 400 count. Of Bob's 100 Wh that are
-    left, Ann and Dan want 500 and 100: 83 and 17.
+    The contract is for 800 Wh at 0.15, of which 800 x 500 / 1,000 = 400 count. Ann and Dan still
+    need 500 and 100 Wh, so they get 83 and 17 of Bob's remaining 100.
     """
     bench.accept(bench.offer("bob", 100_000, 1_000), bench.bid("ann", 200_000, 800))
     assert bench.account("bob") == (UNIT, 0)
@@ -69,7 +69,7 @@ def test_contracts_count_as_far_as_both_meters_bear_them_out(bench: Bench) -> No
     bench.accept(bench.reading("bob", 0, 500), bench.reading("ann", 900), bench.reading("dan", 100))
     bench.move(Phase.METERED)
     bench.move(Phase.SETTLED)
-    assert shared(bench) == SharedEnergy(500, 1_000, 500, 400, 75_000_000, 150_000)
+    assert shared_energy(bench) == SharedEnergy(500, 1_000, 500, 400, 75_000_000, 150_000)
     trade, rest = f"{MARKET}.{SLOT}.0", f"{MARKET}.{SLOT}.shared"
     assert lines_of(bench, "ann") == [
         BillLine(SLOT, LineKind.PURCHASE, 0, trade, 400, 300_000, -60_000_000),
@@ -83,16 +83,16 @@ def test_contracts_count_as_far_as_both_meters_bear_them_out(bench: Bench) -> No
     assert bench.account("ann")[1] == 0
 
 
-def test_one_late_reading_changes_everybody(bench: Bench) -> None:
+def test_one_late_reading_changes_every_bill(bench: Bench) -> None:
     """Without a contract the price is the middle of the band: (0.08 + 0.28) / 2."""
     bench.walk(Phase.DELIVERED)
     bench.accept(bench.reading("bob", 0, 100), bench.reading("ann", 100), bench.reading("dan", 100))
     bench.move(Phase.METERED)
     bench.move(Phase.SETTLED)
-    assert shared(bench) == SharedEnergy(100, 200, 100, 0, 18_000_000, 180_000)
+    assert shared_energy(bench) == SharedEnergy(100, 200, 100, 0, 18_000_000, 180_000)
     bench.accept(bench.reading("dan", 0, version=2))
     bench.move(Phase.FINAL)
-    assert shared(bench) == SharedEnergy(100, 100, 100, 0, 18_000_000, 180_000)
+    assert shared_energy(bench) == SharedEnergy(100, 100, 100, 0, 18_000_000, 180_000)
     assert bench.credit("ann").change.bought_wh == 50
     assert bench.credit("ann").change.total_nano == 50 * (300_000 - 180_000 - 20_000)
     assert bench.credit("dan").change.grid_import_wh == -50
@@ -100,7 +100,7 @@ def test_one_late_reading_changes_everybody(bench: Bench) -> None:
     assert (bench.slot().grid_import_wh, bench.slot().grid_export_wh) == (0, 0)
 
 
-def test_orders_lie_where_both_sides_gain(bench: Bench) -> None:
+def test_order_prices_must_benefit_both_sides(bench: Bench) -> None:
     bench.refuse(bench.bid("ann", 280_001, 1), Verdict.PRICE_OUT_OF_BAND)
     bench.refuse(bench.offer("ann", 79_999, 1), Verdict.PRICE_OUT_OF_BAND)
     bench.accept(bench.bid("ann", 280_000, 1), bench.offer("ann", 80_000, 1))
@@ -112,7 +112,7 @@ def test_orders_lie_where_both_sides_gain(bench: Bench) -> None:
 def test_any_tariff_may_hold_for_a_day(
     bench: Bench, tariff: SlotTariff, shared_wh: int, bob_nano: int
 ) -> None:
-    """A slot without room for a price is with the grid; one whose feed-in costs money is not."""
+    """Energy goes to the grid without a price spread, but is shared at negative feed-in prices."""
     start_s = SLOT + LENGTH_S
     if tariff is NO_ROOM:
         bench.refuse(bench.tariff(tariff, first_s=start_s), Verdict.TARIFF_WRONG)
@@ -129,11 +129,11 @@ def test_any_tariff_may_hold_for_a_day(
     )
     bench.move(Phase.METERED, first_s=start_s)
     bench.move(Phase.SETTLED, first_s=start_s)
-    assert shared(bench, start_s).shared_wh == shared_wh
+    assert shared_energy(bench, start_s).shared_wh == shared_wh
     assert bench.bill("bob").total_nano == bob_nano
 
 
-def test_firm_markets_need_room_in_every_slot() -> None:
+def test_firm_markets_need_a_price_spread_in_every_slot() -> None:
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys), keys)
     bench.join("ann", mode=AccountMode.POSTPAID)

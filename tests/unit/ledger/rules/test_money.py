@@ -1,4 +1,4 @@
-"""Goal: money comes in at barriers, goes out only if it is free, and never appears or vanishes."""
+"""Deposits apply at barriers, withdrawals need available funds, and money is conserved."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def bench() -> Bench:
 
 
 def barrier(bench: Bench) -> None:
-    """Any phase will do."""
+    """Pass a barrier by means of an arbitrary phase."""
     start_s = SLOT + 900 * bench.application.phase
     bench.accept(bench.tariff(first_s=start_s))
     bench.move(Phase.OPEN, first_s=start_s)
@@ -63,7 +63,7 @@ def test_a_deposit_waits_for_the_barrier(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("participant", ["nobody", AUDITOR, "ann.meter"])
-def test_a_deposit_for_somebody_without_an_account_is_refused_at_the_barrier(
+def test_deposit_without_an_account_is_rejected_at_the_barrier(
     bench: Bench, participant: str
 ) -> None:
     bench.join("ann")
@@ -101,7 +101,7 @@ def test_deposits_up_to_the_last_nano_of_64_bits_and_not_beyond(bench: Bench) ->
         assert bench.entry(claim_key(OPERATOR, nonce)) is None
 
 
-def test_the_bank_has_64_bits_too(bench: Bench) -> None:
+def test_bank_balance_cannot_overflow(bench: Bench) -> None:
     bench.join("ann", "bob", deposit_nano=MOST)
     bench.join("eve", deposit_nano=1)
     barrier(bench)
@@ -113,7 +113,7 @@ def test_the_bank_has_64_bits_too(bench: Bench) -> None:
 # Withdrawals
 
 
-def test_a_withdrawal_is_held_at_once_and_paid_at_the_barrier(bench: Bench) -> None:
+def test_withdrawal_is_escrowed_immediately_and_paid_at_the_barrier(bench: Bench) -> None:
     bench.join("ann", deposit_nano=7 * UNIT)
     barrier(bench)
     bench.accept(bench.withdraw("ann", 5 * UNIT))
@@ -167,8 +167,8 @@ def test_credit_is_for_trading_and_is_not_paid_out(bench: Bench, amount: int) ->
         bench.refuse(bench.withdraw(member, amount), Verdict.INSUFFICIENT_FUNDS)
 
 
-def test_a_withdrawal_that_cannot_be_paid_goes_back() -> None:
-    """The bank's 64 bits are full: the money must not stay in escrow that nothing asks for."""
+def test_withdrawal_that_overflows_is_refunded() -> None:
+    """The bank's balance would overflow, and the amount must not remain in escrow."""
     draft = Draft(State(LEAVES.values()), 1)
     draft.put(secret_key("ann"), Secret(bytes(32)), bytes(32))
     draft.put(account_key("ann"), Account(1, 0, 0, 7))

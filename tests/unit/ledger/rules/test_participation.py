@@ -1,4 +1,4 @@
-"""Taking part: who is credited and when, and that nobody can be made up."""
+"""Consensus participation: when validators are credited, and that reports cannot be forged."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def bench() -> ParticipationBench:
     return bench
 
 
-def test_those_who_were_waited_for_are_credited_a_round_later(bench: ParticipationBench) -> None:
+def test_quorum_members_are_credited_one_round_later(bench: ParticipationBench) -> None:
     """Source: [XIONG23], eq. (19)."""
     bench.accept(bench.report("ann", "bob", "cid"))
     bench.end_round()
@@ -35,11 +35,11 @@ def test_those_who_were_waited_for_are_credited_a_round_later(bench: Participati
     assert bench.part("bob") == gained, "credited once"
 
 
-def test_the_operator_may_hand_it_in(bench: ParticipationBench) -> None:
+def test_operator_can_submit_the_report(bench: ParticipationBench) -> None:
     bench.accept(bench.report("ann", "bob", "cid", sender=OPERATOR))
 
 
-def test_two_reports_of_a_round_come_to_the_same_in_any_order() -> None:
+def test_two_reports_of_a_round_commute() -> None:
     roots = set()
     for first in (0, 1):
         bench = ParticipationBench()
@@ -54,8 +54,8 @@ def test_two_reports_of_a_round_come_to_the_same_in_any_order() -> None:
     assert len(roots) == 1
 
 
-def replayed(bench: ParticipationBench) -> None:
-    """Signatures of another round, market, leader or chain are refused, and change nothing."""
+def assert_replays_rejected(bench: ParticipationBench) -> None:
+    """Assert that signatures for another round, market, leader or chain are rejected."""
     bench.end_round()
     for statement in (
         acknowledgement(MARKET, 1, "ann"),
@@ -66,14 +66,14 @@ def replayed(bench: ParticipationBench) -> None:
     bench.refuse(bench.report("ann", "bob", "cid", chain=b"\x01" * 32), FORGED)
 
 
-def test_acknowledgements_count_where_they_were_given(bench: ParticipationBench) -> None:
-    replayed(bench)
+def test_acknowledgements_cannot_be_replayed(bench: ParticipationBench) -> None:
+    assert_replays_rejected(bench)
 
 
-def test_a_broken_twin_takes_those_of_another_round(
+def test_mutant_accepts_acknowledgements_of_another_round(
     bench: ParticipationBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It leaves the round out of what is signed."""
+    """The mutant omits the round number from the signed statement."""
 
     def without_round(market: str, _: int, leader: str) -> bytes:
         return tagged_hash(b"twin", f"{market} {leader}".encode())
@@ -81,7 +81,7 @@ def test_a_broken_twin_takes_those_of_another_round(
     monkeypatch.setattr(participation, "acknowledgement", without_round)
     monkeypatch.setitem(globals(), "acknowledgement", without_round)
     with pytest.raises(AssertionError, match="ACCEPTED, not ACKNOWLEDGEMENT_FORGED"):
-        replayed(bench)
+        assert_replays_rejected(bench)
 
 
 @pytest.mark.parametrize(
@@ -97,21 +97,21 @@ def test_a_broken_twin_takes_those_of_another_round(
         (lambda b: b.report("ann", "bob", "cid", "dan", "eve"), Verdict.QUORUM_WRONG),
     ],
 )
-def test_nobody_is_made_up(
+def test_forged_or_padded_reports_are_rejected(
     bench: ParticipationBench,
     write: Callable[[ParticipationBench], tuple[bytes, bytes]],
     verdict: Verdict,
 ) -> None:
-    """Not by the leader, not by others in its name, and a leader cannot credit all its friends."""
+    """Neither the leader nor others can forge a report, and a leader cannot exceed the quorum."""
     bench.refuse(write(bench), verdict)
 
 
 def test_a_contract_is_no_acknowledgement(bench: ParticipationBench) -> None:
-    """The right keys have signed something else for this chain."""
+    """The correct keys have signed a different statement for this chain."""
     bench.refuse(bench.report("ann", "bob", "cid", said=[b"\x07" * 32] * 2), FORGED)
 
 
-def test_the_score_counts_it_where_the_genesis_file_does() -> None:
+def test_score_includes_participation_if_genesis_enables_it() -> None:
     parts = ScoreParts(0, 0, 100 * POINT_MICRO, 0, None, 0, 0)
     assert member_score_micro(parts) == 0
     assert member_score_micro(parts, 300) == 37_500_000, "without a quota factors sum to 0.8"

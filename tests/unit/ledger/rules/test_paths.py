@@ -1,4 +1,4 @@
-"""The hash of paths: every replica works it out, and votes for no block with another one."""
+"""Every replica recomputes the path hash and votes against blocks with a different one."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ OTHER = PathsPayload(bytes(32))
 
 
 def votes_for(bench: Bench, *transactions: tuple[bytes, bytes]) -> bool:
-    """Whether an honest delegate approves a block of these."""
+    """Return whether an honest delegate approves a block with these transactions."""
     proposal = bench.proposal(transactions, NEVER)
     return bench.application.process_proposal(proposal, bench.candidates(transactions))
 
 
 def verdict_of(bench: Bench, transaction: tuple[bytes, bytes]) -> Verdict:
-    """What becomes of it in a block that was decided all the same."""
+    """Return a transaction's verdict in a block that was committed regardless."""
     (receipt,) = bench.decide(transaction, time_s=NEVER).receipts
     return Verdict(receipt.verdict)
 
@@ -48,7 +48,7 @@ def test_delegates_approve_their_own_hash_and_no_other() -> None:
     assert verdict_of(bench, bad) == Verdict.PATHS_WRONG
 
 
-def test_the_hash_is_noted_at_the_barrier() -> None:
+def test_hash_is_stored_at_the_barrier() -> None:
     bench = world()
     bench.accept(state(bench, SENT))
     assert bench.entry(paths_key(MARKET, SLOT)) is None
@@ -68,14 +68,14 @@ def test_the_hash_is_noted_at_the_barrier() -> None:
     ],
     ids=["no branch", "a member without supply", "a thin line"],
 )
-def test_what_the_branches_cannot_carry_has_no_right_hash(routes: RoutesPayload) -> None:
+def test_unroutable_trades_have_no_valid_hash(routes: RoutesPayload) -> None:
     bench = world()
     bench.accept(bench.write(OPERATOR, Kind.ROUTES, SetRoutes(MARKET, 0), routes))
     bench.open(first_s=SLOT + 90_000)
     assert verdict_of(bench, state(bench, SENT)) == Verdict.PATHS_WRONG
 
 
-def test_where_a_member_is_connected_leaves_with_its_account() -> None:
+def test_closure_deletes_the_connection_point() -> None:
     bench = Bench()
     bench.join("ann", "dan", mode=AccountMode.POSTPAID)
     bench.accept(bench.write(OPERATOR, Kind.ROUTES, SetRoutes(MARKET, 0), ROUTES))

@@ -1,6 +1,7 @@
-"""Goal: slots walk one step at a time, all that waits takes effect first, and nothing moves early.
+"""Slots advance one phase at a time, never early, and after all deferred transactions.
 
-Validators count as operators only together, late, and for exactly the same request.
+Validators can replace the operator only with a quorum of identical requests after the fallback
+delay.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ def test_a_slot_opens_empty(bench: Bench) -> None:
     assert clock(bench) == Clock(1, [0, 0])
 
 
-def test_phases_are_numbered_and_only_a_gate_moves_the_time_of_expiry(bench: Bench) -> None:
+def test_phases_are_numbered_and_only_gate_closure_advances_expiry(bench: Bench) -> None:
     bench.open(slots=2)
     seen = []
     for phase in WAY:
@@ -106,7 +107,7 @@ def test_each_market_has_its_own_latest_gate(bench: Bench) -> None:
 
 
 ALSO_RIGHT = {(Phase.FINAL, Phase.FINAL), (Phase.CLEARED, Phase.OPEN)}
-"""A bare barrier, and another gate."""
+"""Transitions that are permitted anyway: a bare barrier and reopening a gate."""
 
 
 @pytest.mark.parametrize("here", [None, Phase.OPEN, *WAY])
@@ -124,7 +125,7 @@ def test_no_step_is_skipped_repeated_or_taken_back(bench: Bench, here: Phase | N
 
 
 @pytest.mark.parametrize("here", SEALED_PHASES)
-def test_with_sealed_orders_the_way_has_one_step_more(here: Phase) -> None:
+def test_sealed_orders_add_one_phase(here: Phase) -> None:
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys, sealed_deposit_nano=1), keys)
     bench.open()
@@ -137,7 +138,7 @@ def test_with_sealed_orders_the_way_has_one_step_more(here: Phase) -> None:
         bench.move(after)
 
 
-def test_final_slots_that_become_final_move_nothing_and_are_a_barrier(bench: Bench) -> None:
+def test_finalizing_final_slots_is_a_bare_barrier(bench: Bench) -> None:
     """Without it nothing could take effect on a ledger whose slots are all final."""
     bench.open(slots=2)
     bench.walk(Phase.FINAL)
@@ -171,7 +172,7 @@ def test_numbers_have_no_gaps(bench: Bench, number: int) -> None:
     bench.accept(bench.phase(Phase.CLOSED, number=2))
 
 
-def test_one_row_of_numbers_for_all_markets(bench: Bench) -> None:
+def test_phase_numbers_are_shared_by_all_markets(bench: Bench) -> None:
     bench.open()
     prices = bench.tariff(market=OTHER_MARKET)
     bench.accept(prices)
@@ -203,11 +204,11 @@ def test_unknown_market(bench: Bench) -> None:
 
 
 def test_a_range_is_not_too_long(bench: Bench) -> None:
-    """`open` is the step of a slot that is not there yet, so only the range is at fault."""
+    """A slot that does not exist may open, so only the range is invalid."""
     bench.refuse(bench.phase(Phase.OPEN, slots=LIMIT + 1), Verdict.RANGE_WRONG)
 
 
-def test_what_starts_beside_a_slot_is_another_one(bench: Bench) -> None:
+def test_misaligned_start_names_another_slot(bench: Bench) -> None:
     bench.open()
     refused = bench.phase(Phase.CLOSED, first_s=SLOT + 1)
     bench.refuse(refused, Verdict.PHASE_STEP_WRONG)
@@ -219,13 +220,13 @@ def test_the_longest_range(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("slots", [1, 2])
-def test_a_range_ends_where_times_end(bench: Bench, slots: int) -> None:
+def test_range_must_end_within_64_bits(bench: Bench, slots: int) -> None:
     last_s = INT64_MAX - INT64_MAX % LENGTH_S
     refused = bench.phase(Phase.OPEN, first_s=last_s, slots=slots)
     bench.refuse(refused, Verdict.RANGE_WRONG)
 
 
-def test_of_a_wrong_range_and_a_wrong_step_the_smaller_number_is_told(bench: Bench) -> None:
+def test_range_error_takes_precedence_over_step_error(bench: Bench) -> None:
     bench.open()
     refused = bench.phase(Phase.CLEARED, slots=LIMIT + 1)
     bench.refuse(refused, Verdict.RANGE_WRONG)
@@ -241,8 +242,8 @@ def test_a_slot_without_prices_does_not_open(bench: Bench) -> None:
     bench.move(Phase.OPEN, slots=2)
 
 
-def test_what_waited_still_waits_after_a_refused_phase(bench: Bench) -> None:
-    """The barrier is part of the phase: refused with it."""
+def test_deferred_transactions_stay_pending_after_a_rejected_phase(bench: Bench) -> None:
+    """The barrier is part of the phase transaction and is rolled back with it."""
     bench.join("ann", deposit_nano=UNIT)
     bench.refuse(bench.phase(Phase.OPEN), Verdict.TARIFF_MISSING)
     assert bench.application.party("ann") is None
@@ -286,7 +287,7 @@ def test_two_reports_of_one_meter_do_not_stand_for_another(delivered: Bench) -> 
 
 
 def test_meters_that_came_later_owe_nothing_for_earlier_slots(delivered: Bench) -> None:
-    """Neither Eve's meter nor Bob's second one; both owe for the next slot."""
+    """Eve's meter and Bob's second meter owe readings only from the next slot."""
     bench = delivered
     bench.accept(bench.reading("ann"), bench.reading("ann", meter="ann.roof"), bench.reading("bob"))
     bench.walk(Phase.FINAL)
@@ -300,7 +301,7 @@ def test_meters_that_came_later_owe_nothing_for_earlier_slots(delivered: Bench) 
     bench.move(Phase.METERED, first_s=NEXT)
 
 
-def test_one_slot_without_readings_holds_its_range(delivered: Bench) -> None:
+def test_one_slot_without_readings_blocks_its_range(delivered: Bench) -> None:
     bench = delivered
     bench.open(first_s=NEXT)
     bench.walk(Phase.DELIVERED, first_s=NEXT)
@@ -316,10 +317,10 @@ def test_a_market_without_meters_is_metered_at_once(bench: Bench) -> None:
     assert bench.slot().phase == Phase.FINAL
 
 
-# Validators, when the operator is silent
+# Validator fallback without the operator
 
 LATE_S = SLOT + LENGTH_S + DELAY_S
-"""From here on validators may move the first slot."""
+"""Earliest time at which validators may advance the first slot."""
 
 
 def late(bench: Bench, validator: str, phase: Phase = Phase.CLOSED, **more: int) -> Signed:
@@ -379,8 +380,8 @@ def test_validators_wait_for_the_delay_after_the_last_slot(bench: Bench) -> None
     bench.accept(later, time_s=LATE_S + LENGTH_S)
 
 
-def test_a_validator_says_the_same_once_and_may_change_its_mind(bench: Bench) -> None:
-    """Else two that ask for different things would block the number for good."""
+def test_validator_cannot_repeat_but_can_replace_its_request(bench: Bench) -> None:
+    """Otherwise two different requests could block the phase number permanently."""
     bench.open(slots=2)
     bench.accept(late(bench, VALIDATORS[0]), time_s=LATE_S)
     bench.refuse(late(bench, VALIDATORS[0]), Verdict.ALREADY_ENDORSED, time_s=LATE_S)
@@ -408,7 +409,7 @@ def test_requests_that_differ_do_not_add_up(bench: Bench) -> None:
     assert bench.slot().phase == Phase.CLOSED
 
 
-def test_what_the_operator_moves_needs_no_endorsements_any_more(bench: Bench) -> None:
+def test_operator_phase_clears_pending_endorsements(bench: Bench) -> None:
     bench.open()
     bench.accept(late(bench, VALIDATORS[0]), time_s=LATE_S)
     bench.move(Phase.CLOSED)
@@ -419,7 +420,7 @@ def test_what_the_operator_moves_needs_no_endorsements_any_more(bench: Bench) ->
 
 
 def test_a_quorum_cannot_do_what_the_operator_could_not(bench: Bench) -> None:
-    """Missing readings, steps and ranges are asked for before the votes are counted."""
+    """Readings, steps and ranges are validated before the votes are counted."""
     bench.join("ann")
     bench.open()
     bench.walk(Phase.DELIVERED)
@@ -432,7 +433,7 @@ def test_a_quorum_cannot_do_what_the_operator_could_not(bench: Bench) -> None:
 
 
 def test_a_quorum_cannot_open_a_slot_without_prices(bench: Bench) -> None:
-    """The vote that would complete it is refused and does not count either."""
+    """The vote that would complete the quorum is rejected and not recorded."""
     bench.accept(late(bench, VALIDATORS[0], Phase.OPEN), time_s=LATE_S)
     for validator in VALIDATORS[1:]:
         refused = late(bench, validator, Phase.OPEN)
@@ -442,7 +443,7 @@ def test_a_quorum_cannot_open_a_slot_without_prices(bench: Bench) -> None:
     assert bench.slot().phase == Phase.OPEN
 
 
-def test_of_missing_prices_and_an_early_vote_the_smaller_number_is_told(bench: Bench) -> None:
+def test_early_vote_takes_precedence_over_missing_tariff(bench: Bench) -> None:
     early = late(bench, VALIDATORS[0], Phase.OPEN, not_before_s=0)
     bench.refuse(early, Verdict.TOO_EARLY, time_s=LATE_S)
     assert Verdict.TOO_EARLY < Verdict.TARIFF_MISSING
@@ -463,8 +464,8 @@ def test_nobody_else_moves_phases(bench: Bench) -> None:
         bench.refuse(refused, Verdict.ROLE_MISSING, time_s=LATE_S)
 
 
-def test_the_first_reason_wins(bench: Bench) -> None:
-    """Each request has the faults of all that follow it, as far as they can come together."""
+def test_rejection_precedence(bench: Bench) -> None:
+    """Each request also has the faults of all later ones, as far as they can be combined."""
     bench.join("ann")
     bench.open()
     bench.walk(Phase.DELIVERED)
@@ -484,7 +485,7 @@ def test_the_first_reason_wins(bench: Bench) -> None:
     bench.refuse(again, Verdict.ALREADY_ENDORSED, time_s=LATE_S)
 
 
-def test_a_vote_repeated_for_slots_without_prices_is_told_the_smaller_number(
+def test_repeated_vote_takes_precedence_over_missing_tariff(
     bench: Bench,
 ) -> None:
     bench.accept(late(bench, VALIDATORS[0], Phase.OPEN), time_s=LATE_S)

@@ -1,4 +1,4 @@
-"""Members state from whom they would rather buy, and the operator who are neighbours."""
+"""Members set their seller preferences, and the operator assigns neighbourhood areas."""
 
 from __future__ import annotations
 
@@ -28,25 +28,29 @@ def bench() -> Bench:
 
 
 def partners(bench: Bench) -> set[tuple[str, str]]:
-    """Who sells to whom when all quote the same: by rank, ann to cem and bob to dia."""
+    """Return the pairs when all quotes are equal; by rank alone they are ann-cem and bob-dia."""
     bench.open()
     bench.accept(*(bench.offer(name, 100_000, 500) for name in ("ann", "bob")))
     bench.accept(*(bench.bid(name, 200_000, 500) for name in ("cem", "dia")))
     bench.walk(Phase.CLEARED)
-    return {(name, one.counterparty) for name in ("ann", "bob") for one in bench.contracts(name)}
+    return {
+        (name, contract.counterparty)
+        for name in ("ann", "bob")
+        for contract in bench.contracts(name)
+    }
 
 
-def test_without_wishes_orders_decide(bench: Bench) -> None:
+def test_without_preferences_orders_are_paired_by_rank(bench: Bench) -> None:
     assert partners(bench) == {("ann", "cem"), ("bob", "dia")}
 
 
-def test_who_wants_it_buys_from_its_street(bench: Bench) -> None:
+def test_local_preference_pairs_neighbours(bench: Bench) -> None:
     bench.open(first_s=10**6 * 900)  # a barrier: areas are in force
     bench.accept(wish(bench, "dia", "dia", Preference("elm", 1, 0)))
     assert partners(bench) == {("ann", "dia"), ("bob", "cem")}
 
 
-def test_only_the_operator_moves_a_member(bench: Bench) -> None:
+def test_only_the_operator_can_change_an_area(bench: Bench) -> None:
     bench.open()
     bench.refuse(wish(bench, "ann", "bob", ELM), Verdict.PREFERENCE_FOREIGN)
     bench.accept(wish(bench, "ann", "ann", Preference("oak", 1, 0)))
@@ -55,7 +59,7 @@ def test_only_the_operator_moves_a_member(bench: Bench) -> None:
     assert bench.value("preference/ann", Preference) == ELM
 
 
-def test_a_preference_is_taken_back(bench: Bench) -> None:
+def test_preference_can_be_withdrawn(bench: Bench) -> None:
     bench.open()
     bench.accept(wish(bench, OPERATOR, "ann", Preference("", 0, 0)))
     bench.move(Phase.CLOSED)

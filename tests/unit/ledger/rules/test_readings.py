@@ -1,5 +1,4 @@
-"""Goal: only who may report is heard, versions of two senders stand side by side, a batch of slots
-counts whole or not at all."""
+"""Only authorized senders can report, their versions coexist, and batches are atomic."""
 
 from __future__ import annotations
 
@@ -38,7 +37,7 @@ LIMIT = DEFAULT_LIMITS.slots_per_phase
 
 @pytest.fixture
 def bench() -> Bench:
-    """Ann's meter names the metering operator, Bob's nobody; their slot has been delivered."""
+    """A delivered slot; Ann's meter has a metering operator and Bob's has none."""
     keys = SimulatedKeys(7)
     bench = Bench(genesis_with(keys, parties=[(OTHER_METERING, Role.METERING_OPERATOR)]), keys)
     bench.accept(bench.register("ann"), bench.meter("ann", reporter=METERING))
@@ -52,13 +51,13 @@ def by(sender: str, version: int = 1, import_wh: int = 0, export_wh: int = 0) ->
     return Reading("ann.meter", sender, version, MEASURED, import_wh, export_wh)
 
 
-def test_a_reading_is_kept_as_it_was_sent(bench: Bench) -> None:
+def test_reading_is_stored_as_sent(bench: Bench) -> None:
     bench.accept(bench.reading("ann", 250, 0, version=3, quality=ESTIMATED))
     kept = Reading("ann.meter", "ann.meter", 3, ESTIMATED, 250, 0)
     assert bench.readings("ann") == SlotReadings([kept], [])
 
 
-def test_gross_values_of_both_directions_are_kept(bench: Bench) -> None:
+def test_gross_import_and_export_are_stored(bench: Bench) -> None:
     bench.accept(bench.reading("ann", QUANTITY_MAX, QUANTITY_MAX))
     reading = bench.readings("ann").readings[0]
     assert (reading.import_wh, reading.export_wh) == (QUANTITY_MAX, QUANTITY_MAX)
@@ -70,7 +69,7 @@ def test_a_later_version_of_one_sender_replaces_the_earlier(bench: Bench) -> Non
 
 
 @pytest.mark.parametrize("swapped", [False, True])
-def test_meter_and_metering_operator_stand_side_by_side(bench: Bench, swapped: bool) -> None:
+def test_readings_of_meter_and_metering_operator_coexist(bench: Bench, swapped: bool) -> None:
     transactions = [
         bench.reading("ann", 250),
         bench.reading("ann", 300, sender=METERING),
@@ -94,7 +93,7 @@ def test_a_second_meter_has_a_reading_of_its_own(bench: Bench) -> None:
     ]
 
 
-def test_readings_are_taken_until_the_slot_is_final(bench: Bench) -> None:
+def test_readings_are_accepted_until_the_slot_is_final(bench: Bench) -> None:
     bench.accept(bench.reading("ann"), bench.reading("bob"))
     for version, phase in ((2, Phase.METERED), (3, Phase.SETTLED)):
         bench.move(phase)
@@ -169,7 +168,9 @@ def test_not_delivered(bench: Bench) -> None:
         ("ann", "ann.meter", OTHER_METERING),  # the meter names another
     ],
 )
-def test_who_may_not_report(bench: Bench, owner: str, meter: str, sender: str) -> None:
+def test_unauthorized_reporters_are_rejected(
+    bench: Bench, owner: str, meter: str, sender: str
+) -> None:
     bench.refuse(bench.reading(owner, meter=meter, sender=sender), Verdict.METER_FOREIGN)
 
 
@@ -186,7 +187,7 @@ def test_a_named_reporter_needs_the_role(bench: Bench) -> None:
     bench.accept(bench.reading("ann", meter="ann.roof", sender="bob.meter", slot_s=late))
 
 
-def test_a_reporter_that_lost_its_role_is_not_heard(bench: Bench) -> None:
+def test_reporter_that_lost_its_role_is_rejected(bench: Bench) -> None:
     bench.accept(bench.reading("ann", sender=METERING))
     bench.accept(bench.grant(METERING, Role.METERING_OPERATOR, granted=0))
     bench.accept(bench.reading("ann", sender=METERING, version=2))
@@ -194,7 +195,7 @@ def test_a_reporter_that_lost_its_role_is_not_heard(bench: Bench) -> None:
     bench.refuse(bench.reading("ann", sender=METERING, version=3), Verdict.ROLE_MISSING)
 
 
-def test_a_meter_younger_than_the_slot_has_nothing_to_say(bench: Bench) -> None:
+def test_meter_registered_after_the_slot_opened_is_rejected(bench: Bench) -> None:
     bench.accept(bench.meter("ann", "ann.roof"))
     bench.open(first_s=SLOT + LENGTH_S)
     bench.refuse(bench.reading("ann", meter="ann.roof"), Verdict.METER_FOREIGN)
@@ -204,12 +205,13 @@ def test_a_version_must_be_new(bench: Bench) -> None:
     bench.accept(bench.reading("ann", 1, version=2))
     bench.refuse(bench.reading("ann", 2, version=2), Verdict.VERSION_STALE)
     bench.refuse(bench.reading("ann", 2, version=1), Verdict.VERSION_STALE)
-    bench.accept(bench.reading("ann", 2, version=1, sender=METERING))  # each counts its own
+    # versions are counted per sender
+    bench.accept(bench.reading("ann", 2, version=1, sender=METERING))
     bench.refuse(bench.reading("ann", 3, version=1, sender=METERING), Verdict.VERSION_STALE)
     bench.accept(bench.reading("ann", 3, version=2**31 - 1))
 
 
-def test_the_first_reason_wins(bench: Bench) -> None:
+def test_rejection_precedence(bench: Bench) -> None:
     late = SLOT + LENGTH_S
     bench.open(first_s=late)
     foreign = {"owner": "ann", "meter": "bob.meter", "sender": "bob.meter"}
@@ -225,7 +227,7 @@ def test_the_first_reason_wins(bench: Bench) -> None:
 # Batches
 
 DAY_LENGTHS = pytest.mark.parametrize("slots", [92, 96, 100])
-"""A day of 23, 24 and 25 hours: clocks change, slots do not."""
+"""Slots in days of 23, 24 and 25 hours, as around daylight saving changes."""
 
 
 def day(slots: int, last: Phase = Phase.DELIVERED) -> Bench:
@@ -265,7 +267,7 @@ def test_each_slot_of_a_batch_has_its_own_quality() -> None:
     assert [(r.quality, r.import_wh) for r in kept] == [(MEASURED, 1), (Quality.SUBSTITUTED, 2)]
 
 
-def test_a_batch_says_what_single_readings_would() -> None:
+def test_batch_equals_the_individual_readings() -> None:
     batch, single = day(3), day(3)
     batch.accept(batch.batch("ann", [-5, 0, 7]))
     for slot, (import_wh, export_wh) in enumerate(((5, 0), (0, 0), (0, 7))):
@@ -281,7 +283,7 @@ def test_the_meter_may_send_its_own_batch() -> None:
     assert bench.readings("ann", nth(1)).readings == [by("ann.meter", 1, 0, 2)]
 
 
-def test_a_later_batch_replaces_the_earlier_and_stands_beside_the_meters_word() -> None:
+def test_later_batch_replaces_the_earlier_and_coexists_with_the_meters_reading() -> None:
     bench = day(2)
     bench.accept(bench.batch("ann", [-1, -2]), bench.batch("ann", [-3, -4], version=2))
     bench.accept(bench.reading("ann", 9, slot_s=nth(1)))
@@ -306,9 +308,7 @@ def test_a_batch_and_the_meters_readings_commute(swapped: bool) -> None:
         (0, SLOT, 1, Verdict.NOT_DELIVERED),
     ],
 )
-def test_a_batch_counts_whole_or_not_at_all(
-    ready: int, batch_s: int, slots: int, verdict: Verdict
-) -> None:
+def test_batch_is_atomic(ready: int, batch_s: int, slots: int, verdict: Verdict) -> None:
     """Four slots are open, the first few delivered."""
     bench = day(4, Phase.OPEN)
     if ready:
@@ -320,8 +320,8 @@ def test_a_batch_counts_whole_or_not_at_all(
         bench.refuse(sent, verdict)
 
 
-def test_of_several_reasons_the_smallest_number_is_told() -> None:
-    """Whichever slot has it: the row is stale, stale, final, not delivered, never opened."""
+def test_batch_reports_the_lowest_rejection_code() -> None:
+    """The slots are stale, stale, final, not delivered and never opened; position is irrelevant."""
     bench = day(4, Phase.OPEN)
     bench.walk(Phase.DELIVERED, slots=3)
     bench.accept(bench.batch("ann", [0, 0], version=2))
@@ -394,7 +394,7 @@ def test_a_batch_of_an_unknown_market_or_range() -> None:
         bench.refuse(bench.write(METERING, Kind.READING_BATCH, body, seen), verdict)
 
 
-def test_who_may_not_send_a_batch_for_a_meter(bench: Bench) -> None:
+def test_unauthorized_batch_senders_are_rejected(bench: Bench) -> None:
     bench.refuse(bench.batch("ann", [0], sender=OTHER_METERING), Verdict.METER_FOREIGN)
     bench.refuse(bench.batch("ann", [0], sender="bob.meter"), Verdict.METER_FOREIGN)
     bench.refuse(bench.batch("bob", [0]), Verdict.METER_FOREIGN)
@@ -414,12 +414,14 @@ def test_a_batch_over_slots_before_the_meter_is_foreign() -> None:
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_a_dead_meter_is_substituted_and_its_own_word_counts_when_it_comes(
+def test_substitute_values_are_replaced_by_a_late_measurement(
     version: int,
 ) -> None:
-    """The slots cannot be metered without it; the operator puts 500 each in its place and they
-    settle; the meter, back before `final`, measured 300: 200 at 0.30 come back for each. Under
-    the same version number better evidence counts, a later version counts anyway."""
+    """The operator substitutes 500 Wh per slot for a failed meter so that the slots can settle.
+
+    Before `final` the meter reports 300 Wh, so 200 Wh at 0.30 are refunded per slot. With equal
+    versions the better quality wins, and a later version always wins.
+    """
     bench = day(2)
     bench.refuse(bench.phase(Phase.METERED, slots=2), Verdict.READINGS_MISSING)
     bench.accept(bench.batch("ann", [-500, -500], quality=Quality.SUBSTITUTED))

@@ -1,5 +1,7 @@
-"""Goal: parties, meters, roles and keys change at barriers only, and competing claims resolve by
-what was signed, never by who came first."""
+"""Parties, meters, roles and keys change only at barriers.
+
+Conflicts are resolved by signed content, never by order of arrival.
+"""
 
 from __future__ import annotations
 
@@ -40,13 +42,13 @@ SECOND = "operator-2"
 
 @pytest.fixture
 def bench() -> Bench:
-    """With a second operator, who competes."""
+    """A bench with a second, competing operator."""
     keys = SimulatedKeys(7)
     return Bench(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)]), keys)
 
 
 def barrier(bench: Bench) -> None:
-    """Any phase will do."""
+    """Pass a barrier by means of an arbitrary phase."""
     start_s = SLOT + 900 * bench.application.phase
     bench.accept(bench.tariff(first_s=start_s))
     bench.move(Phase.OPEN, first_s=start_s)
@@ -55,7 +57,7 @@ def barrier(bench: Bench) -> None:
 # Participants
 
 
-def test_a_registration_waits_as_a_claim(bench: Bench) -> None:
+def test_registration_is_deferred(bench: Bench) -> None:
     transaction = bench.register("ann", AccountMode.CREDIT_LIMIT, 5 * UNIT, submitted_ms=77)
     bench.accept(transaction)
     assert bench.application.party("ann") is None
@@ -143,7 +145,7 @@ def test_a_validator_that_trades_cannot_leave(bench: Bench) -> None:
 def test_of_two_registrations_the_earlier_signed_one_counts(
     bench: Bench, first_ms: int, second_ms: int, winner: str, swapped: bool
 ) -> None:
-    """Equal times: the smaller id; who was in the block first never counts."""
+    """With equal times the smaller id wins; the position in the block is irrelevant."""
     transactions = [
         bench.register("ann", key_of="first", submitted_ms=first_ms),
         bench.register("ann", key_of="second", sender=SECOND, submitted_ms=second_ms),
@@ -157,7 +159,7 @@ def test_of_two_registrations_the_earlier_signed_one_counts(
 
 
 def test_of_one_senders_equal_claims_the_smaller_nonce_counts(bench: Bench) -> None:
-    """By number: 9 before 10, which a comparison of texts would turn around."""
+    """Nonces compare numerically: 9 precedes 10, unlike in string order."""
     for i in range(8):
         bench.accept(bench.register(f"m{i}"))
     bench.accept(bench.register("ann", key_of="ninth"), bench.register("ann", key_of="tenth"))
@@ -167,7 +169,7 @@ def test_of_one_senders_equal_claims_the_smaller_nonce_counts(bench: Bench) -> N
 
 
 class Odd(Wire, frozen=True):
-    """A payload that no kind has."""
+    """A payload that matches no transaction type."""
 
     secret: bytes
     mode: int
@@ -184,7 +186,7 @@ class Odd(Wire, frozen=True):
         Odd(bytes(32), 2, 2**62 + 1),
     ],
 )
-def test_a_registration_with_a_bad_payload_is_refused(bench: Bench, payload: Odd) -> None:
+def test_registration_with_a_bad_payload_is_rejected(bench: Bench, payload: Odd) -> None:
     body = RegisterParticipant("ann", bytes(32), 0)
     transaction = bench.write(OPERATOR, Kind.REGISTER_PARTICIPANT, body, payload)
     bench.refuse(transaction, Verdict.MALFORMED_PAYLOAD)
@@ -224,7 +226,7 @@ def test_a_metering_operator_registers_meters_too(bench: Bench) -> None:
     [
         ("ann", "ann.roof", Verdict.ACCEPTED),
         ("ann", METERING, Verdict.ACCEPTED),
-        ("ann", "bob", Verdict.ACCEPTED),  # the role is asked for when it reports
+        ("ann", "bob", Verdict.ACCEPTED),  # the role is checked when it reports
         ("ann", "nobody", Verdict.UNKNOWN_PARTY),
         ("nobody", "ann.roof", Verdict.UNKNOWN_PARTY),
         (AUDITOR, "ann.roof", Verdict.UNKNOWN_PARTY),  # a party, but no participant
@@ -281,16 +283,16 @@ def test_a_role_is_in_force_from_the_barrier_on(bench: Bench) -> None:
     bench.accept(bench.register("ann", sender=AUDITOR))
 
 
-def test_a_role_can_be_taken_and_is_lost_from_the_barrier_on(bench: Bench) -> None:
+def test_role_revocation_applies_from_the_barrier(bench: Bench) -> None:
     bench.accept(bench.grant(SECOND, Role.OPERATOR, granted=0))
     bench.accept(bench.register("ann", sender=SECOND))
     barrier(bench)
     assert bench.party(SECOND).roles == 0
     bench.refuse(bench.register("bob", sender=SECOND), Verdict.ROLE_MISSING)
-    assert bench.application.party("ann") is not None  # what it asked for before still counts
+    assert bench.application.party("ann") is not None  # its earlier request still applies
 
 
-def test_taking_what_a_party_does_not_have_changes_nothing(bench: Bench) -> None:
+def test_revoking_an_absent_role_changes_nothing(bench: Bench) -> None:
     bench.accept(bench.grant(AUDITOR, Role.ISSUER, granted=0))
     barrier(bench)
     assert bench.party(AUDITOR).roles == Role.AUDITOR
@@ -298,7 +300,7 @@ def test_taking_what_a_party_does_not_have_changes_nothing(bench: Bench) -> None
 
 
 @pytest.mark.parametrize("swapped", [False, True])
-def test_the_later_signed_word_about_a_role_counts(bench: Bench, swapped: bool) -> None:
+def test_later_signed_role_change_wins(bench: Bench, swapped: bool) -> None:
     transactions = [
         bench.grant(AUDITOR, Role.ISSUER, submitted_ms=2),
         bench.grant(AUDITOR, Role.ISSUER, granted=0, sender=SECOND, submitted_ms=1),
@@ -308,7 +310,7 @@ def test_the_later_signed_word_about_a_role_counts(bench: Bench, swapped: bool) 
     assert bench.party(AUDITOR).roles == Role.AUDITOR | Role.ISSUER
 
 
-def test_a_role_for_nobody_is_refused_at_the_barrier(bench: Bench) -> None:
+def test_role_for_an_unknown_party_is_rejected_at_the_barrier(bench: Bench) -> None:
     bench.accept(bench.grant("nobody", Role.ISSUER))
     barrier(bench)
     assert bench.events[f"claim/{OPERATOR}/1"] == Verdict.UNKNOWN_PARTY
@@ -322,8 +324,8 @@ def test_a_role_may_be_for_a_member_of_the_same_barrier(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("role", [0, 3, 4095, 4096, 2**40, 2**63, 2**64 - 1])
-def test_a_number_that_is_no_role_is_refused(bench: Bench, role: int) -> None:
-    """One role of the table at a time; beyond 63 bits the party could not be read again."""
+def test_invalid_role_value_is_rejected(bench: Bench, role: int) -> None:
+    """Only one defined role is valid; a value beyond 63 bits would make the party unreadable."""
     body = GrantRole(AUDITOR, Role.ISSUER, 1, 0)
     raw, _ = bench.sign(OPERATOR, Kind.GRANT_ROLE, body, nonce=1)
     public = msgspec.msgpack.encode([AUDITOR, role, 1, 0])
@@ -333,7 +335,7 @@ def test_a_number_that_is_no_role_is_refused(bench: Bench, role: int) -> None:
 
 @pytest.mark.parametrize("kind", [Kind.ORDER, Kind.WITHDRAW])
 @pytest.mark.parametrize("party", [AUDITOR, "ann.meter"])
-def test_a_trader_without_an_account_is_refused_and_stops_nobody(
+def test_trader_without_an_account_is_rejected_without_stopping_the_chain(
     bench: Bench, kind: Kind, party: str
 ) -> None:
     """The role `member` given to a party that never was a participant."""
@@ -376,7 +378,7 @@ def test_the_latest_signed_of_two_new_keys_stays(bench: Bench) -> None:
 
 
 def test_the_operator_may_rotate_its_own_key_with_the_phase_it_sends(bench: Bench) -> None:
-    """The phase uses a nonce of the very party that its barrier changes."""
+    """The phase transaction consumes a nonce of the same party that its barrier updates."""
     bench.accept(bench.rotate(OPERATOR, "operator-new"), bench.tariff())
     bench.move(Phase.OPEN)
     assert bench.party(OPERATOR) == Party(

@@ -1,4 +1,4 @@
-"""Scores on the ledger: what moves them, in which markets, and what votes make of them."""
+"""On-ledger scores: their updates, the markets that keep them, and derived voting weights."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ from gridpact.node import SimulatedKeys
 
 
 def days_of(share: int, kept_percent: int, days: int) -> list[int]:
-    """Credit after each day, in points, of a seller with 1 / share of what is contracted."""
+    """Return the daily credit, in points, of a seller with 1 / share of the contracted energy."""
     pairs = [(f"s{i}", f"b{i}") for i in range(share)]
     bench = DealBench(*(name for pair in pairs for name in pair))
-    found = []
+    daily_points = []
     for day in range(days):
         start_s = SLOT + day * LENGTH_S
         if day:
@@ -42,12 +42,12 @@ def days_of(share: int, kept_percent: int, days: int) -> list[int]:
         seen = {name: 1_000 if name[0] == "s" else -1_000 for name in bench.members}
         bench.settle(seen | {"s0": 10 * kept_percent}, first_s=start_s)
         score = bench.score("s0")
-        found.append(0 if score is None else score.credit_micro // 10**6)
+        daily_points.append(0 if score is None else score.credit_micro // 10**6)
     assert bench.value(rounds_key(MARKET), Rounds) == Rounds(days)
-    return found
+    return daily_points
 
 
-def test_credit_rises_with_the_share_and_falls_with_what_is_missing() -> None:
+def test_credit_rises_with_market_share_and_falls_with_shortfall() -> None:
     """Source: [XIONG23], (14)-(17)."""
     assert days_of(2, 100, 3) == [50, 75, 87]
     assert days_of(2, 0, 2) == [0, 0]
@@ -66,7 +66,7 @@ def scored_book(settlement: Settlement, *members: str) -> Bench:
 
 
 @pytest.mark.parametrize("settlement", Settlement)
-def test_an_order_book_moves_scores_by_what_meters_allow(settlement: Settlement) -> None:
+def test_order_book_scores_follow_metered_delivery(settlement: Settlement) -> None:
     bench = scored_book(settlement, "ann", "bob")
     bench.accept(bench.offer("ann", 100_000, 1_000), bench.bid("bob", 200_000, 1_000))
     bench.walk(Phase.DELIVERED)
@@ -80,8 +80,8 @@ def test_an_order_book_moves_scores_by_what_meters_allow(settlement: Settlement)
 
 
 @pytest.mark.parametrize("settlement", Settlement)
-def test_trading_in_circles_moves_no_score(settlement: Settlement) -> None:
-    """Ann and cem sell 9 kWh to and fro, dan to himself; ann delivers nothing of what bob buys."""
+def test_wash_trading_does_not_change_scores(settlement: Settlement) -> None:
+    """Ann and Cem trade 9 kWh back and forth, Dan with himself; Ann delivers nothing to Bob."""
     bench = scored_book(settlement, "ann", "bob", "cem", "dan")
     bench.accept(bench.offer("ann", 100_000, 9_000), bench.bid("cem", 100_000, 9_000))
     bench.walk(Phase.CLEARED)
@@ -98,11 +98,11 @@ def test_trading_in_circles_moves_no_score(settlement: Settlement) -> None:
     bench.accept(bench.reading("bob", 1_000, 0))
     bench.walk(Phase.FINAL)
     scores = {name: bench.value(score_key(name, MARKET), ScoreParts) for name in ("ann", "bob")}
-    assert [one.credit_micro for one in scores.values()] == [0, 100_000_000]
+    assert [parts.credit_micro for parts in scores.values()] == [0, 100_000_000]
     assert [bench.entry(score_key(name, MARKET)) for name in ("cem", "dan")] == [None, None]
 
 
-def test_a_market_without_the_register_keeps_no_scores() -> None:
+def test_market_without_score_rules_keeps_no_scores() -> None:
     bench = Bench()
     bench.join("ann", "bob", deposit_nano=10 * UNIT)
     bench.open()
@@ -114,7 +114,7 @@ def test_a_market_without_the_register_keeps_no_scores() -> None:
     assert kept.isdisjoint({"score", "dealt", "rounds"})
 
 
-def test_votes_follow_the_conduct_of_members_that_decide() -> None:
+def test_voting_weights_follow_validator_scores() -> None:
     keys = SimulatedKeys(7)
     genesis = msgspec.structs.replace(genesis_of_deals(keys), voting="scores")
     bench = Bench(genesis, keys)
@@ -132,7 +132,7 @@ def test_votes_follow_the_conduct_of_members_that_decide() -> None:
     assert weights[first] > weights[second] > weights[third] == 20
 
 
-def test_votes_cannot_follow_scores_that_nobody_keeps() -> None:
+def test_voting_by_score_needs_a_scored_market() -> None:
     genesis = msgspec.structs.replace(genesis_with(SimulatedKeys(7)), voting="scores")
     with pytest.raises(InputError, match="no market keeps scores; add the register scores"):
         genesis_from_json(genesis_to_json(genesis), "genesis.json")

@@ -1,4 +1,4 @@
-"""Goal: prices are set before a slot opens, leave room for trade, and are fixed from then on."""
+"""Tariffs are set before a slot opens, must leave a price spread, and are then fixed."""
 
 from __future__ import annotations
 
@@ -37,13 +37,13 @@ def bench() -> Bench:
 
 
 def barrier(bench: Bench) -> None:
-    """A slot far away opens."""
+    """Pass a barrier by opening a distant slot."""
     start_s = SLOT + 10_000 * LENGTH_S + LENGTH_S * bench.application.phase
     bench.accept(bench.tariff(first_s=start_s))
     bench.move(Phase.OPEN, first_s=start_s)
 
 
-def test_prices_wait_for_the_barrier_and_then_lie_ready(bench: Bench) -> None:
+def test_tariff_is_stored_at_the_barrier(bench: Bench) -> None:
     bench.accept(bench.tariff(CHEAP, slots=2, submitted_ms=3))
     claim = bench.value(claim_key(PRICES, 1), Claim)
     assert (claim.kind, claim.submitted_ms, claim.payload) == (Kind.TARIFF, 3, b"")
@@ -56,7 +56,7 @@ def test_prices_wait_for_the_barrier_and_then_lie_ready(bench: Bench) -> None:
     assert fees == Account(int(AccountMode.POSTPAID), Account.NO_LIMIT, 0, 0)
 
 
-def test_an_opened_slot_takes_its_prices_with_it(bench: Bench) -> None:
+def test_opening_a_slot_consumes_its_tariff(bench: Bench) -> None:
     bench.open(slots=2)
     assert bench.slot().tariff == TARIFF
     assert bench.entry(tariff_key(MARKET, SLOT)) is None
@@ -64,7 +64,7 @@ def test_an_opened_slot_takes_its_prices_with_it(bench: Bench) -> None:
 
 
 def test_a_regions_account_is_made_once(bench: Bench) -> None:
-    """A second tariff of the region must not empty what has been collected."""
+    """A second tariff for the region must not reset the collected fees."""
     bench.join("ann", "bob", deposit_nano=UNIT)
     bench.open()
     bench.accept(bench.bid("ann", 200_000, 1_000), bench.offer("bob", 200_000, 1_000))
@@ -118,14 +118,14 @@ def test_a_range_is_not_too_long(bench: Bench, market: str, first_s: int, slots:
         (OTHER_MARKET, SLOT + OTHER_LENGTH_S, 1),
     ],
 )
-def test_a_range_on_the_grid_of_its_market(
+def test_range_must_be_aligned_with_the_market(
     bench: Bench, market: str, first_s: int, slots: int
 ) -> None:
     bench.accept(bench.tariff(market=market, first_s=first_s, slots=slots))
 
 
 @pytest.mark.parametrize("slots", [1, 2])
-def test_a_range_ends_where_times_end(bench: Bench, slots: int) -> None:
+def test_range_must_end_within_64_bits(bench: Bench, slots: int) -> None:
     """A slot whose end is beyond 64 bits could not be written as market time."""
     last_s = INT64_MAX - INT64_MAX % LENGTH_S
     bench.refuse(bench.tariff(first_s=last_s, slots=slots), Verdict.RANGE_WRONG)
@@ -135,7 +135,7 @@ def test_a_range_ends_where_times_end(bench: Bench, slots: int) -> None:
     ("retail", "feed_in", "fee", "verdict"),
     [
         (300_000, 80_000, 219_999, Verdict.ACCEPTED),
-        (300_000, 80_000, 220_000, Verdict.TARIFF_WRONG),  # nothing left between the two
+        (300_000, 80_000, 220_000, Verdict.TARIFF_WRONG),  # no spread remains
         (300_000, 80_000, 220_001, Verdict.TARIFF_WRONG),
         (300_000, 300_000, 0, Verdict.TARIFF_WRONG),
         (300_000, 300_001, 0, Verdict.TARIFF_WRONG),
@@ -168,7 +168,7 @@ def test_prices_of_a_finished_slot_are_fixed_too(bench: Bench) -> None:
     bench.refuse(bench.tariff(), Verdict.TARIFF_WRONG)
 
 
-def test_the_first_reason_wins(bench: Bench) -> None:
+def test_rejection_precedence(bench: Bench) -> None:
     bench.open()
     full = SlotTariff(1, 1, 1, "north", DAY)
     bench.refuse(bench.tariff(full, market="lv9", slots=LIMIT + 1), Verdict.UNKNOWN_MARKET)

@@ -1,7 +1,7 @@
-"""Traces that are handed out, on a chain: every path of the tree, every end, every refusal.
+"""Outsourced trace jobs on a chain: all arbitration paths, outcomes and rejections.
 
-The pure machine of `ledger.settlement.arbitration` plays the same scripts; what the chain pays,
-strikes and accepts must be what it says. A fee is 100, the data centre costs 501.
+The same scripts run on the pure state machine of `ledger.settlement.arbitration`, and the chain's
+payments, strikes and accepted result must match it. A fee is 100; the data centre costs 501.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def assert_as_the_machine(
     mode: TraceMode = TraceMode.DOUBLE,
     close: tuple[str, ...] = (),
 ) -> None:
-    """The chain's end, money and strikes are those of the pure machine."""
+    """Assert that the chain's outcome, payments and strikes match the pure state machine."""
     providers = tuple(name for name in script if name != CENTRE)
     pure, money, strikes, hired = play(script, MODES[mode], providers, Letters(*close))
     job = bench.play(script, bench.terms(providers, mode), [set(pair) for pair in close])
@@ -115,14 +115,14 @@ def test_residual_check(bench: TraceBench, script: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize("close", [("RM", "WM"), ("UM", "VM"), ("UM", "VM", "MR")])
-def test_a_third_between_the_two(bench: TraceBench, close: tuple[str, ...]) -> None:
-    one, other = (pair[0] for pair in close[:2])
-    script = {ONE: one * 2, TWO: other * 2, THREE: "M", CENTRE: "R"}
+def test_third_result_agrees_with_both(bench: TraceBench, close: tuple[str, ...]) -> None:
+    letter, other = (pair[0] for pair in close[:2])
+    script = {ONE: letter * 2, TWO: other * 2, THREE: "M", CENTRE: "R"}
     assert_as_the_machine(bench, script, close=close)
 
 
-def test_the_third_is_paid_by_who_was_wrong(bench: TraceBench) -> None:
-    """By hand: I twice right; II wrong, pays III; a prepaid account goes below zero for it."""
+def test_third_provider_is_paid_by_the_wrong_one(bench: TraceBench) -> None:
+    """I is right twice; II is wrong and pays III, which takes its prepaid account below zero."""
     bench.play({ONE: "RR", TWO: "WW", THREE: "R"})
     assert bench.account(DSO) == (UNIT - 2 * FEE, 0)
     assert [bench.account(name) for name in PROVIDERS[:3]] == [(200, 0), (-100, 0), (100, 0)]
@@ -137,7 +137,7 @@ def test_three_wrong_ones_pay_the_data_centre(bench: TraceBench) -> None:
 # States
 
 
-def test_a_job_walks_its_states(bench: TraceBench) -> None:
+def test_job_passes_through_its_states(bench: TraceBench) -> None:
     number = bench.requested()
     job = bench.job(number)
     assert (job.state, job.need) == (TraceState.REQUESTED, TraceNeed.PACKAGES)
@@ -189,7 +189,7 @@ def test_each_later_stage_has_as_long_as_the_first_results(bench: TraceBench) ->
 
 
 def test_a_deadline_passes_when_a_later_gate_has_closed(bench: TraceBench) -> None:
-    """At the gate of the slot itself there is still time, and what is there by then counts."""
+    """At the gate of the deadline slot itself, submissions are still in time."""
     number = bench.requested(bench.terms(packages_in=3, results_in=4))
     bench.pass_time(3)
     job = bench.job(number)
@@ -201,7 +201,7 @@ def test_a_deadline_passes_when_a_later_gate_has_closed(bench: TraceBench) -> No
     assert job.state is TraceState.FIRST
 
 
-# Ends that nobody wanted
+# Timeouts
 
 
 def test_no_packages_in_time(bench: TraceBench) -> None:
@@ -213,7 +213,7 @@ def test_no_packages_in_time(bench: TraceBench) -> None:
     bench.refuse(bench.package("south", number), Verdict.UNKNOWN_TRACE_JOB)
 
 
-def test_who_does_not_judge_pays_everybody_who_answered(bench: TraceBench) -> None:
+def test_missing_judgement_pays_every_responding_provider(bench: TraceBench) -> None:
     """I has two results, II was struck for contradicting itself; III is not judged."""
     number = bench.packaged()
     bench.accept(bench.answer(ONE, number), bench.answer(TWO, number))
@@ -234,7 +234,7 @@ def test_who_does_not_judge_pays_everybody_who_answered(bench: TraceBench) -> No
     assert bench.standing(TWO) == (1, 0)
 
 
-def test_rates_that_do_not_come_change_no_money(bench: TraceBench) -> None:
+def test_missing_rates_do_not_change_payments(bench: TraceBench) -> None:
     bench.play({ONE: "R", TWO: "R"})
     number = bench.party(DSO).nonce - 1
     bench.pass_time(60)
@@ -242,7 +242,7 @@ def test_rates_that_do_not_come_change_no_money(bench: TraceBench) -> None:
     assert bench.gained() == {DSO: -200, ONE: 100, TWO: 100}
 
 
-def test_who_has_left_the_role_counts_as_silent(bench: TraceBench) -> None:
+def test_provider_that_lost_its_role_counts_as_absent(bench: TraceBench) -> None:
     number = bench.packaged()
     bench.accept(bench.grant(ONE, Role.CLOUD_PROVIDER, granted=0), bench.answer(TWO, number))
     bench.barrier()
@@ -256,7 +256,7 @@ def test_who_has_left_the_role_counts_as_silent(bench: TraceBench) -> None:
 # Strikes
 
 
-def test_two_strikes_and_three_cycles_out(bench: TraceBench) -> None:
+def test_two_strikes_ban_for_three_cycles(bench: TraceBench) -> None:
     bench.play({ONE: "RR", TWO: "WV", THREE: "R"})
     cycle = bench.closed_s // DAY_S
     assert bench.standing(TWO) == (0, cycle + 4)
@@ -277,8 +277,8 @@ def test_strikes_count_from_job_to_job(bench: TraceBench) -> None:
     assert strikes == 0 < back
 
 
-def test_who_is_blacklisted_meanwhile_is_passed_over(bench: TraceBench) -> None:
-    """Named before its second strike: when its turn comes the next one is hired at once."""
+def test_provider_blacklisted_meanwhile_is_skipped(bench: TraceBench) -> None:
+    """It was listed before its second strike, so on its turn the next one is hired immediately."""
     number = bench.requested(bench.terms([ONE, TWO, THREE, FOUR]))
     bench.play({TWO: "WV", FOUR: "RR", FIVE: "R"}, bench.terms([TWO, FOUR, FIVE]))
     bench.accept(*(bench.package(station, number) for station in STATIONS))
@@ -290,30 +290,30 @@ def test_who_is_blacklisted_meanwhile_is_passed_over(bench: TraceBench) -> None:
     assert bench.job(number).runs[2].provider == THREE
 
 
-# Refusals
+# Rejections
 
 
-def named(**changed: object) -> Callable[[TraceBench], TraceTerms]:
+def named_parties(**changed: object) -> Callable[[TraceBench], TraceTerms]:
     return lambda bench: msgspec.structs.replace(bench.terms(), **changed)
 
 
 @pytest.mark.parametrize(
     ("terms", "verdict"),
     [
-        (named(providers=[ONE, "nobody"]), Verdict.UNKNOWN_PARTY),
-        (named(providers=[ONE, OPERATOR]), Verdict.UNKNOWN_PARTY),
-        (named(substations=["north", "nowhere"]), Verdict.UNKNOWN_PARTY),
-        (named(slots=4097), Verdict.RANGE_WRONG),
-        (named(providers=[ONE, ONE]), Verdict.TRACE_TERMS_WRONG),
-        (named(providers=[ONE, DSO]), Verdict.TRACE_TERMS_WRONG),
-        (named(substations=["north", "north"]), Verdict.TRACE_TERMS_WRONG),
-        (named(packages_by_s=SLOT - LENGTH_S), Verdict.TRACE_TERMS_WRONG),
-        (named(results_by_s=SLOT + 9 * LENGTH_S), Verdict.TRACE_TERMS_WRONG),
-        (named(substations=["north", AUDITOR]), Verdict.TRACE_ROLE_MISSING),
-        (named(providers=[ONE, "poor"]), Verdict.TRACE_ROLE_MISSING),
+        (named_parties(providers=[ONE, "nobody"]), Verdict.UNKNOWN_PARTY),
+        (named_parties(providers=[ONE, OPERATOR]), Verdict.UNKNOWN_PARTY),
+        (named_parties(substations=["north", "nowhere"]), Verdict.UNKNOWN_PARTY),
+        (named_parties(slots=4097), Verdict.RANGE_WRONG),
+        (named_parties(providers=[ONE, ONE]), Verdict.TRACE_TERMS_WRONG),
+        (named_parties(providers=[ONE, DSO]), Verdict.TRACE_TERMS_WRONG),
+        (named_parties(substations=["north", "north"]), Verdict.TRACE_TERMS_WRONG),
+        (named_parties(packages_by_s=SLOT - LENGTH_S), Verdict.TRACE_TERMS_WRONG),
+        (named_parties(results_by_s=SLOT + 9 * LENGTH_S), Verdict.TRACE_TERMS_WRONG),
+        (named_parties(substations=["north", AUDITOR]), Verdict.TRACE_ROLE_MISSING),
+        (named_parties(providers=[ONE, "poor"]), Verdict.TRACE_ROLE_MISSING),
     ],
 )
-def test_requests_that_are_refused(
+def test_request_rejections(
     bench: TraceBench, terms: Callable[[TraceBench], TraceTerms], verdict: Verdict
 ) -> None:
     bench.accept(bench.register("poor"))
@@ -321,7 +321,7 @@ def test_requests_that_are_refused(
     bench.refuse(bench.request(terms(bench)), verdict)
 
 
-def test_the_worst_case_must_be_there(bench: TraceBench) -> None:
+def test_funds_must_cover_the_maximum_cost(bench: TraceBench) -> None:
     bench.accept(bench.register("poor"), bench.deposit("poor", HELD - 1))
     bench.accept(bench.grant("poor", Role.GRID_COMPANY))
     bench.barrier()
@@ -337,7 +337,7 @@ def test_a_market_that_is_not_there(bench: TraceBench) -> None:
     bench.refuse(bench.write(DSO, Kind.TRACE_REQUEST, body), Verdict.UNKNOWN_MARKET)
 
 
-def test_a_job_is_seen_from_the_next_barrier_on(bench: TraceBench) -> None:
+def test_job_is_visible_from_the_next_barrier(bench: TraceBench) -> None:
     bench.accept(bench.request())
     number = bench.party(DSO).nonce
     bench.refuse(bench.package("north", number), Verdict.UNKNOWN_TRACE_JOB)
@@ -346,7 +346,7 @@ def test_a_job_is_seen_from_the_next_barrier_on(bench: TraceBench) -> None:
     bench.refuse(bench.package("north", number), Verdict.ALREADY_SENT)
 
 
-def test_packages_that_are_refused(bench: TraceBench) -> None:
+def test_package_rejections(bench: TraceBench) -> None:
     number = bench.requested(bench.terms())
     other = bench.requested(msgspec.structs.replace(bench.terms(), substations=["north"]))
     bench.refuse(bench.package("north", 99), Verdict.UNKNOWN_TRACE_JOB)
@@ -357,7 +357,7 @@ def test_packages_that_are_refused(bench: TraceBench) -> None:
     bench.refuse(bench.package("north", number), Verdict.TRACE_STATE_WRONG)
 
 
-def test_results_that_are_refused(bench: TraceBench) -> None:
+def test_result_rejections(bench: TraceBench) -> None:
     number = bench.requested()
     bench.refuse(bench.answer(ONE, 99), Verdict.UNKNOWN_TRACE_JOB)
     bench.refuse(bench.answer(ONE, number), Verdict.TRACE_STATE_WRONG)
@@ -372,7 +372,7 @@ def test_results_that_are_refused(bench: TraceBench) -> None:
     bench.refuse(bench.answer(TWO, number), Verdict.TRACE_STATE_WRONG)
 
 
-def test_nobody_answers_for_the_data_centre_but_its_owner(bench: TraceBench) -> None:
+def test_only_the_grid_operator_answers_for_the_data_centre(bench: TraceBench) -> None:
     bench.accept(bench.grant(ONE, Role.GRID_COMPANY))
     number = bench.packaged(bench.terms([ONE]))
     assert bench.job(number).state is TraceState.CENTRE
@@ -382,7 +382,7 @@ def test_nobody_answers_for_the_data_centre_but_its_owner(bench: TraceBench) -> 
     assert bench.job(number).state is TraceState.ACCEPTED
 
 
-def test_judgements_that_are_refused(bench: TraceBench) -> None:
+def test_judgement_rejections(bench: TraceBench) -> None:
     number = bench.packaged()
     bench.refuse(bench.judgement(99), Verdict.UNKNOWN_TRACE_JOB)
     bench.refuse(bench.judgement(number, {(0, 1): True}), Verdict.TRACE_STATE_WRONG)
@@ -403,7 +403,7 @@ def test_judgements_that_are_refused(bench: TraceBench) -> None:
     bench.refuse(bench.judgement(number, again), Verdict.JUDGEMENT_WRONG)
 
 
-def test_rates_that_are_refused(bench: TraceBench) -> None:
+def test_rates_rejections(bench: TraceBench) -> None:
     bench.refuse(bench.rates(99), Verdict.UNKNOWN_TRACE_JOB)
     number = bench.packaged()
     bench.refuse(bench.rates(number), Verdict.TRACE_STATE_WRONG)
@@ -420,7 +420,7 @@ def test_rates_that_are_refused(bench: TraceBench) -> None:
 
 
 def test_no_account_closes_under_an_open_job(bench: TraceBench) -> None:
-    """Neither the grid company's nor that of a provider who may yet be paid or charged."""
+    """This applies to the grid operator and to providers that may still be paid or charged."""
     number = bench.requested()
     for member in (DSO, THREE):
         bench.accept(bench.write(OPERATOR, Kind.CLOSE_ACCOUNT, CloseAccount(member, 0)))
@@ -434,8 +434,8 @@ def test_no_account_closes_under_an_open_job(bench: TraceBench) -> None:
     assert bench.party(THREE).roles == 0
 
 
-def test_an_account_that_is_full_stops_no_phase(bench: TraceBench) -> None:
-    """The job waits at the barrier, whole, until its money has room."""
+def test_overflowing_account_does_not_block_a_phase(bench: TraceBench) -> None:
+    """The job stays unchanged at each barrier until its payments fit."""
     number = bench.packaged(bench.terms(fee_nano=2**50))
     bench.accept(bench.answer(ONE, number), bench.answer(TWO, number))
     bench.accept(bench.deposit(ONE, 2**62), bench.deposit(ONE, 2**62 - 1 - UNIT))

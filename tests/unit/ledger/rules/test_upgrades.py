@@ -1,4 +1,4 @@
-"""Goal: a chain gets newer rules when its operator raises them, and never some it cannot run."""
+"""The operator can upgrade the rules, and a replica never runs rules that it does not support."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ from gridpact.ledger.rules.transactions import Kind, RaiseRules, SetDayTariff
 NEXT = RULES_VERSION + 1
 
 
-def raised(bench: Bench, version: int) -> Signed:
+def raise_version(bench: Bench, version: int) -> Signed:
     return bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(version, 0))
 
 
 @pytest.fixture
 def newer(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A later release, whose next version of the rules brings the prices of a day."""
+    """Simulate a later release whose next rules version introduces day tariffs."""
     kinds = {**KINDS, Kind.DAY_TARIFF: replace(KINDS[Kind.DAY_TARIFF], since=NEXT)}
     monkeypatch.setattr(application, "RULES_VERSION", NEXT)
     monkeypatch.setattr(application, "KINDS", kinds)
@@ -41,29 +41,29 @@ def newer(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("newer")
-def test_a_kind_exists_from_the_barrier_on_that_puts_its_rules_in_force() -> None:
+def test_type_exists_from_the_barrier_that_activates_its_rules() -> None:
     bench = Bench()
 
-    def priced() -> Signed:
+    def submit_tariff() -> Signed:
         body = SetDayTariff(MARKET, SLOT, 1, LENGTH_S, TARIFF, 0)
         return bench.sign(PRICES, Kind.DAY_TARIFF, body, nonce=bench.party(PRICES).nonce + 1)
 
-    bench.accept(raised(bench, NEXT))
-    assert bench.application.readable(priced()[0]) == Verdict.UNKNOWN_KIND
+    bench.accept(raise_version(bench, NEXT))
+    assert bench.application.readable(submit_tariff()[0]) == Verdict.UNKNOWN_KIND
     bench.open(first_s=SLOT + 1_000 * LENGTH_S)
     assert bench.value(RULES, RulesInForce).version == NEXT
-    assert bench.told(priced()) == [Verdict.ACCEPTED]
+    assert bench.told(submit_tariff()) == [Verdict.ACCEPTED]
 
 
 @pytest.mark.usefixtures("newer")
 def test_versions_are_raised_one_by_one() -> None:
     bench = Bench()
-    bench.refuse(raised(bench, RULES_VERSION), Verdict.RULES_VERSION_WRONG)
+    bench.refuse(raise_version(bench, RULES_VERSION), Verdict.RULES_VERSION_WRONG)
 
 
-def test_newer_rules_are_not_voted_for_and_stop_who_has_to_run_them() -> None:
+def test_unsupported_rules_get_no_vote_and_stop_the_replica_if_committed() -> None:
     bench = Bench()
-    signed = raised(bench, NEXT)
+    signed = raise_version(bench, NEXT)
     (candidate,) = bench.candidates([signed])
     assert isinstance(candidate, application.Candidate)
     assert bench.application.check_tx(candidate) == Verdict.UNKNOWN_VERSION
@@ -82,7 +82,7 @@ def test_newer_rules_are_not_voted_for_and_stop_who_has_to_run_them() -> None:
         (PRICES, PRICES, Verdict.ROLE_MISSING),
     ],
 )
-def test_newer_rules_stop_nobody_when_they_are_refused(
+def test_rejected_upgrade_does_not_stop_the_replica(
     sender: str, signer: str, verdict: Verdict
 ) -> None:
     bench = Bench()
@@ -95,14 +95,14 @@ def test_newer_rules_stop_nobody_when_they_are_refused(
     assert bench.decide(signed).receipts[0].verdict == verdict
 
 
-def test_a_barrier_does_not_bring_rules_that_only_a_newer_release_knows(
+def test_barrier_stops_before_activating_unsupported_rules(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The claim was let in by a later release; then an older one took over."""
+    """A later release accepted the upgrade, and an older one then took over."""
     bench = Bench()
     with monkeypatch.context() as later:
         later.setattr(application, "RULES_VERSION", NEXT)
-        bench.accept(raised(bench, NEXT))
+        bench.accept(raise_version(bench, NEXT))
     with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
         bench.open()
     assert RULES not in bench.application.state.entries

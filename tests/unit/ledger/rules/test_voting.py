@@ -36,7 +36,7 @@ def bench_with(policy: str) -> Bench:
 
 
 def bench_wanting(patch: pytest.MonkeyPatch, wanted: Mapping[str, int]) -> Bench:
-    """Open a slot on a chain whose policy gives these weights whatever happens."""
+    """Open a slot on a chain whose policy always returns these weights."""
     patch.setitem(voting.POLICIES, "test", lambda _rules, _draft, _held: wanted)
     bench = bench_with("test")
     bench.open()
@@ -72,7 +72,7 @@ def test_weights_change_when_the_last_slot_of_a_day_is_final_and_not_before(
     assert weights(bench) == FIRST_TURN, "a bare barrier ends no day"
 
 
-def test_slots_that_have_prices_and_are_not_open_keep_the_day_going() -> None:
+def test_unopened_slots_with_tariffs_keep_the_day_unfinished() -> None:
     bench = bench_with("turns")
     bench.accept(bench.tariff(slots=2))
     bench.move(Phase.OPEN)
@@ -95,7 +95,7 @@ def test_each_day_is_a_round_of_its_own() -> None:
     assert bench.application.engine_state.epoch == 2
 
 
-def test_a_block_is_decided_with_the_weights_before_it_and_its_record_names_them() -> None:
+def test_block_record_names_the_weights_from_before_the_block() -> None:
     bench = bench_with("turns")
     bench.open()
     bench.walk(Phase.SETTLED)
@@ -108,7 +108,7 @@ def test_a_block_is_decided_with_the_weights_before_it_and_its_record_names_them
     assert (before.epoch, after.epoch) == (0, 1)
 
 
-def test_an_engine_that_counts_all_alike_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unweighted_engine_reports_equal_weights(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = bench_with("turns")
     bench.open()
     bench.walk(Phase.FINAL)
@@ -118,7 +118,7 @@ def test_an_engine_that_counts_all_alike_says_so(monkeypatch: pytest.MonkeyPatch
     assert first.validators == EQUAL
 
 
-def test_weights_that_would_let_a_minority_stop_the_others_stay_out_of_force(
+def test_unsafe_weights_do_not_take_effect(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     bench = bench_wanting(monkeypatch, {"val-1": 2, "val-2": 1, "val-3": 1})
@@ -127,7 +127,7 @@ def test_weights_that_would_let_a_minority_stop_the_others_stay_out_of_force(
     assert bench.entry(VOTING) is None
 
 
-def test_weights_may_be_as_great_as_allowed_and_stand_in_the_order_of_names(
+def test_maximum_weights_are_allowed_and_sorted_by_name(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     bench = bench_wanting(monkeypatch, dict.fromkeys(reversed(VALIDATORS), voting.WEIGHT_MAX))

@@ -1,6 +1,6 @@
-"""Every path of the tree of [SUN23], section 4.3, and what holds on all of them.
+"""All paths of the arbitration tree of [SUN23], section 4.3, and their common invariants.
 
-An answer is a letter and a number: the same when the letters are; right when it is R.
+An answer is a letter and a number. Answers agree if their letters do, and R is the correct letter.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ FIVE = ("I", "II", "III", "IV", "V")
 
 
 class Letters:
-    """Same letter, same answer. `close` names letters that are the same beyond that."""
+    """A judge by which equal letters agree, as do the pairs of letters in `close`."""
 
     def __init__(self, *close: str) -> None:
         self.close = [set(pair) for pair in close]
@@ -51,10 +51,10 @@ def play(
     providers: tuple[str, ...] = FIVE,
     judge: Letters | None = None,
 ) -> tuple[Job[str], dict[str, int], list[str], list[str]]:
-    """A job in which each provider gives its letters one after the other; `-` is no answer.
+    """Run a job in which each provider returns its letters in turn; `-` is no response.
 
     Returns:
-        the ended job, what each account has gained, who was struck, who was hired.
+        The finished job, each account's net gain, the struck providers and the hired providers.
     """
     left = {name: list(letters) for name, letters in script.items()}
     gained: dict[str, int] = {}
@@ -87,7 +87,7 @@ def play(
 @pytest.mark.parametrize(
     ("script", "stands", "gained", "struck"),
     [
-        # S0: the same at once.
+        # S0: immediate agreement.
         ({"I": "R", "II": "R"}, "R", {GRID: -200, "I": 100, "II": 100}, []),
         # S1a: II changed, and is paid for its second result only.
         ({"I": "RR", "II": "WR"}, "R", {GRID: -300, "I": 200, "II": 100}, ["II"]),
@@ -156,7 +156,7 @@ def test_paths_of_the_paper(
 @pytest.mark.parametrize(
     ("script", "providers", "gained", "struck", "asked"),
     [
-        # Who does not answer first is replaced, and neither paid nor struck.
+        # A provider that misses the first stage is replaced, without fee or strike.
         (
             {"I": "-", "II": "R", "III": "R"},
             FIVE,
@@ -215,7 +215,7 @@ def test_paths_of_the_paper(
         ({CENTRE: "R"}, FIVE[:1], {GRID: -501, CENTRE: 501}, [], "data-centre"),
     ],
 )
-def test_who_does_not_answer(
+def test_unresponsive_providers(
     script: dict[str, str],
     providers: tuple[str, ...],
     gained: dict[str, int],
@@ -243,15 +243,15 @@ def test_a_data_centre_that_does_not_answer_moves_no_money() -> None:
         ("UV", {"I": -251, "II": -250, CENTRE: 501}, ["I", "II"], True),
     ],
 )
-def test_a_third_between_the_two(
+def test_third_result_agrees_with_both(
     letters: str, gained: dict[str, int], struck: list[str], stage_of_centre: bool
 ) -> None:
-    """III is the same as both: the residual tells; when it finds none right, the data centre."""
-    one, other = letters
-    judge = Letters(f"{one}M", f"{other}M")
-    script = {"I": one * 2, "II": other * 2, "III": "M", CENTRE: "R"}
+    """If III agrees with both, the residual check decides, or else the data centre."""
+    first, other = letters
+    judge = Letters(f"{first}M", f"{other}M")
+    script = {"I": first * 2, "II": other * 2, "III": "M", CENTRE: "R"}
     if stage_of_centre:
-        judge = Letters(f"{one}M", f"{other}M", "MR")
+        judge = Letters(f"{first}M", f"{other}M", "MR")
         gained = gained | {"I": -301, "II": -300, "III": 100}
     job, money, strikes, hired = play(script, judge=judge)
     assert job.stands == "R"
@@ -294,9 +294,11 @@ def test_colluders_win_the_double_check_and_lose_the_residual_one() -> None:
     assert play(script, Mode.RESIDUAL)[0].stands == "R"
 
 
-def test_the_exposure_is_met_and_not_passed() -> None:
-    """The data centre's result lies between all three, which differ: all are right. That it is not
-    passed is part of the property below."""
+def test_exposure_bound_is_tight() -> None:
+    """The data centre agrees with three mutually different results, so all three are paid.
+
+    The property test below checks that the exposure is never exceeded.
+    """
     script = {"I": "UU", "II": "VV", "III": "W", CENTRE: "R"}
     _, money, _, _ = play(script, providers=FIVE[:3], judge=Letters("UR", "VR", "WR"))
     assert -money[GRID] == exposure(Mode.DOUBLE, FEE, COST)
@@ -322,7 +324,9 @@ def test_a_late_answer_changes_nothing() -> None:
         (("I", "II"), 1, -1, "centre_cost"),
     ],
 )
-def test_refusals(providers: tuple[str, ...], fee: int, cost: int, where: str) -> None:
+def test_invalid_jobs_are_rejected(
+    providers: tuple[str, ...], fee: int, cost: int, where: str
+) -> None:
     with pytest.raises(InputError) as error:
         start(Mode.DOUBLE, providers, fee, cost)
     assert [problem.where for problem in error.value.problems] == [where]
@@ -334,13 +338,15 @@ def test_refusals(providers: tuple[str, ...], fee: int, cost: int, where: str) -
     st.sampled_from(Mode),
     st.lists(st.sampled_from(["UR", "VR", "WR", "UV", "VW"]), max_size=3),
 )
-def test_money_is_kept_and_who_answered_right_pays_nothing(
+def test_money_is_conserved_and_correct_providers_pay_nothing(
     answers: list[str], centre: str, mode: Mode, close: list[str]
 ) -> None:
-    """With any answers, close ones among them: the grid pays no more than its exposure. When none
-    are close: sums are zero (in `play`); who was always right neither pays nor is struck,
-    as long as the others do not agree on what is wrong; who never answered neither gains nor pays;
-    and where somebody did not answer, nobody pays more than the fee of a third."""
+    """For any answers, including close ones, the grid operator pays at most its exposure.
+
+    Without close answers: balances sum to zero (checked in `play`); an always-correct provider
+    neither pays nor is struck unless the others collude; a provider that never responded neither
+    gains nor pays; and if any did not respond, none pays more than the third provider's fee.
+    """
     script = dict(zip(FIVE, answers, strict=False)) | {CENTRE: centre}
     _, money, _, _ = play(script, mode, FIVE[: len(answers)], Letters(*close))
     assert -money.get(GRID, 0) <= exposure(mode, FEE, COST)

@@ -1,4 +1,4 @@
-"""Goal: every number of a bill is a sum over its lines, corrections included."""
+"""Every figure of a bill is a sum over its lines, including corrections."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ OF_CONTRACTS = {
     LineKind.FINE: "lost_deposits_nano",
     LineKind.FINE_SHARE: "lost_deposits_nano",
 }
-"""Between two members: they have no sum of their own."""
+"""Kinds of payment between two members, which have no total of their own."""
 OF_BARGAINS = {LineKind.TRANSFER, LineKind.COMPENSATION, LineKind.PREMIUM}
-"""Their amounts count as purchases or sales, by who gets them."""
+"""Kinds that count as purchases or sales, depending on their direction."""
 ENERGY = {
     LineKind.PURCHASE: "bought_wh",
     LineKind.SALE: "sold_wh",
@@ -115,7 +115,7 @@ def without_money_where_nothing_was_delivered(item: BillLine) -> BillLine:
     ),
     st.data(),
 )
-def test_a_bill_is_the_sum_of_its_lines_however_they_come(
+def test_bill_is_the_sum_of_its_lines_in_any_grouping(
     lines: list[BillLine], data: st.DataObject
 ) -> None:
     cut = data.draw(st.integers(0, len(lines)))
@@ -137,8 +137,8 @@ def test_a_bill_is_the_sum_of_its_lines_however_they_come(
 
 
 @pytest.mark.parametrize("kind", sorted(set(LineKind) - OF_BARGAINS))
-def test_every_kind_of_line_has_its_place(kind: LineKind) -> None:
-    if kind == LineKind.UNDELIVERABLE:  # it says why something is not there; that is no amount
+def test_every_line_kind_has_a_total(kind: LineKind) -> None:
+    if kind == LineKind.UNDELIVERABLE:  # it only explains missing energy and has no amount
         bill = add_lines(NO_BILL, [line(kind, 1, 0)], [])
         assert bill == msgspec.structs.replace(NO_BILL, lines=1)
         return
@@ -152,7 +152,7 @@ def test_every_kind_of_line_has_its_place(kind: LineKind) -> None:
     assert encode(bill)
 
 
-# Of bargains
+# Microgrid bargaining
 
 
 @pytest.mark.parametrize(
@@ -164,7 +164,7 @@ def test_every_kind_of_line_has_its_place(kind: LineKind) -> None:
         (LineKind.COMPENSATION, -7, "sales_nano"),
     ],
 )
-def test_what_a_bargain_pays_has_the_side_of_who_gets_it(
+def test_bargain_payment_counts_by_its_direction(
     kind: LineKind, amount_nano: int, field: str
 ) -> None:
     bill = add_lines(NO_BILL, [line(kind, 5, amount_nano)], [])
@@ -175,7 +175,7 @@ def test_what_a_bargain_pays_has_the_side_of_who_gets_it(
 
 
 @given(st.lists(st.tuples(st.sampled_from(sorted(OF_BARGAINS)), st.integers(-(2**50), 2**50))))
-def test_taking_all_lines_of_bargains_back_leaves_nothing(paid: list[tuple[LineKind, int]]) -> None:
+def test_reversing_all_bargain_lines_leaves_zero(paid: list[tuple[LineKind, int]]) -> None:
     issued = [line(kind, 3, amount) for kind, amount in paid]
     back = [line(kind, 3, -amount, -1) for kind, amount in paid]
     bill = add_lines(NO_BILL, issued + back, [])

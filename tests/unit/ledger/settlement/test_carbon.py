@@ -1,4 +1,4 @@
-"""Goal: contractual energy is counted once, by whoever used it; statements are sums of lines."""
+"""Contracted energy is counted once, for its consumer, and statements are sums of lines."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ def contract(side: Side, energy_wh: int, curtailed_wh: int = 0) -> Contract:
     return Contract(0, side, 1, "bob", 1, energy_wh, 300_000, 0, 0, curtailed_wh, "")
 
 
-def bought(energy_wh: int, curtailed_wh: int = 0) -> Contract:
+def purchase(energy_wh: int, curtailed_wh: int = 0) -> Contract:
     return contract(Side.BID, energy_wh, curtailed_wh)
 
 
-def sold(energy_wh: int, curtailed_wh: int = 0) -> Contract:
+def sale(energy_wh: int, curtailed_wh: int = 0) -> Contract:
     return contract(Side.OFFER, energy_wh, curtailed_wh)
 
 
@@ -29,21 +29,21 @@ def sold(energy_wh: int, curtailed_wh: int = 0) -> Contract:
         ([], 0, (0, 0)),
         ([], -1_000, (0, 1_000)),
         ([], 1_000, (0, 0)),
-        ([bought(600)], -1_000, (600, 400)),
-        ([bought(600)], -600, (600, 0)),
-        ([bought(600)], -400, (400, 0)),  # 200 went back to the grid
-        ([bought(600)], 0, (0, 0)),
-        ([bought(600)], 500, (0, 0)),
-        ([bought(600), bought(100)], -1_000, (700, 300)),
-        ([bought(600, 200)], -1_000, (400, 600)),  # the lines could not carry 200
-        ([sold(600)], 600, (0, 0)),
-        ([sold(600)], 900, (0, 0)),
-        ([sold(600)], 500, (0, 100)),  # sold what was not there
-        ([sold(600, 100)], 500, (0, 0)),
-        ([sold(600)], -50, (0, 650)),
+        ([purchase(600)], -1_000, (600, 400)),
+        ([purchase(600)], -600, (600, 0)),
+        ([purchase(600)], -400, (400, 0)),  # 200 went back to the grid
+        ([purchase(600)], 0, (0, 0)),
+        ([purchase(600)], 500, (0, 0)),
+        ([purchase(600), purchase(100)], -1_000, (700, 300)),
+        ([purchase(600, 200)], -1_000, (400, 600)),  # 200 were curtailed
+        ([sale(600)], 600, (0, 0)),
+        ([sale(600)], 900, (0, 0)),
+        ([sale(600)], 500, (0, 100)),  # sold more than it generated
+        ([sale(600, 100)], 500, (0, 0)),
+        ([sale(600)], -50, (0, 650)),
     ],
 )
-def test_what_was_bought_and_used(
+def test_purchased_and_consumed_energy(
     contracts: list[Contract], net_wh: int, expected: tuple[int, int]
 ) -> None:
     assert purchases_wh(contracts, net_wh) == expected
@@ -52,18 +52,18 @@ def test_what_was_bought_and_used(
 @pytest.mark.parametrize(
     ("contracts", "net_wh", "expected"),
     [
-        ([bought(600), sold(600)], 0, (0, 0)),
-        ([bought(600), sold(600)], -1_000, (0, 1_000)),
-        ([bought(600), sold(200)], -1_000, (400, 600)),
-        ([bought(600), sold(200)], -100, (100, 0)),
-        ([bought(200), sold(600)], 400, (0, 0)),
-        ([bought(200), sold(600)], 300, (0, 100)),
+        ([purchase(600), sale(600)], 0, (0, 0)),
+        ([purchase(600), sale(600)], -1_000, (0, 1_000)),
+        ([purchase(600), sale(200)], -1_000, (400, 600)),
+        ([purchase(600), sale(200)], -100, (100, 0)),
+        ([purchase(200), sale(600)], 400, (0, 0)),
+        ([purchase(200), sale(600)], 300, (0, 100)),
     ],
 )
-def test_what_was_sold_on_is_the_next_buyers(
+def test_resold_energy_counts_for_the_next_buyer(
     contracts: list[Contract], net_wh: int, expected: tuple[int, int]
 ) -> None:
-    """Counted with both it would be there twice."""
+    """Counting it for both buyers would double it."""
     assert purchases_wh(contracts, net_wh) == expected
 
 
@@ -80,7 +80,7 @@ LINES = [
 
 def test_a_statement_is_the_sum_of_its_lines() -> None:
     total = add_carbon(NO_CARBON, LINES, [b"\x01" * 32])
-    numbers = [111 * each for each in range(1, 12)]
+    numbers = [111 * factor for factor in range(1, 12)]
     assert total == CarbonStatement(*numbers, lines=3, frontier=[b"\x01" * 32])
 
 

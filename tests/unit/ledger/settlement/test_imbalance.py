@@ -1,4 +1,4 @@
-"""Goal: each contract at its price, each imbalance at the tariff, all by numbers done by hand.
+"""Contracts settle at their price and imbalances at the tariff; amounts are hand-calculated.
 
 One tariff throughout: import 0.30, export 0.08, network fee 0.02 per kWh. A unit of money is a
 nano, so 1 kWh at 0.30 is 300,000,000.
@@ -50,7 +50,7 @@ def reading(
     return Reading(meter, sender, version, quality, import_wh, export_wh)
 
 
-def bought(energy_wh: int, price_sum: int, *, trade: int = 0) -> Contract:
+def purchase(energy_wh: int, price_sum: int, *, trade: int = 0) -> Contract:
     paid = -(-price_sum * energy_wh // 2)
     fee = 20_000 * energy_wh
     return Contract(trade, Side.BID, 1, "bob", 1, energy_wh, price_sum, paid, fee, 0, "")
@@ -60,7 +60,7 @@ def cut(contract: Contract, curtailed_wh: int) -> Contract:
     return msgspec.structs.replace(contract, curtailed_wh=curtailed_wh, bound_by="line-7")
 
 
-def sold(energy_wh: int, price_sum: int, *, trade: int = 0) -> Contract:
+def sale(energy_wh: int, price_sum: int, *, trade: int = 0) -> Contract:
     got = price_sum * energy_wh // 2
     return Contract(trade, Side.OFFER, 1, "bob", 1, energy_wh, price_sum, got, 0, 0, "")
 
@@ -85,7 +85,7 @@ def test_injection_is_positive() -> None:
     assert metered_net_wh([reading(import_wh=250)]) == -250
     assert metered_net_wh([reading(250), reading(export_wh=1_000, meter="ann.roof")]) == 750
     assert contracted_net_wh([]) == 0
-    assert contracted_net_wh([sold(700, 400_000), bought(200, 400_000)]) == 500
+    assert contracted_net_wh([sale(700, 400_000), purchase(200, 400_000)]) == 500
 
 
 # Contracts
@@ -93,7 +93,7 @@ def test_injection_is_positive() -> None:
 
 def test_a_purchase_has_a_line_for_the_energy_and_one_for_the_network() -> None:
     lines = agreed_lines(
-        market="lv1", slot_start_s=START_S, contracts=[bought(1_000, 400_001)], tariff=TARIFF
+        market="lv1", slot_start_s=START_S, contracts=[purchase(1_000, 400_001)], tariff=TARIFF
     )
     # (0.200001 + 0.200000) / 2 per kWh x 1 kWh = 0.2000005: 200,000,500 nano
     assert lines == [
@@ -104,7 +104,7 @@ def test_a_purchase_has_a_line_for_the_energy_and_one_for_the_network() -> None:
 
 def test_a_sale_has_one_line() -> None:
     lines = agreed_lines(
-        market="lv1", slot_start_s=START_S, contracts=[sold(3, 300_001, trade=7)], tariff=TARIFF
+        market="lv1", slot_start_s=START_S, contracts=[sale(3, 300_001, trade=7)], tariff=TARIFF
     )
     # 150,000.5 x 3 = 450,001.5: the seller gets the floor
     assert lines == [BillLine(START_S, LineKind.SALE, 0, "lv1.1700000100.7", 3, 300_001, 450_001)]
@@ -112,13 +112,13 @@ def test_a_sale_has_one_line() -> None:
 
 def test_without_a_fee_there_is_no_line_for_it() -> None:
     free = msgspec.structs.replace(TARIFF, network_fee_micro_per_kwh=0)
-    contracts = [bought(10, 400_000)]
+    contracts = [purchase(10, 400_000)]
     lines = agreed_lines(market="lv1", slot_start_s=START_S, contracts=contracts, tariff=free)
     assert [line.kind for line in lines] == [LineKind.PURCHASE]
 
 
-def test_what_the_grid_could_not_carry_is_named_and_not_paid() -> None:
-    contracts = [cut(bought(1_000, 400_001), 400), cut(sold(3, 300_001, trade=7), 2)]
+def test_curtailed_energy_is_listed_but_not_paid() -> None:
+    contracts = [cut(purchase(1_000, 400_001), 400), cut(sale(3, 300_001, trade=7), 2)]
     lines = agreed_lines(market="lv1", slot_start_s=START_S, contracts=contracts, tariff=TARIFF)
     # 600 Wh at 200,000.5 = 120,000,300 nano; 1 Wh at 150,000.5: the seller gets the floor
     assert [
@@ -133,8 +133,8 @@ def test_what_the_grid_could_not_carry_is_named_and_not_paid() -> None:
     assert contracted_net_wh(contracts) == -599
 
 
-def test_a_trade_that_is_curtailed_whole_has_only_the_line_that_says_so() -> None:
-    contracts = [cut(bought(1_000, 400_000), 1_000)]
+def test_fully_curtailed_trade_has_only_a_curtailment_line() -> None:
+    contracts = [cut(purchase(1_000, 400_000), 1_000)]
     lines = agreed_lines(market="lv1", slot_start_s=START_S, contracts=contracts, tariff=TARIFF)
     assert [line.kind for line in lines] == [LineKind.UNDELIVERABLE]
     line = grid_line(contracts, [reading(import_wh=1_000)])
@@ -147,7 +147,7 @@ def test_a_trade_that_is_curtailed_whole_has_only_the_line_that_says_so() -> Non
 
 
 def test_lines_follow_the_contracts() -> None:
-    contracts = [bought(1, 400_000), sold(1, 400_000, trade=1), bought(2, 400_000, trade=2)]
+    contracts = [purchase(1, 400_000), sale(1, 400_000, trade=1), purchase(2, 400_000, trade=2)]
     lines = agreed_lines(market="lv1", slot_start_s=0, contracts=contracts, tariff=TARIFF)
     assert [(line.kind.name, line.reference) for line in lines] == [
         ("PURCHASE", "lv1.0.0"),
@@ -170,18 +170,18 @@ def test_lines_follow_the_contracts() -> None:
         ([], 1_000, 0, LineKind.GRID_IMPORT, 1_000, -300_000_000),
         ([], 0, 1_000, LineKind.GRID_EXPORT, 1_000, 80_000_000),
         # bought 700, took 1,000: 300 more from the grid
-        ([bought(700, 400_000)], 1_000, 0, LineKind.GRID_IMPORT, 300, -90_000_000),
+        ([purchase(700, 400_000)], 1_000, 0, LineKind.GRID_IMPORT, 300, -90_000_000),
         # bought 700, took 400: 300 left over, fed in at the export price
-        ([bought(700, 400_000)], 400, 0, LineKind.GRID_EXPORT, 300, 24_000_000),
+        ([purchase(700, 400_000)], 400, 0, LineKind.GRID_EXPORT, 300, 24_000_000),
         # sold 700, fed in 1,000
-        ([sold(700, 400_000)], 0, 1_000, LineKind.GRID_EXPORT, 300, 24_000_000),
+        ([sale(700, 400_000)], 0, 1_000, LineKind.GRID_EXPORT, 300, 24_000_000),
         # sold 700, fed in 699
-        ([sold(700, 400_000)], 0, 699, LineKind.GRID_IMPORT, 1, -300_000),
+        ([sale(700, 400_000)], 0, 699, LineKind.GRID_IMPORT, 1, -300_000),
         # sold 700 and consumed instead: the whole of it and the consumption
-        ([sold(700, 400_000)], 50, 0, LineKind.GRID_IMPORT, 750, -225_000_000),
+        ([sale(700, 400_000)], 50, 0, LineKind.GRID_IMPORT, 750, -225_000_000),
         # bought 100 and sold 300 in the same slot
         (
-            [bought(100, 400_000), sold(300, 400_000)],
+            [purchase(100, 400_000), sale(300, 400_000)],
             0,
             250,
             LineKind.GRID_EXPORT,
@@ -190,7 +190,7 @@ def test_lines_follow_the_contracts() -> None:
         ),
     ],
 )
-def test_the_imbalance_is_with_the_grid(
+def test_imbalance_is_settled_with_the_grid(
     contracts: list[Contract],
     import_wh: int,
     export_wh: int,
@@ -209,21 +209,21 @@ def test_the_imbalance_is_with_the_grid(
     [
         ([], []),
         ([], [reading()]),
-        ([bought(700, 400_000)], [reading(700)]),
-        ([sold(700, 400_000)], [reading(export_wh=700)]),
-        ([bought(1, 400_000), sold(1, 400_000)], [reading()]),
+        ([purchase(700, 400_000)], [reading(700)]),
+        ([sale(700, 400_000)], [reading(export_wh=700)]),
+        ([purchase(1, 400_000), sale(1, 400_000)], [reading()]),
         ([], [reading(500), reading(export_wh=500, meter="ann.roof")]),
     ],
 )
-def test_what_was_agreed_and_metered_alike_needs_no_grid(
+def test_no_imbalance_gives_no_grid_line(
     contracts: list[Contract], readings: list[Reading]
 ) -> None:
     assert grid_line(contracts, readings) is None
     assert grid_line(contracts, readings, -1) is None
 
 
-def test_a_correction_takes_back_the_old_line_to_the_nano() -> None:
-    contracts = [bought(700, 400_000)]
+def test_correction_reverses_the_old_line_exactly() -> None:
+    contracts = [purchase(700, 400_000)]
     used, better = [reading(1_000)], [reading(400, version=2)]
     first = grid_line(contracts, used)
     back = grid_line(contracts, used, -1)
@@ -238,7 +238,7 @@ def test_a_correction_takes_back_the_old_line_to_the_nano() -> None:
     assert first.amount_nano + back.amount_nano == 0
 
 
-def test_taking_back_an_export_costs_what_it_earned() -> None:
+def test_reversing_an_export_costs_its_earnings() -> None:
     back = grid_line([], [reading(export_wh=1_000)], -1)
     assert back is not None
     assert (back.kind, back.energy_wh, back.amount_nano) == (
@@ -307,7 +307,7 @@ def test_a_grid_line_names_each_meter_with_the_version_used() -> None:
     assert reading_reference(two) == "ann.meter/v3+ann.roof/v12"
 
 
-def test_a_reference_never_exceeds_a_text_of_the_ledger() -> None:
+def test_reference_never_exceeds_the_text_limit() -> None:
     """Up to 200 characters all meters are named, beyond them the first one and a count."""
 
     def meters(*lengths: int) -> list[Reading]:

@@ -3,7 +3,7 @@ from __future__ import annotations
 from gridpact.ledger.settlement.provider_reputation import Standings
 
 
-def test_two_wrong_results_and_out_for_three_cycles() -> None:
+def test_two_wrong_results_ban_for_three_cycles() -> None:
     """Source: [SUN23], section 4.3. Strikes count from job to job and cycle to cycle."""
     begun = Standings()
     once = begun.struck("I", 4)
@@ -15,7 +15,7 @@ def test_two_wrong_results_and_out_for_three_cycles() -> None:
     assert not begun.strikes
 
 
-def test_who_comes_back_begins_anew() -> None:
+def test_returning_provider_has_no_strikes() -> None:
     out = Standings().struck("I", 0).struck("I", 0)
     assert out.struck("I", 2) == out
     back = out.struck("I", 4)

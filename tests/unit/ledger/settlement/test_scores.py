@@ -1,4 +1,4 @@
-"""Every row of the scores' rules with its edge cases, on boards of a few participants."""
+"""Each score rule and its edge cases, tested with a few participants."""
 
 from __future__ import annotations
 
@@ -38,16 +38,18 @@ def deal(seller: str, buyer: str, contracted: int, injected: int, consumed: int)
     return Delivery(seller, buyer, contracted, injected, consumed)
 
 
-def kept(seller: str, buyer: str, energy: int) -> Delivery:
+def fulfilled_deal(seller: str, buyer: str, energy: int) -> Delivery:
     return deal(seller, buyer, energy, energy, energy)
 
 
 # Credit: equations 14 to 17
 
 
-def test_complying_earns_the_share_of_what_is_missing() -> None:
+def test_fulfilment_earns_a_share_of_the_remaining_credit() -> None:
     """Each deal counts once: two deals of 30 and 10 give shares 3/4 and 1/4 on both sides."""
-    after = after_trades(board(*"abcd"), [kept("a", "b", 30), kept("c", "d", 10)], {})
+    after = after_trades(
+        board(*"abcd"), [fulfilled_deal("a", "b", 30), fulfilled_deal("c", "d", 10)], {}
+    )
     by_name = {name: parts.credit_micro for name, parts in after.items()}
     assert by_name == {"a": 75_000_000, "b": 75_000_000, "c": 25_000_000, "d": 25_000_000}
 
@@ -64,20 +66,20 @@ def test_over_delivery_is_no_default() -> None:
     assert after["a"].volume_micro == SCORE_MAX_MICRO
 
 
-def test_over_delivery_in_one_deal_makes_up_for_nothing_in_another() -> None:
+def test_over_delivery_in_one_deal_does_not_offset_another() -> None:
     deals = [deal("a", "b", 100, 150, 100), deal("a", "c", 100, 50, 100)]
     after = after_trades(board(*"abc", credit=100), deals, {})
     assert after["a"].credit_micro == 75_000_000
 
 
-def test_who_does_not_trade_keeps_credit_and_has_no_volume() -> None:
+def test_participant_without_trades_keeps_credit_and_has_no_volume() -> None:
     before = board(*"abc", credit=40)
     before["c"] = ScoreParts(40 * POINT_MICRO, 9, 0, 0, 0, 0, 0)
-    after = after_trades(before, [kept("a", "b", 10)], {})
+    after = after_trades(before, [fulfilled_deal("a", "b", 10)], {})
     assert (after["c"].credit_micro, after["c"].volume_micro) == (40 * POINT_MICRO, 0)
 
 
-def test_a_deal_over_nothing_is_skipped() -> None:
+def test_deal_of_zero_energy_is_skipped() -> None:
     after = after_trades(board("a", "b", credit=40), [deal("a", "b", 0, 5, 0)], {})
     assert after == board("a", "b", credit=40)
 
@@ -99,7 +101,7 @@ def test_nothing_left_of_credit_when_nothing_was_delivered() -> None:
 
 def test_volume_is_measured_between_half_the_smallest_and_the_largest() -> None:
     """(min(E_a, E_c) - 10) / (40 - 10) with phi = 0.5 and a smallest volume of 20."""
-    deals = [kept("a", "b", 40), deal("c", "d", 40, 25, 40), kept("e", "f", 20)]
+    deals = [fulfilled_deal("a", "b", 40), deal("c", "d", 40, 25, 40), fulfilled_deal("e", "f", 20)]
     after = after_trades(board(*"abcdef"), deals, {})
     assert after["a"].volume_micro == SCORE_MAX_MICRO
     assert after["c"].volume_micro == 50_000_000
@@ -111,7 +113,7 @@ def test_volume_is_zero_for_all_when_nothing_was_traded() -> None:
     assert [parts.volume_micro for parts in after.values()] == [0, 0]
 
 
-# Taking part: equation 19, and decay: equations 24 and 25
+# Participation: equation 19, and decay: equations 24 and 25
 
 
 def test_an_acknowledgement_in_the_quorum_earns_less_each_round_down_to_omega() -> None:
@@ -129,13 +131,13 @@ def test_the_leader_is_not_credited_even_when_it_is_named() -> None:
     assert after == board("a")
 
 
-def test_taking_part_is_capped() -> None:
+def test_participation_is_capped() -> None:
     full = {"a": ScoreParts(0, 0, SCORE_MAX_MICRO - 5, 0, 0, 0, 0)}
     after = after_round(full, round_number=1, leader="", acknowledged=["a"])
     assert after["a"].participation_micro == SCORE_MAX_MICRO
 
 
-def test_decay_takes_credit_and_taking_part_every_thirty_rounds_only() -> None:
+def test_credit_and_participation_decay_only_every_thirty_rounds() -> None:
     full = {"a": ScoreParts(*[SCORE_MAX_MICRO] * 5, 3, 1)}
     for round_number in (29, 31, 59):
         assert after_round(full, round_number=round_number, leader="", acknowledged=[]) == full
@@ -147,7 +149,7 @@ def test_decay_takes_credit_and_taking_part_every_thirty_rounds_only() -> None:
 # Certificates: equation 20
 
 
-def test_certificates_count_for_who_holds_them() -> None:
+def test_certificates_count_for_their_holder() -> None:
     after = after_certificates(board(*"abc"), {"a": 1, "b": 2, "gone": 7})
     shares = [parts.certificates_micro for parts in after.values()]
     assert shares == [33_333_333, 66_666_666, 0]
@@ -187,7 +189,7 @@ def test_a_cycle_without_quotas_changes_no_score_but_drops_the_part() -> None:
 
 
 def test_line_faults_count_against_the_generator_only() -> None:
-    deals = [kept("a", "b", 10), kept("a", "c", 10)]
+    deals = [fulfilled_deal("a", "b", 10), fulfilled_deal("a", "c", 10)]
     after = after_trades(board(*"abc"), deals, {"a": 1, "b": 1})
     assert after["a"].lines_micro == 50_000_000
     assert after["b"].lines_micro == 0
@@ -195,15 +197,15 @@ def test_line_faults_count_against_the_generator_only() -> None:
 
 
 def test_no_more_faults_than_deliveries() -> None:
-    after = after_trades(board("a", "b"), [kept("a", "b", 10)], {"a": 7})
+    after = after_trades(board("a", "b"), [fulfilled_deal("a", "b", 10)], {"a": 7})
     assert (after["a"].transmissions, after["a"].line_faults) == (1, 1)
 
 
-def test_lines_of_who_never_delivered_are_worth_nothing() -> None:
+def test_line_score_is_zero_without_deliveries() -> None:
     assert NEW.lines_micro == 0
 
 
-# The whole: equations 8 to 13
+# Total score: equations 8 to 13
 
 
 @pytest.mark.parametrize("factors", [GENERATOR_FACTORS, CONSUMER_FACTORS])
@@ -230,7 +232,7 @@ def test_only_carbon_counts_and_there_is_no_quota() -> None:
 
 def test_the_order_of_ids_is_kept_and_the_input_is_untouched() -> None:
     before = board("b", "a")
-    after = after_trades(before, [kept("a", "b", 10)], {})
+    after = after_trades(before, [fulfilled_deal("a", "b", 10)], {})
     assert list(after) == ["a", "b"]
     assert before == board("b", "a")
 
@@ -240,7 +242,7 @@ def test_parts_have_canonical_bytes() -> None:
         assert decode(ScoreParts, encode(parts)) == parts
 
 
-# What callers must not do
+# Precondition violations
 
 
 @pytest.mark.parametrize(
@@ -261,7 +263,7 @@ def test_impossible_counts_and_rounds_stop_the_replica() -> None:
     with pytest.raises(InvariantError, match="-1"):
         after_certificates(board("a"), {"a": -1})
     with pytest.raises(InvariantError, match="-2"):
-        after_trades(board("a", "b"), [kept("a", "b", 1)], {"a": -2})
+        after_trades(board("a", "b"), [fulfilled_deal("a", "b", 1)], {"a": -2})
     with pytest.raises(InvariantError, match="count from 1"):
         after_round(board("a"), round_number=0, leader="", acknowledged=[])
     with pytest.raises(InvariantError, match="thousandths"):
@@ -278,6 +280,6 @@ def test_impossible_counts_and_rounds_stop_the_replica() -> None:
         {"tolerance_permille": 1001},
     ],
 )
-def test_rules_out_of_range_are_refused(field: dict[str, int]) -> None:
+def test_rules_out_of_range_are_rejected(field: dict[str, int]) -> None:
     with pytest.raises(InvariantError):
         ScoreRules(**field)

@@ -1,4 +1,4 @@
-"""Dividing energy, and the lines of who shares it: numbers worked out by hand."""
+"""Allocation and billing of shared energy, with hand-calculated values."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def test_a_buyer_pays_the_ceiling_and_the_fee_and_a_seller_gets_the_floor() -> N
     assert exchange_lines(SLOT, Side.BID, "m.900.7", 0, 300_001, TARIFF) == []
 
 
-def test_what_is_not_shared_of_both_registers_is_with_the_grid() -> None:
-    """Also where feeding in costs money."""
+def test_unshared_import_and_export_are_settled_with_the_grid() -> None:
+    """This includes a negative feed-in price."""
     readings = [
         Reading("a.meter", "a.meter", 1, Quality.MEASURED, 300, 200),
         Reading("a.plant", "a.plant", 2, Quality.MEASURED, 0, 50),
