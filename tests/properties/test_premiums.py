@@ -141,5 +141,5 @@ def test_a_wh_that_two_hold_is_found_with_premiums_too(monkeypatch: pytest.Monke
     orders = {"ann": (9, 0), "bob": (5, 2), "cem": (5, 3)}
     assert play(sold, orders, [SELLERS[:2]]).held["cem"] == 5
     monkeypatch.setattr(issuance, "split", copied)
-    with pytest.raises(AssertionError, match="two hold the same"):
+    with pytest.raises(AssertionError, match="held twice"):
         play(sold, orders, [SELLERS[:2]])

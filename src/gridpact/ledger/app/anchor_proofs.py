@@ -68,7 +68,7 @@ def check_anchored(file: AnchoredFile, root: bytes) -> ProvedOverAnchor:
     """
     master = check_proof(file.anchor, root)
     if master.state is None or master.state.value is None:
-        raise ProofError("what is proved on the master chain is no anchor")
+        raise ProofError("the master chain proof does not contain an anchor")
     try:
         records = [read_record(data) for data in (file.claim.record, *file.later)]
         anchor = decode(Anchor, master.state.value)

@@ -305,7 +305,7 @@ class Application:
         Raises:
             InvariantError: the height is not the next one, or a candidate lacks its payload.
         """
-        invariant(proposal.height == self.height + 1, f"height {proposal.height} out of turn")
+        invariant(proposal.height == self.height + 1, f"block {proposal.height} is out of order")
         invariant(
             _match_proposal(candidates, proposal), "these are not the proposal's transactions"
         )
@@ -410,7 +410,7 @@ class Application:
         if rules > RULES_VERSION:
             problem = version_problem("rules version", rules, KNOWN_RULES)
             raise StoreError(
-                f"block {self.height + 1} raises the rules: {problem}, it goes on from here"
+                f"block {self.height + 1} raises the rules: {problem}; it will resume here"
             )
 
     def _handle(self, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:

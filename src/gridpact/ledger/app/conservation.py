@@ -77,6 +77,8 @@ def balance_violations(state: State) -> list[str]:
     if residual := money_residual_nano(state):
         problems.append(f"money: accounts sum to {residual} nano, not 0")
     if residual := escrow_residual_nano(state):
-        problems.append(f"escrow: accounts hold {residual} nano more than orders and contracts ask")
+        problems.append(
+            f"escrow: accounts hold {residual} nano more than orders and contracts need"
+        )
     problems += allowance_residuals(state)
     return problems

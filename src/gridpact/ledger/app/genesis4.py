@@ -107,19 +107,19 @@ def problems(genesis: now.Genesis) -> list[str]:
             errors.append(f"validators: {text}")
     weights = first_weights(genesis)
     if weights and not are_safe(weights):
-        text = f"with the weights {weights} a minority that fails could stop the others"
-        errors.append(f"validators: {text}; bring them closer together, or make all 1")
+        text = f"with the weights {weights} a faulty minority could halt the chain"
+        errors.append(f"validators: {text}; make them more even, or set all to 1")
     if genesis.voting not in POLICIES:
         errors.append(f"voting is {genesis.voting!r}; known are {', '.join(POLICIES)}")
     if genesis.voting in ELECTIONS and len(weights) <= ELECTED_MIN:
         text = (
             f"voting is {genesis.voting!r}, and of {len(weights)} validators at least {ELECTED_MIN}"
         )
-        errors.append(f"{text} decide: members have no choice; add validators, or take {FIXED!r}")
+        errors.append(f"{text} decide: members have no choice; add validators, or use {FIXED!r}")
     by_score = genesis.voting in {BY_SCORE, DELEGATED}
     if by_score and not any(market.scores for market in genesis.markets):
         text = f"voting is {genesis.voting!r}, and no market keeps scores"
-        errors.append(f"{text}; add the register scores to one, or take {FIXED!r}")
+        errors.append(f"{text}; add the register scores to one, or use {FIXED!r}")
     return errors
 
 

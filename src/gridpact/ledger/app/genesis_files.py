@@ -120,7 +120,7 @@ def _problems(genesis: Genesis) -> list[str]:
         ("validators", [validator.party for validator in genesis.validators]),
     ):
         if len(set(ids)) != len(ids) or not ids:
-            errors.append(f"{field}: at least one, each id once; found {ids}")
+            errors.append(f"{field}: needs at least one entry and unique ids; found {ids}")
     for market in genesis.markets:
         errors.extend(MECHANISMS[market.mechanism].problems(market))
     if isinstance(genesis.released, genesis3.Genesis):
@@ -165,7 +165,7 @@ def _fields(value: object, struct: type[Wire]) -> list[object]:
 def _rules(name: object) -> type[Wire]:
     if not isinstance(name, str) or name not in genesis4.RULES:
         known = ", ".join(sorted(genesis4.RULES))
-        raise ValueError(f"{name!r} is no mechanism or register of this gridpact: {known}")
+        raise ValueError(f"{name!r} is not a known mechanism or register; known are {known}")
     return genesis4.RULES[name]
 
 

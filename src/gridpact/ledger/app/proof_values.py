@@ -47,7 +47,7 @@ def open_claim(claim: StateClaim) -> Statement:
         return Statement(claim.key, None)
     leaf = LEAVES.get(claim.key.partition("/")[0])
     if leaf is None:
-        raise ProofError(f"{claim.key!r} is no kind of key that this release knows")
+        raise ProofError(f"{claim.key!r} has a key prefix that this release does not know")
     try:
         value = decode(leaf.wire_type, claim.value)
         if not claim.documents:
@@ -61,7 +61,7 @@ def open_claim(claim: StateClaim) -> Statement:
             return Statement(claim.key, value, _bill_lines(claim, summary))
     except CodecError as error:
         raise ProofError(f"{claim.key!r}: {error}") from error
-    raise ProofError(f"{claim.key!r} is no bill or statement, but lines came with it")
+    raise ProofError(f"{claim.key!r} has lines attached but is not a bill or statement")
 
 
 def with_genesis(proof: ProofFile, genesis: Genesis) -> ProofFile:
@@ -114,7 +114,7 @@ def _use_lines(claim: StateClaim, statement: DailyUse) -> tuple[UseLine, ...]:
             for index, energy_wh in enumerate(line.retired.energy_wh[: len(retired_wh)]):
                 retired_wh[index] += energy_wh
     if retired_wh != statement.retired_wh:
-        raise ProofError("the lines do not sum to what the statement says was retired")
+        raise ProofError("the lines do not sum to the statement's retired energy")
     return lines
 
 

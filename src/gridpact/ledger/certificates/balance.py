@@ -59,7 +59,7 @@ def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
         for (device, index), runs in numbers.items():
             runs.sort()
             if any(end > first for (_, end), (first, _) in pairwise(runs)):
-                problems.append(f"certificates of {device}, {day}, slot {index}: two hold the same")
+                problems.append(f"certificates of {device}, {day}, slot {index}: held twice")
         problems += _sums_that_differ(state, day, held, left=any_closure)
         problems += _beyond_metered(state, day)
         problems += _beyond_sold(state, day, traded)
@@ -76,14 +76,14 @@ def _sums_that_differ(
             outstanding = totals.issued - totals.retired - totals.expired - totals.withdrawn
             in_holdings = held.pop((zone, totals.technology), 0)
             if in_holdings != outstanding and not (left and in_holdings < outstanding):
-                text = f"{in_holdings} certificates held, {outstanding} issued and not used up"
+                text = f"{in_holdings} certificates held, {outstanding} outstanding"
                 problems.append(f"{key}, {totals.technology}: {text}")
     return problems + [f"certificates of {source}, {day}: never issued" for source in sorted(held)]
 
 
 def _beyond_metered(state: State, day: str) -> list[str]:
     return [
-        f"{measured_key(owner_of(key), day)}, {register.register}: more is certified than it saw"
+        f"{measured_key(owner_of(key), day)}, {register.register}: certified exceeds metered"
         for key in state.group(f"measured/{day}")
         if isinstance(measured := state.entries[key].value, MeasuredDay)
         for register in measured.registers
@@ -141,7 +141,7 @@ def _beyond_sold(state: State, day: str, traded: Counter[tuple[str, int, int]]) 
         for part in measured.sold if isinstance(measured, MeasuredDay) else ():
             sold_wh[owner_of(key), part.place, part.trade] += part.energy_wh
     return [
-        f"certificates of {owner}, {day}, slot {index}: more went with trade {trade} than was sold"
+        f"certificates of {owner}, {day}, slot {index}: exceed the energy sold in trade {trade}"
         for (owner, index, trade), count in sorted(certified.items())
         if count > sold_wh[owner, index, trade]
     ]
@@ -177,7 +177,7 @@ def zone_residuals(state: State) -> list[str]:
                 if any(register.certified_wh):
                     energy_wh[zones[owner_of(key), register.register]] -= sum(register.certified_wh)
     return [
-        f"zone {zone}: certificates and remainders stand for {wh} Wh more than meters saw"
+        f"zone {zone}: certificates and remainders exceed the metered energy by {wh} Wh"
         for zone, wh in sorted(energy_wh.items())
         if wh
     ]

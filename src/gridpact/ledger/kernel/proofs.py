@@ -147,7 +147,7 @@ def _check_transaction(claim: TransactionClaim, record: Record) -> Receipt:
         ("receipt", claim.receipt, claim.receipt_path, record.receipts_root),
     ):
         if not verify_inclusion(leaf_hash(data), claim.index, count, path, root):
-            raise ProofError(f"the {name} is not at place {claim.index} of the block")
+            raise ProofError(f"the {name} is not at index {claim.index} of the block")
     try:
         receipt = decode(Receipt, claim.receipt)
     except CodecError as error:

@@ -141,9 +141,9 @@ def read_snapshot(data: bytes) -> Snapshot:
     length = int.from_bytes(data[len(_MAGIC) : len(_MAGIC) + _LENGTH_BYTES], "big")
     body = data[start:]
     if len(data) < start or len(body) != length:
-        raise SnapshotError(f"cut off or damaged: {len(body)} bytes where it names {length}")
+        raise SnapshotError(f"truncated or damaged: found {len(body)} bytes, expected {length}")
     if sha256(body) != data[start - _HASH_BYTES : start]:
-        raise SnapshotError("damaged: its content does not have the hash that it names")
+        raise SnapshotError("damaged: the content does not match its checksum")
     try:
         version = msgspec.msgpack.decode(body, type=_Head).public.version
         if problem := version_problem("snapshot version", version, [SNAPSHOT_VERSION]):
@@ -167,24 +167,24 @@ def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> d
     """
     public, record = snapshot.public, snapshot.public.record
     if (public.genesis, public.height) != (record.genesis, record.height):
-        raise SnapshotError("its head and its block record are of different chains or heights")
+        raise SnapshotError("its header and its block record differ in chain or height")
     if record.state_root != sha256(record.market_root + record.engine_root):
         raise SnapshotError("the record's state root is not that of its two roots")
     openings = snapshot.private.openings
     if [opening.key for opening in openings] != [key for key, _ in public.commitments]:
-        raise SnapshotError("its private part does not open just the commitments of its public one")
+        raise SnapshotError("the openings in its private part do not match its public commitments")
     entries: dict[str, Entry] = {}
     rows = [(key, b"", value) for key, value in public.values]
     rows += [(opening.key, opening.salt, opening.value) for opening in openings]
     for key, salt, value in rows:
         if key in entries:
-            raise SnapshotError(f"{key!r} is there twice")
+            raise SnapshotError(f"{key!r} appears twice")
         entries[key] = entry_of(namespaces, key, salt, value)
     for key, commitment in public.commitments:
         if entries[key].content() != commitment:
-            raise SnapshotError(f"{key!r} is not what its commitment says")
+            raise SnapshotError(f"{key!r} does not match its commitment")
     if root_of(entries) != record.market_root:
-        raise SnapshotError(f"its values do not have the root of block {record.height}")
+        raise SnapshotError(f"its values do not match the market root of block {record.height}")
     return entries
 
 
@@ -197,7 +197,7 @@ def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: 
     """
     namespace = namespaces.get(key.partition("/")[0])
     if namespace is None:
-        raise SnapshotError(f"{key!r} is no kind of key that this release knows")
+        raise SnapshotError(f"{key!r} has a key prefix that this release does not know")
     if len(salt) != (0 if namespace.privacy is Privacy.PUBLIC else SALT_BYTES):
         raise SnapshotError(f"{key!r} has a salt of {len(salt)} bytes")
     try:

@@ -233,7 +233,7 @@ def _match_compiled(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool
     count = kernels.match(*columns, table, bid_left, offer_left, work)
     if count == kernels.REFUSED:
         check_books(bids, offers)
-        raise InvariantError("the kernel refused a book that keeps all rules")
+        raise InvariantError("the kernel rejected a valid book")
     return Matching(
         trades=Trades(np.ones(count, np.int64), *table[:, :count]),
         remaining_offer_wh=offer_left,

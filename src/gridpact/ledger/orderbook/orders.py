@@ -140,7 +140,7 @@ def _is_int64(value: object) -> bool:
 
 _BOUNDS = (
     ("price_micro_per_kwh", 0, QUANTITY_MAX, "give micro-currency per kWh"),
-    ("energy_wh", 1, QUANTITY_MAX, "leave out an order of nothing, split one that is larger"),
+    ("energy_wh", 1, QUANTITY_MAX, "omit empty orders and split larger ones"),
     ("limit_micro_per_kwh", 0, QUANTITY_MAX, "give micro-currency per kWh"),
     ("submitted_ms", 0, INT64_MAX, "give milliseconds since 1970-01-01 UTC"),
     ("rank", 0, QUANTITY_MAX, "number the orders by their sorted ids, from 0"),
@@ -213,10 +213,10 @@ def _check_values(side: str, columns: Columns, problems: list[Problem]) -> None:
         _list_rows(f"{side}.{name}", values, (values < low) | (values > high), why, problems)
     if side == "bids":
         worse = limit < price
-        why = "is below the bid's price, but is the most it may pay; raise it or lower the price"
+        why = "is the bid's maximum but is below its price; raise it or lower the price"
     else:
         worse = limit > price
-        why = "is above the offer's price, but is the least it takes; lower it or raise the price"
+        why = "is the offer's minimum but is above its price; lower it or raise the price"
     _list_rows(f"{side}.limit_micro_per_kwh", limit, worse, why, problems)
     in_order = np.argsort(rank, kind="stable")
     repeated = np.zeros(len(rank), np.bool_)

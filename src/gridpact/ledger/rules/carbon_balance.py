@@ -49,7 +49,7 @@ def carbon_residuals(state: State) -> list[str]:
         for name, members_sum, slots_sum in zip(SUMMED, stated[day], by_day[day], strict=True):
             if not _agree(state, members_sum, slots_sum):
                 problems.append(
-                    f"carbon of {day}: statements say {name} {members_sum}, slots {slots_sum}"
+                    f"carbon of {day}: {name} is {members_sum} in statements, {slots_sum} in slots"
                 )
     in_storage: dict[str, int] = defaultdict(int)
     for key in state.group("carbon-store"):

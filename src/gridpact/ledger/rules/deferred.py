@@ -44,7 +44,7 @@ def apply_claims(draft: Draft, rules: Rules) -> None:
 def _apply(claimed: Claimed, key: str, claim: Claim) -> Verdict:
     rule = claimed.rules.kinds[claim.kind]
     if rule.effect is None:
-        raise InvariantError(f"{key} waits for a barrier where its kind has no effect")
+        raise InvariantError(f"{key} is deferred, but its transaction type has no effect")
     try:
         body = decode(rule.body, claim.body)
         payload = None if rule.payload is None else decode(rule.payload, claim.payload)

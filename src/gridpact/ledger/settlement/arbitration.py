@@ -160,12 +160,12 @@ def start(mode: Mode, providers: Sequence[str], fee: int, centre_cost: int) -> S
         InputError: a provider name is duplicated or reserved, or an amount is negative.
     """
     problems = [
-        Problem(name, f"{amount} is not allowed; allowed: 0 and above; correct it")
+        Problem(name, f"{amount} is negative; use 0 or more")
         for name, amount in (("fee", fee), ("centre_cost", centre_cost))
         if amount < 0
     ]
     if len(set(providers)) != len(providers) or {GRID, CENTRE} & set(providers):
-        message = f"{', '.join(providers)}: names differ, and none is {GRID} or {CENTRE}; rename"
+        message = f"{', '.join(providers)}: use unique names other than {GRID} and {CENTRE}"
         problems.append(Problem("providers", message))
     if problems:
         raise InputError(problems)
@@ -290,7 +290,7 @@ def _accept(
     job: Job[A], answer: A, right: tuple[str, ...], judge: Judge[A]
 ) -> tuple[Job[A], tuple[Pay, ...]]:
     """Accept a result and pay the providers in `right` for each result that agrees with it."""
-    invariant(not job.waiting, "nobody is asked in vain")
+    invariant(not job.waiting, "a result was accepted while providers are pending")
     fees = tuple(
         pay
         for name in right

@@ -414,7 +414,7 @@ def test_block_at_the_wrong_height_violates_an_invariant(bench: Bench) -> None:
     height = bench.application.height
     for wrong in (height, height + 2, 0):
         proposal = msgspec.structs.replace(proposal_of(bench), height=wrong)
-        with pytest.raises(InvariantError, match="out of turn"):
+        with pytest.raises(InvariantError, match="out of order"):
             bench.application.finalize_block(proposal, [])
 
 

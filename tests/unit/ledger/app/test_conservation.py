@@ -99,7 +99,7 @@ def test_unbacked_escrow_is_detected(bench: Bench) -> None:
     tamper(bench, account_key("bob"), available_nano=available - 4, escrow_nano=escrow + 4)
     assert escrow_residual_nano(bench.application.state) == 4
     assert balance_violations(bench.application.state) == [
-        "escrow: accounts hold 4 nano more than orders and contracts ask"
+        "escrow: accounts hold 4 nano more than orders and contracts need"
     ]
 
 

@@ -146,7 +146,7 @@ def test_malformed_line_is_rejected(proofs: Proofs) -> None:
 
 def test_lines_belong_to_bills_only(proofs: Proofs) -> None:
     claim = proofs.state("party/bob")
-    with pytest.raises(ProofError, match="is no bill"):
+    with pytest.raises(ProofError, match="is not a bill"):
         open_claim(msgspec.structs.replace(claim, documents=proofs.state(BILL).documents))
 
 
@@ -168,7 +168,7 @@ def test_no_part_of_a_state_proof_can_be_changed(
 
 
 @pytest.mark.parametrize(
-    ("key", "said"), [("nothing/x", "no kind of key"), ("account/ann", "not a Account")]
+    ("key", "said"), [("nothing/x", "has a key prefix"), ("account/ann", "not a Account")]
 )
 def test_value_of_the_wrong_type_is_rejected(proofs: Proofs, key: str, said: str) -> None:
     claim = msgspec.structs.replace(proofs.state("party/bob"), key=key)
@@ -190,14 +190,14 @@ def test_a_transaction_is_proved_with_its_verdict(proofs: Proofs, index: int) ->
 def test_no_part_of_a_transaction_proof_can_be_changed(proofs: Proofs) -> None:
     honest, other = proofs.transaction(0), proofs.transaction(1)
     for fields, said in (
-        ({"index": 1}, "is not at place 1"),
-        ({"index": 3}, "is not at place 3"),
-        ({"index": -1}, "is not at place -1"),
-        ({"envelope": other.envelope}, "envelope is not at place 0"),
-        ({"envelope_path": []}, "envelope is not at place 0"),
-        ({"envelope_path": other.envelope_path}, "envelope is not at place 0"),
-        ({"receipt": encode(Receipt(bytes(32), 0, b""))}, "receipt is not at place 0"),
-        ({"receipt_path": other.receipt_path}, "receipt is not at place 0"),
+        ({"index": 1}, "is not at index 1"),
+        ({"index": 3}, "is not at index 3"),
+        ({"index": -1}, "is not at index -1"),
+        ({"envelope": other.envelope}, "envelope is not at index 0"),
+        ({"envelope_path": []}, "envelope is not at index 0"),
+        ({"envelope_path": other.envelope_path}, "envelope is not at index 0"),
+        ({"receipt": encode(Receipt(bytes(32), 0, b""))}, "receipt is not at index 0"),
+        ({"receipt_path": other.receipt_path}, "receipt is not at index 0"),
     ):
         claim = msgspec.structs.replace(honest, **fields)
         with pytest.raises(ProofError, match=said):

@@ -110,7 +110,7 @@ def test_an_audit_finds_more_certificates_than_a_trade_had_energy() -> None:
     assert certificate_residuals(state, [DAY]) == []
     state.put(holding_key("ann", DAY), msgspec.structs.replace(entry, value=wrong))
     assert certificate_residuals(state, [DAY]) == [
-        f"certificates of sun, {DAY}, slot 0: more went with trade 1 than was sold"
+        f"certificates of sun, {DAY}, slot 0: exceed the energy sold in trade 1"
     ]
 
 

@@ -81,14 +81,14 @@ def test_altered_statement_is_detected(bench: Bench, member: str, field: str, by
     tamper(bench, key, **{field: here})
     there = sum(getattr(slot, field) for slot in SLOTS)
     assert audit_carbon(bench) == [
-        f"carbon of {DAY}: statements say {field} {there + by}, slots {there}",
+        f"carbon of {DAY}: {field} is {there + by} in statements, {there} in slots",
     ]
 
 
 def test_a_statement_of_a_day_without_carbon(bench: Bench) -> None:
     state = bench.application.state
     state.put(carbon_key("ann", "2023-11-16"), state.entries[carbon_key("ann", DAY)])
-    assert "carbon of 2023-11-16: statements say load_wh 2000, slots 0" in audit_carbon(bench)
+    assert "carbon of 2023-11-16: load_wh is 2000 in statements, 0 in slots" in audit_carbon(bench)
 
 
 @pytest.mark.parametrize("field", SlotCarbon.__struct_fields__[1:])
@@ -104,7 +104,7 @@ def test_altered_but_balanced_totals_are_detected(bench: Bench) -> None:
     first = slot_sums(bench)
     tamper(bench, FIRST, load_ug=first.load_ug + 5, lost_ug=first.lost_ug - 5)
     assert audit_carbon(bench) == [
-        f"carbon of {DAY}: statements say load_ug 584978022, slots 584978027",
+        f"carbon of {DAY}: load_ug is 584978022 in statements, 584978027 in slots",
     ]
     tamper(bench, FIRST, load_ug=first.load_ug, charged_ug=first.charged_ug + 5)
     assert len(audit_carbon(bench)) == 2  # statements and storages
@@ -137,7 +137,7 @@ def test_after_a_closure_member_sums_may_be_lower_but_never_higher() -> None:
     assert audit_carbon(bench) == []  # equal to the slot totals, so it is undetectable
     tamper(bench, carbon_key("ann", DAY), load_ug=584_978_023)
     assert audit_carbon(bench) == [
-        f"carbon of {DAY}: statements say load_ug 584978023, slots 584978022",
+        f"carbon of {DAY}: load_ug is 584978023 in statements, 584978022 in slots",
     ]
     tamper(bench, carbon_key("ann", DAY), load_ug=0)
     state = bench.application.state
@@ -212,12 +212,12 @@ def keeps_shifted_sums(bench: Bench) -> None:
 @pytest.mark.parametrize(
     ("twin", "play", "said"),
     [
-        (booked_twice, keeps_an_honest_day, "statements say load_wh 4400, slots 2200"),
-        (only_the_last_line, keeps_an_honest_day, "statements say load_wh 1100, slots 2200"),
+        (booked_twice, keeps_an_honest_day, "load_wh is 4400 in statements, 2200 in slots"),
+        (only_the_last_line, keeps_an_honest_day, "load_wh is 1100 in statements, 2200 in slots"),
         (a_storage_that_does_not_give, keeps_an_honest_day, "storages hold 8000000 ug"),
         (a_storage_that_forgets, keeps_an_honest_day, "storages hold 0 ug"),
         (sums_nobody_checks, keeps_sums_off_by_one, f"slot-carbon/{MARKET}/{NEXT}: 0 Wh, -1 ug"),
-        (parts_nobody_checks, keeps_shifted_sums, "slots 584978021"),
+        (parts_nobody_checks, keeps_shifted_sums, "584978021 in slots"),
     ],
 )
 def test_mutant_handler_is_detected(

@@ -190,7 +190,7 @@ def test_ballot_is_rejected_without_elections(voting: str) -> None:
 
 def test_genesis_with_too_few_candidates_is_rejected() -> None:
     few = elections(NAMES[:ELECTED_MIN]).genesis
-    with pytest.raises(InputError, match="members have no choice; add validators, or take 'fixed'"):
+    with pytest.raises(InputError, match="members have no choice; add validators, or use 'fixed'"):
         genesis_from_json(genesis_to_json(few), "genesis.json")
     enough = elections(NAMES[: ELECTED_MIN + 1]).genesis
     assert genesis_from_json(genesis_to_json(enough), "genesis.json") == enough

@@ -65,9 +65,9 @@ def test_all_problems_are_listed_at_once(match: Match) -> None:
         "bids.limit_micro_per_kwh[2]: 2147483648 is not in 0..2147483647",
         "bids.submitted_ms[1]: -5 is not in 0..9223372036854775807",
         "bids.rank[2]: -1 is not in 0..2147483647",
-        "bids.limit_micro_per_kwh[1]: 49 is below the bid's price, but is the most it may pay",
+        "bids.limit_micro_per_kwh[1]: 49 is the bid's maximum but is below its price",
         "bids.rank[1]: 7 is the rank of another order of this side",
-        "offers.limit_micro_per_kwh[0]: 41 is above the offer's price, but is the least it takes",
+        "offers.limit_micro_per_kwh[0]: 41 is the offer's minimum but is above its price",
     ]
     assert all("; " in line for line in told)  # what to do about it
 

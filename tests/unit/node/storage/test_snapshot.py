@@ -134,7 +134,7 @@ def test_a_changed_byte_or_a_shorter_file_is_refused(day: Path, tmp_path: Path) 
         with pytest.raises(InputError, match=r"damaged|not a gridpact"):
             restore_ledger(bytes(bad), tmp_path / "x", where="s")
     for length in (0, 10, 40, 60, len(data) - 1):
-        with pytest.raises(InputError, match=r"cut off|not a gridpact"):
+        with pytest.raises(InputError, match=r"truncated|not a gridpact"):
             restore_ledger(data[:length], tmp_path / "x", where="s")
     assert not list(tmp_path.iterdir())
 
@@ -180,11 +180,11 @@ def _other_record(snapshot: Snapshot) -> Snapshot:
             _public(version=9),
             "snapshot version 9 is of a newer gridpact, this one reads 1; install",
         ),
-        (_public(height=1), "different chains or heights"),
+        (_public(height=1), "differ in chain or height"),
         (_other_record, "state root is not that of its two roots"),
-        (_without_public_value, "do not have the root of block"),
-        (_without_opening, "does not open just the commitments"),
-        (_other_value, "is not what its commitment says"),
+        (_without_public_value, "do not match the market root of block"),
+        (_without_opening, "do not match its public commitments"),
+        (_other_value, "does not match its commitment"),
         (_without_line, "are not the lines"),
         (
             lambda snapshot: msgspec.structs.replace(snapshot, genesis=b"x"),

@@ -117,6 +117,6 @@ def test_snapshot_and_restore(home: Path, tmp_path: Path) -> None:
     file.write_bytes(file.read_bytes()[:-1])
     refused = call("restore", file, tmp_path / "third")
     assert refused.code == 2
-    assert "cut off" in refused.err
+    assert "truncated" in refused.err
     assert not (tmp_path / "third").exists()
     assert call("restore", tmp_path / "nothing", tmp_path / "third").code == 2
