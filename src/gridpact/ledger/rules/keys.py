@@ -132,14 +132,14 @@ def tariff_key(market: str, start_s: int) -> str:
     return f"tariff/{market}/{start_s}"
 
 
-def position_key(namespace: str, owner: str, market: str, start_s: int) -> str:
+def position_key(what: str, owner: str, market: str, start_s: int) -> str:
     """Return the key of a participant's orders, contracts or readings in one slot."""
-    return f"{namespace}/{owner}/{market}/{start_s}"
+    return f"{what}/{owner}/{market}/{start_s}"
 
 
-def position_group(namespace: str, market: str, start_s: int) -> str:
+def position_group(what: str, market: str, start_s: int) -> str:
     """Return the group of all participants' position keys of one type in one slot."""
-    return f"{namespace}/{market}/{start_s}"
+    return f"{what}/{market}/{start_s}"
 
 
 def bill_key(owner: str, billing_day: str) -> str:

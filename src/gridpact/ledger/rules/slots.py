@@ -55,7 +55,7 @@ def readings_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotReadin
     return {owner_of(key): draft.require(key, SlotReadings) for key in keys}
 
 
-def archive_slot(
+def archived(
     draft: Draft,
     market: Market,
     start_s: int,
