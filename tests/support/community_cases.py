@@ -21,6 +21,7 @@ from tests.support.ledger_harness import (
 from gridpact.core.codec import Wire
 from gridpact.core.model import AccountMode, Bill, BillLine, Clock, LineKind, Verdict
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, bill_key
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.markets.sharing.days.types import (
@@ -70,12 +71,12 @@ def next_barrier(bench: Bench) -> Signed:
 class Community(Bench):
     """Ann and Ben take part with all they use, Sun with all it gives."""
 
-    def __init__(self, key: SharingKey = SharingKey.DYNAMIC) -> None:
+    def __init__(self, key: SharingKey = SharingKey.DYNAMIC, rules: int = RULES_VERSION) -> None:
         keys = SimulatedKeys(7)
         genesis = genesis_with(keys)
         market = Market(MARKET, LENGTH_S, "sharing", SharingRules(key, MIDDLE, [], []))
         markets = [market, *genesis.markets[1:]]
-        super().__init__(msgspec.structs.replace(genesis, markets=markets), keys)
+        super().__init__(msgspec.structs.replace(genesis, markets=markets, app_version=rules), keys)
         members = ("ann", "ben", "sun")
         self.accept(*(self.register(name, AccountMode.POSTPAID) for name in members))
         self.barrier()

@@ -31,8 +31,8 @@ from gridpact.ledger.rules.genesis import (
     Validator,
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.keys import CLOCK, claim_key, party_key
-from gridpact.ledger.rules.transactions import Barrier, Kind
+from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, party_key
+from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.days.types import CommunityDay
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import Author, Written, send
@@ -140,6 +140,8 @@ class Office:
     """Name of the key by which energy is shared."""
     genesis_hash: bytes = b""
     """Name of the ledger in signatures."""
+    genesis_rules: int = RULES_VERSION
+    """Version of the rules with which the ledger started."""
 
     @classmethod
     def open(cls, folder: Path) -> Office:
@@ -193,6 +195,7 @@ class Office:
             self.entries = dict(store.entries())
             check_against_ledger(self.folder, store, self.entries)
             self.genesis_hash = genesis_hash(store.genesis)
+            self.genesis_rules = store.genesis.app_version
             key = sharing_rules(store.genesis.markets[0]).key
             self.sharing_key = next(name for name, each in KEYS.items() if each == key)
 
@@ -218,11 +221,27 @@ class Office:
             InputError: another key, or a transaction was refused; earlier ones stay.
             StoreError: the disk refused, or another program writes.
         """
+        if tasks:
+            self.upgrade_rules(key)
         for first in range(0, len(tasks), AT_ONCE):
             some = tasks[first : first + AT_ONCE]
             self._write(some, Author(OFFICE, key.sign))
             if progress is not None:
                 progress(first + len(some), len(tasks))
+
+    @property
+    def rules_version(self) -> int:
+        """The version of the ledger's rules that is in force."""
+        raised = self.value(RULES, RulesInForce)
+        return self.genesis_rules if raised is None else raised.version
+
+    def upgrade_rules(self, key: SigningKey) -> None:
+        """Raise a ledger of an earlier release to the latest rules, one version per block."""
+        if self.rules_version < RULES_VERSION:
+            self.finish(key)  # an interrupted upgrade may still be pending
+        for version in range(self.rules_version + 1, RULES_VERSION + 1):
+            upgrade = Task(Kind.RAISE_RULES, RaiseRules(version, 0), None, f"rules {version}")
+            self._write([upgrade], Author(OFFICE, key.sign))
 
     def finish(self, key: SigningKey) -> None:
         """Let take effect what an interrupted command has left waiting.

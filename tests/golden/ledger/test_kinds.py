@@ -147,7 +147,7 @@ from gridpact.ledger.rules.genesis import (
     Limits,
     Validator,
 )
-from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.keys import (
     Participation,
     RoundDeal,
@@ -763,7 +763,7 @@ def test_bytes_of_all_kinds_and_structs(golden: Callable[[str, str], None]) -> N
         f"# public key {PUBLIC_KEY.hex()} of the seed {'33' * 32};",
         f"# sender operator, nonce 12, expiry {SLOT}.",
         f"# versions: envelope {ENVELOPE_VERSION}, blocks {FORMAT_VERSION},",
-        f"# genesis {GENESIS_VERSION}, rules {RULES_VERSION}.",
+        f"# genesis {GENESIS_VERSION}, rules {SIMULATION_RULES}.",
         "",
     ]
     cases = [kind_case(kind) for kind in Kind] + [struct_case(title) for title in STRUCTS]

@@ -369,6 +369,8 @@ class Verdict(IntEnum):
     """The documents do not sum to the bill that they are of."""
     KEY_FOREIGN = 230
     """The member has a meter or another role: its key is no matter of the community."""
+    DAY_UNBALANCED = 231
+    """A metering point's readings are reported for a member that did not hold it (from rules 6)."""
 
     # 193 to 195: from whom members would rather buy.
     PREFERENCE_FOREIGN = 193

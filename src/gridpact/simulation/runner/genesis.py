@@ -35,7 +35,7 @@ from gridpact.ledger.rules.genesis import (
     Market,
     Validator,
 )
-from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
@@ -148,7 +148,7 @@ def simulated_genesis(
     roles = ROLES | dict.fromkeys(names, Role.VALIDATOR) | dict(more)
     return Genesis(
         version=GENESIS_VERSION,
-        app_version=RULES_VERSION,
+        app_version=SIMULATION_RULES,
         chain=chain,
         currency=currency,
         network=network,

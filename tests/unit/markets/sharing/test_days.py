@@ -129,6 +129,32 @@ def test_refused_days_change_nothing() -> None:
     chain.refuse(chain.saw("ben", [1], []), Verdict.VERSION_STALE)
 
 
+@pytest.mark.parametrize("stated", [False, True])
+@pytest.mark.parametrize(("rules", "verdict"), [(5, Verdict.ACCEPTED), (6, Verdict.DAY_UNBALANCED)])
+def test_a_metering_point_is_billed_to_its_holder_only_from_rules_6(rules, verdict, stated):
+    chain = Community(rules=rules)
+    chain.report()
+    points = [PointEnergy(f"{name}.point", [1, 1], [], [1, 1], [], []) for name in ("ann", "ben")]
+    body = ReportDay(MARKET, "ben", DAY, 2)
+    chain.accept(chain.ask(Kind.DAY_ENERGY, body, DayEnergy(2, points), METERING))
+    assert chain.settle(stated=stated) == verdict
+    is_billed = bill_key("ben", PERIOD) in chain.application.state.entries
+    assert is_billed == (verdict == Verdict.ACCEPTED)
+
+
+def test_a_stated_split_is_binding_although_its_sums_differ():
+    chain = Community()
+    for name, registers in (
+        ("ann", ([600], [], [100], [])),
+        ("ben", ([400], [], [201], [])),
+        ("sun", ([], [900], [], [300])),
+    ):
+        energy = DayEnergy(1, [PointEnergy(f"{name}.point", *registers, [])])
+        chain.accept(chain.ask(Kind.DAY_ENERGY, ReportDay(MARKET, name, DAY, 1), energy, METERING))
+    assert chain.settle(stated=True) == Verdict.ACCEPTED
+    assert (chain.total("ben"), chain.total("sun")) == (-201 * 200_000, 300 * 150_000)
+
+
 def test_a_metering_point_is_in_one_hand_at_a_time_and_shares_sum_to_the_whole() -> None:
     chain = Community(SharingKey.STATIC)
     stolen = Membership([Participation("sun.point", 0, ALWAYS_S, 100, 1)], [], [])

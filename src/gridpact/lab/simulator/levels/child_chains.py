@@ -30,7 +30,7 @@ from gridpact.ledger.kernel.blocks import (
     record_hash,
 )
 from gridpact.ledger.rules.genesis import DEFAULT_LIMITS, FallbackRule, Genesis
-from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.node.storage.store import LedgerStore
 
 THINK_UNITS = 1
@@ -202,7 +202,7 @@ def genesis_of(chain: str) -> Genesis:
     """Return a genesis file of which only the hash matters."""
     return Genesis(
         version=GENESIS_VERSION,
-        app_version=RULES_VERSION,
+        app_version=SIMULATION_RULES,
         chain=chain,
         currency="EUR",
         network="",

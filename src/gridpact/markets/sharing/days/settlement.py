@@ -12,7 +12,7 @@ from gridpact.core.codec import WireType
 from gridpact.core.model import BillLine, LineKind, SlotTariff, Verdict
 from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.days.participation import is_community, terms_of
@@ -34,6 +34,9 @@ from gridpact.markets.sharing.days.types import (
     midnight_s,
 )
 from gridpact.markets.sharing.rules import SharingRules
+
+BALANCED_DAYS_SINCE = 6
+"""Version of the rules from which a day is rejected unless it balances."""
 
 
 class Split(NamedTuple):
@@ -73,7 +76,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     """Book a day, or what has changed of it since it was booked, on the period's bills.
 
     Refusals: DAY_ENDED, READINGS_MISSING, RANGE_WRONG when metering points saw other numbers of
-    intervals, BILL_ISSUED, OVERFLOW.
+    intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     known = draft.get(day_key(body.market, body.day), CommunityDay)
@@ -84,6 +87,9 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     split = split_day(terms_of(draft, market), body.day, seen, stated=bool(body.stated))
     if isinstance(split, Verdict):
         return split
+    must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE
+    if must_balance and not _is_balanced(draft, body, energies, split):
+        return Verdict.DAY_UNBALANCED
     before = _held(draft, "member-day", body.market, body.day, MemberDay)
     after = {}
     for owner in sorted({*energies, *before}):
@@ -127,6 +133,30 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         draft.put(member_day_key(owner, body.market, body.day), day)
     draft.put(day_key(body.market, body.day), settled)
     return Verdict.ACCEPTED
+
+
+def _is_balanced(
+    draft: Draft, body: SettleDay, energies: Mapping[str, DayEnergy], split: Split
+) -> bool:
+    """Check that each metering point of the split is billed once, to its holder on that day.
+
+    A sharing key then gives members exactly the energy that others delivered. The sums themselves
+    are not compared, because a split that the grid operator states is binding even if they differ.
+    """
+    at_s = midnight_s(body.day)
+    holders = [
+        (term.meter, owner_of(key))
+        for key in draft.group(f"membership/{body.market}")
+        for term in draft.require(key, Membership).participations
+        if term.since_s <= at_s < term.until_s
+    ]
+    billed = [
+        (readings.point, owner)
+        for owner, energy in energies.items()
+        for readings in energy.points
+        if readings.point in split.points
+    ]
+    return sorted(billed) == sorted(holders)
 
 
 def split_day(
