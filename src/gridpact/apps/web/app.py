@@ -8,7 +8,12 @@ from urllib.parse import quote, urlsplit
 import structlog
 from litestar import Litestar, MediaType, Request, Response
 from litestar.datastructures import MutableScopeHeaders, State
-from litestar.exceptions import HTTPException, NotAuthorizedException, PermissionDeniedException
+from litestar.exceptions import (
+    ClientException,
+    HTTPException,
+    NotAuthorizedException,
+    PermissionDeniedException,
+)
 from litestar.openapi.config import OpenAPIConfig
 from litestar.response import Redirect
 
@@ -55,6 +60,7 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
     """
     return _App(
         [send_asset, *(handler for part in site.parts for handler in part.handlers)],
+        request_class=_Request,
         before_request=refuse_foreign,
         before_send=[add_headers],
         exception_handlers={
@@ -81,6 +87,17 @@ class _App(Litestar):
         if scope["type"] == "http" and scope["method"] == "HEAD":
             scope = {**scope, "method": "GET"}
         await super().__call__(scope, receive, send)
+
+
+class _Request(Request[Any, Any, Any]):
+    """A request that treats too deeply nested JSON as the client's error."""
+
+    async def json(self) -> Any:
+        """Decode the body."""
+        try:
+            return await super().json()
+        except RecursionError as error:
+            raise ClientException("The JSON is nested too deeply.") from error
 
 
 async def refuse_foreign(request: Request[Any, Any, Any]) -> None:

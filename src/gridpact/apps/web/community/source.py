@@ -11,18 +11,19 @@ from typing import TYPE_CHECKING
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.community.energy import Energies
+from gridpact.apps.web.community.public_sums import sum_public_days
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.connection import REVISION
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER, booked_until, dues
 from gridpact.community.periods.issue_log import DOCUMENTS, plans
-from gridpact.markets.sharing.days.types import CommunityDay
 from gridpact.node.storage.store import DATABASE
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from gridpact.apps.web.day_chart import DayCurve
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.membership.types import Person
     from gridpact.community.payments.balances import Due
@@ -50,15 +51,6 @@ class Copy:
         return plans(self.office)
 
     @cached_property
-    def days(self) -> dict[date, CommunityDay]:
-        """What the community did on each settled day."""
-        return {
-            date.fromisoformat(key.split("/")[2]): entry.value
-            for key, entry in self.office.entries.items()
-            if isinstance(entry.value, CommunityDay)
-        }
-
-    @cached_property
     def dues(self) -> list[Due]:
         """What members and the community owe each other."""
         return list(dues(self.office))
@@ -72,6 +64,11 @@ class Copy:
     def energies(self) -> Energies:
         """Energy of members on settled days."""
         return Energies(self.office)
+
+    @cached_property
+    def public_days(self) -> dict[date, DayCurve]:
+        """The sums of recent days that visitors may see."""
+        return sum_public_days(self.office, self.energies, self.people)
 
     @cached_property
     def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:

@@ -70,7 +70,7 @@ async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirec
             expected_origin=_origin(request),
             require_user_verification=True,
         )
-    except (WebAuthnException, ValueError) as error:
+    except (WebAuthnException, ValueError, RecursionError) as error:
         raise PermissionDeniedException from error
     passkey = Passkey(
         found.credential_id, account.id, found.credential_public_key, found.sign_count
@@ -117,7 +117,7 @@ async def sign_in_with_passkey(
             credential_current_sign_count=passkey.uses,
             require_user_verification=True,
         )
-    except (WebAuthnException, ValueError) as error:
+    except (WebAuthnException, ValueError, RecursionError) as error:
         raise PermissionDeniedException from error
     keep_passkey(accounts.file, passkey._replace(uses=found.new_sign_count))
     account = next(one for one in accounts.everyone() if one.id == passkey.account)
