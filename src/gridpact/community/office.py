@@ -16,11 +16,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
 from gridpact.community.database.invoices import select_closed_periods
-from gridpact.community.settings import Settings, read_settings
+from gridpact.community.settings import PROFILE_FILE, Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
 from gridpact.core.model import Clock, Party, Role, Verdict
+from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
@@ -78,6 +79,7 @@ def create(
     key: SharingKey,
     passphrase: bytes | None,
     finish: Callable[[Path], None] = lambda _: None,
+    profile: Path | None = None,
 ) -> None:
     """Make a community's folder, whole or not at all.
 
@@ -86,6 +88,7 @@ def create(
         key: by which energy is shared; it stays.
         passphrase: seals the office's key; None leaves it open to whoever reads the folder.
         finish: does the rest in the new folder before it takes its place.
+        profile: the community's own tax profile, which is copied into the folder.
     Raises:
         InputError: the folder is there and not empty, or the passphrase is.
     """
@@ -93,13 +96,15 @@ def create(
         raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
     with written_aside(folder) as aside:
         write_atomically(aside / SETTINGS, settings.encode())
+        if profile is not None:
+            write_atomically(aside / PROFILE_FILE, profile.read_bytes())
         public_key = new_key(aside / KEY, passphrase)
         market = Market(MARKET, INTERVAL_S, "sharing", SharingRules(key, MIDDLE, [], []))
         genesis = Genesis(
             version=GENESIS_VERSION,
             app_version=RULES_VERSION,
             chain=MARKET,
-            currency="EUR",
+            currency=read_settings(aside / SETTINGS).currency,
             network="",
             previous=b"",
             markets=[market],
@@ -112,6 +117,18 @@ def create(
             LiveLedger(store, EMBEDDED)  # writes the first state
             record_ledger_position(aside, store)
         finish(aside)
+
+
+def check_currency(settings: Settings, currency: str) -> None:
+    """Raise InputError unless the settings have the currency of the ledger's genesis file."""
+    if settings.currency != currency:
+        message = Message(
+            "the settings are in {wanted}, but the ledger was created in {actual}; "
+            "change them back, or create a new community with --tax-profile",
+            wanted=settings.currency,
+            actual=currency,
+        )
+        raise InputError([Problem(SETTINGS, message)])
 
 
 @contextmanager
@@ -192,6 +209,7 @@ class Office:
     def read(self) -> None:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
+            check_currency(self.settings, store.genesis.currency)
             self.entries = dict(store.entries())
             check_against_ledger(self.folder, store, self.entries)
             self.genesis_hash = genesis_hash(store.genesis)

@@ -2,30 +2,41 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 from msgspec import Meta
 
 from gridpact.community.billing_calendar import BillingCalendar, Length
+from gridpact.community.invoicing.tax_profile import (
+    TaxProfile,
+    get_shipped_profile,
+    load_shipped_profiles,
+    read_profile,
+)
+from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import (
-    MICRO_PER_CENT,
     SHARED_CENTS,
     Cents,
     Prices,
     Steps,
     steps_of,
 )
+from gridpact.community.tariffs.validation import check_tariffs
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import check_language
-from gridpact.energy.tables.calendar import FIRST_DATE, parse_zone
+from gridpact.core.text.translation import Message, check_language
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from datetime import tzinfo
     from pathlib import Path
 
+PROFILE_FILE = "tax-profile.toml"
+"""Name under which a new community keeps its own tax profile."""
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
 
@@ -72,14 +83,35 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     due_days: Annotated[int, Meta(ge=0, le=90)] = 14
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
     """After its end, a day can be corrected for so long."""
-    vat: Literal["small_business", "standard"] = "small_business"
-    """The community's status; members have theirs."""
+    vat: str = "small_business"
+    """The community's VAT status in its tax profile; members have their own."""
     notes: list[str] = []
     """Sentences on every document."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
     """CO2 of a kWh from the grid, for comparison; None if the office gave no figure."""
     tariffs: dict[str, Cents | Steps] = {}
     """Prices of shared energy by the tariff that the member table names."""
+    fees: dict[str, Fee] = {}
+    tax_profile: TaxProfile | None = None
+    """The community's own profile, read from the file that the settings name."""
+
+    @property
+    def tax(self) -> TaxProfile:
+        """The tax profile in force: the community's own, or the shipped one of its country.
+
+        Raises:
+            InputError: there is neither.
+        """
+        return self.tax_profile or get_shipped_profile(self.country)
+
+    @property
+    def general_profile(self) -> TaxProfile:
+        """The profile for everything but invoices: limits, SEPA, retention and table words.
+
+        A country without a profile gets Austria's, so that it can import readings meanwhile.
+        """
+        shipped = load_shipped_profiles()
+        return self.tax_profile or shipped.get(self.country, shipped["AT"])
 
     @property
     def zone(self) -> tzinfo:
@@ -110,20 +142,23 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         return self.calendar.days_of(period)
 
 
-def read_settings(path: Path) -> Settings:
-    """Read the file.
+def read_settings(path: Path, folder: Path | None = None) -> Settings:
+    """Read the file, and the tax profile that it names in `folder`, by default beside it.
 
     Raises:
         InputError: all that is wrong with it.
     """
     table = read_toml(path)
+    if "tax_profile" in table:
+        profile = read_profile(_locate_profile(table["tax_profile"], folder or path.parent))
+        defaults = {"country": profile.country, "currency": profile.currency}
+        table = defaults | table | {"tax_profile": profile}
     try:
         found = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
         said = str(error).replace("float | object", "float")  # who errs there meant a number
         text = f"{said}; correct it, `gridpact community init` writes an example"
         raise InputError([Problem(path.name, text)]) from error
-    prices = found.prices
     problems = [Problem(path.name, text) for text in found.calendar.check_changes()]
     try:
         check_language(found.language, path.name)
@@ -133,30 +168,60 @@ def read_settings(path: Path) -> Settings:
         parse_zone(found.time_zone)
     except ValueError as error:
         problems.append(Problem(path.name, str(error)))
-    days = {day for one in (prices.shared, prices.delivered) for day, _ in steps_of(one)}
-    for day in sorted(days):
-        paid, got = prices.on(day)
-        if got > paid:
-            where = path.name if day == FIRST_DATE else f"{path.name}, {day}"
-            cents = [price / MICRO_PER_CENT for price in (got, paid)]
-            text = "delivered = {} is above shared = {} cents".format(*cents)
-            problems.append(Problem(where, f"{text}; the community would pay the difference"))
+    for key, message in (*_check_profile(found), *check_tariffs(found)):
+        problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
     if problems:
         raise InputError(problems)
     return found
 
 
+def _locate_profile(name: object, folder: Path) -> Path:
+    # A backup has only the community's folder, and the web form must not read files elsewhere.
+    if not (isinstance(name, str) and re.fullmatch(r"\w[\w. -]*\.toml", name)):
+        message = Message(
+            "{name} is not the name of a .toml file in the community's folder; "
+            "copy the profile there",
+            name=repr(name),
+        )
+        raise InputError([Problem("tax_profile", message)])
+    return folder / name
+
+
+def _check_profile(settings: Settings) -> Iterator[tuple[str, Message]]:
+    profile = settings.general_profile
+    for key in ("country", "currency") if settings.tax_profile else ("currency",):
+        if getattr(settings, key) != getattr(profile, key):
+            yield (
+                key,
+                Message(
+                    "{value} differs from {expected} in the tax profile; "
+                    "correct it, or name another tax_profile",
+                    value=getattr(settings, key),
+                    expected=getattr(profile, key),
+                ),
+            )
+    if settings.vat not in profile.vat:
+        yield (
+            "vat",
+            Message(
+                "{status} is not a VAT status of the tax profile; use one of {known}",
+                status=repr(settings.vat),
+                known=", ".join(profile.vat),
+            ),
+        )
+
+
 TEMPLATE = """\
 # A community's settings. Change what you like; `gridpact community` reads them each time.
 name = {name}
-country = "AT"
+{country}
 time_zone = {time_zone}
 language = {language}          # of invoices: "de", "en" or one that you translate
 billing = "month"        # or "two-months", "quarter", "year"; to change it from a date, write
                          # {{2026-01-01 = "month", 2026-07-01 = "quarter"}}
 due_days = 14
 correction_days = 90     # after its end, a day can be corrected for so long
-vat = "small_business"   # or "standard"
+{vat}
 notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of
                          # `gridpact serve`: electricity suppliers print theirs on the bill
@@ -168,7 +233,10 @@ delivered = {shared}           # what members get for it; the community keeps th
 retail = 32              # only for comparison, as the next ones: from members' own suppliers
 feed_in = 8              # what the grid pays
 network_fee = 5          # what the grid charges for energy from the community
-fee_per_month = 0        # EUR
+fee_per_month = 0        # {currency}, of each member
+
+# Every price and fee can change from a date, as in `retail = {{2026-01-01 = 32, 2027-01-01 = 29}}`.
+# The manual page "Prices, fees and tax" also covers prices by time of day and more kinds of fees.
 
 # Run `gridpact community members` after a change of tariffs. `shared` and `delivered` can name
 # days as Firma does here: each day is then billed at its own price, whenever its readings come.
@@ -192,10 +260,30 @@ user = ""
 """
 
 
-def example(name: str, time_zone: str, language: str) -> str:
-    """Write the settings of a new community."""
+def example(
+    name: str,
+    time_zone: str,
+    language: str,
+    profile: TaxProfile | None = None,
+    *,
+    own_profile: bool = False,
+) -> str:
+    """Write the settings of a new community, by default in Austria.
+
+    Args:
+        own_profile: whether the profile is the file PROFILE_FILE in the community's folder.
+    """
+    profile = profile or get_shipped_profile("AT")
+    country = f'country = "{profile.country}"'
+    if own_profile:
+        country += f'\ntax_profile = "{PROFILE_FILE}"'
+    status = "small_business" if "small_business" in profile.vat else next(iter(profile.vat))
+    vat = f"vat = {msgspec.json.encode(status).decode()}"
     texts = {"name": name, "time_zone": time_zone, "language": language}
     return TEMPLATE.format(
         shared=SHARED_CENTS,
+        country=country,
+        currency=profile.currency,
+        vat=f'{vat:24} # or another status of the tax profile, such as "standard"',
         **{key: msgspec.json.encode(text).decode() for key, text in texts.items()},
     )

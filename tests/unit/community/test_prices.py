@@ -88,7 +88,7 @@ def test_a_price_without_a_day_is_for_days_to_come(office: Office, shared: str) 
     [
         (
             "{2026-01-01 = 12, 2027-01-01 = 9}",
-            "2027-01-01: delivered = 10.0 is above shared = 9.0 cents",
+            "2027-01-01: delivered = 10 is above shared = 9 cents",
         ),
         ("{}", "length >= 1"),
         ("{2026-02-30 = 12}", "Invalid RFC3339"),

@@ -44,7 +44,7 @@ def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
         language = connection.cookies.get(LANGUAGE, "")
         if language not in LANGUAGES:
             language = language_for(connection.headers.get("accept-language", ""), site.language)
-        words = Words(language, site.country)
+        words = Words(language, site.country, site.currency)
         address = connection.app.state.address or str(connection.base_url).rstrip("/")
         known = Visit(site, account, words, connection.url.path, address)
         connection.scope["state"]["visit"] = known

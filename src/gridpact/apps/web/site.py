@@ -51,6 +51,7 @@ class Site:
     parts: Sequence[Part]
     tries: Tries = field(default_factory=Tries)
     challenges: Challenges = field(default_factory=Challenges)
+    currency: str = "EUR"
 
     def links(self, role: Role | None) -> list[Link]:
         """Return the links that somebody sees."""

@@ -63,6 +63,7 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
         # Invoices may have a language that the pages lack.
         language=language_for(office.settings.language, "en"),
         country=office.settings.country,
+        currency=office.settings.currency,
         accounts=Accounts(folder / FILE),
         now_s=now_s,
         parts=[

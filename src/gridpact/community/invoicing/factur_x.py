@@ -15,7 +15,7 @@ TYPES = {
     ("self_billed", True): "261",
 }
 """Kind and whether it cancels -> type of EN 16931. A cancellation is a credit note there."""
-TRANSFER, DIRECT_DEBIT = "58", "59"
+TRANSFER, SEPA_TRANSFER, DIRECT_DEBIT = "30", "58", "59"
 
 
 def write_xml(document: Document) -> bytes:
@@ -29,7 +29,7 @@ def write_xml(document: Document) -> bytes:
         "BT-1": document.number,
         "BT-2": document.issued,
         "BT-3": TYPES[document.kind, bool(document.cancels)],
-        "BT-5": "EUR",
+        "BT-5": document.currency,
         "BT-9": document.due,
         "BT-72": document.last_day,
         "BT-73": document.first_day,
@@ -64,7 +64,8 @@ def write_xml(document: Document) -> bytes:
         parts |= {"BT-81": DIRECT_DEBIT, "BT-89": document.mandate.reference}
         parts |= {"BT-90": document.seller.creditor_id, "BT-91": document.buyer.iban}
     elif document.due_cents > 0 and document.seller.iban:
-        parts |= {"BT-81": TRANSFER, "BT-84": document.seller.iban}
+        means = SEPA_TRANSFER if document.uses_sepa else TRANSFER
+        parts |= {"BT-81": means, "BT-84": document.seller.iban}
         parts |= {"BT-85": document.seller.name, "BT-86": document.seller.bic}
     # The rules of EN 16931 need a program that the library calls over the network: tests run them.
     xml: bytes = generate_xml(parts, level="en16931", check_schematron=False)

@@ -101,14 +101,23 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     total_wh = shared_wh + sum(day.grid_wh for day in document.days)
     share = 100 * shared_wh // total_wh if shared_wh else None
     elsewhere_cents = document.elsewhere_cents
-    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - document.total_cents
+    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - document.energy_cents
     amount = translator.format_cents(abs(extra_cents))
-    return list(map(translator.render, summary(document, extra_cents, amount, share)))
+    sentences = list(summary(document, extra_cents, amount))
+    fee_cents = document.total_cents - document.energy_cents
+    if extra_cents and fee_cents and not document.cancels:
+        fees = translator.format_cents(fee_cents)
+        sentences.append(Message("This comparison leaves out the fees of {amount}.", amount=fees))
+    if share is not None and not document.cancels:
+        sentences.append(
+            Message("{share}% of your consumption came from the community.", share=share)
+            if document.kind == "invoice"
+            else Message("{share}% of your feed-in went to the community.", share=share)
+        )
+    return list(map(translator.render, sentences))
 
 
-def _summarize_invoice(
-    document: Document, extra_cents: int, amount: str, share: int | None
-) -> Iterator[Message]:
+def _summarize_invoice(document: Document, extra_cents: int, amount: str) -> Iterator[Message]:
     if document.cancels:
         yield Message(
             "This cancels invoice {number} in full. "
@@ -129,13 +138,9 @@ def _summarize_invoice(
         yield Message(
             "From your own supplier, this energy would have cost *{amount} less*.", amount=amount
         )
-    if share is not None:
-        yield Message("{share}% of your consumption came from the community.", share=share)
 
 
-def _summarize_credit_note(
-    document: Document, extra_cents: int, amount: str, share: int | None
-) -> Iterator[Message]:
+def _summarize_credit_note(document: Document, extra_cents: int, amount: str) -> Iterator[Message]:
     if document.cancels:
         yield Message(
             "This cancels credit note {number} in full. "
@@ -158,5 +163,3 @@ def _summarize_credit_note(
             "Without the community, you would have earned *{amount} less* for this energy.",
             amount=amount,
         )
-    if share is not None:
-        yield Message("{share}% of your feed-in went to the community.", share=share)

@@ -95,7 +95,7 @@ def _compiler() -> typst.Compiler:
 def page_of(document: Document) -> dict[str, Any]:
     """Return all texts of the page, as `page.typ` lays them out."""
     community, member = document.community, document.member
-    translator = Translator(document.language, community.country)
+    translator = Translator(document.language, community.country, document.currency)
     contact = [community.email] if community.email else []
     numbers = labels.list_tax_numbers(community, translator)
     payment = _payment_of(document)
@@ -184,7 +184,7 @@ def _row(line: Line, translator: Translator) -> list[str]:
         count = Decimal(line.quantity_milli).scaleb(-3)
         months = Message("{count} month", "{count} months", count=count)
         quantity = translator.render(months if line.unit == "month" else count)
-        price = translator.format_price(line.price_micro, "EUR")
+        price = translator.format_price(line.price_micro, translator.currency)
     return [line.what, period, quantity, price, translator.format_cents(line.net_cents)]
 
 
@@ -238,7 +238,13 @@ def _payment(
 
     community, member = document.community, document.member
     code = ""
-    if payment == "pay":
+    if payment == "pay" and not document.uses_sepa:
+        title = translator.gettext("How to pay")
+        lines = [translator.gettext("Reference: {reference}", reference=document.reference)]
+        if community.iban:  # Where banks have no IBAN, the community's notes name its account.
+            account = [community.name, iban.format(community.iban)]
+            lines = [translator.gettext("Please transfer the amount to"), *account, *lines]
+    elif payment == "pay":
         title = translator.gettext("How to pay")
         lines = [
             translator.gettext("Scan the code with your bank's app, or transfer to"),
@@ -259,7 +265,7 @@ def _payment(
             creditor=community.creditor_id,
         )
         lines = [notice]
-    elif payment == "receive":
+    elif payment == "receive" and (member.iban or document.uses_sepa):
         title = translator.gettext("Payout")
         lines = [
             translator.gettext("We transfer to account {account}.", account=_masked(member.iban))

@@ -2,7 +2,7 @@
 
 The seller delivers the energy: the community on an invoice, the member on a self-billed credit
 note, which the community writes as the buyer. So it is always the buyer who owes the total.
-Money is in euro cents, as SEPA and the payment code know no other currency.
+Amounts are in cents: hundredths of the document's currency.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import Literal
+
+from msgspec import UNSET, UnsetType
 
 from gridpact.core.units import NANO_PER_CURRENCY, floor_divide
 
@@ -66,20 +68,22 @@ class Vat:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
-    """One priced row. Quantity times price is exact in nano-euro."""
+    """One priced row. Quantity times price is exact in billionths of the currency."""
 
     what: str
     quantity_milli: int
     """Thousandths of `unit`: Wh where the unit is kWh."""
     unit: Literal["kWh", "month", "piece"] = "kWh"
     price_micro: int
-    """Micro-euro for one `unit`, without VAT; never negative, a correction's quantity is."""
+    """Net price of one `unit` in millionths of the currency; never negative, unlike quantities."""
     net_cents: int
     """Amount without VAT, as `round_to_cents` gives it for all lines at once."""
     vat: Vat
     first_day: date | None = None
     """First and last day of delivery; without them the document's period."""
     last_day: date | None = None
+    one_off_fee: str | UnsetType = UNSET
+    """Key of the one-off fee that this line bills, so that no other invoice bills it again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,9 +141,23 @@ class Document:
     """Short code that all documents of a period share, so that neighbours can compare."""
     days: tuple[Day, ...] = ()
     elsewhere_cents: int | None = None
-    """What the same energy would have cost, or earned, without the community."""
+    """Cost or revenue of the same energy without the community, with VAT and without fees."""
     language: str = "de"
     """`en`, or the name of a translation catalogue."""
+    # The ledger holds a hash of each document's JSON. A field that is UNSET stays out of the JSON,
+    # so documents that were issued before the field existed keep their hash.
+    non_sepa_currency: str | UnsetType = UNSET
+    """ISO 4217 code of a document that is paid outside SEPA; without it, euros by SEPA."""
+
+    @property
+    def uses_sepa(self) -> bool:
+        """Whether the document is paid by SEPA transfer or direct debit."""
+        return self.non_sepa_currency is UNSET
+
+    @property
+    def currency(self) -> str:
+        """ISO 4217 code of all amounts."""
+        return self.non_sepa_currency or "EUR"
 
     @property
     def community(self) -> Party:
@@ -154,13 +172,7 @@ class Document:
     @property
     def vat_totals(self) -> tuple[VatTotal, ...]:
         """Sum up the lines of each VAT; a half cent of VAT rounds up."""
-        nets: dict[Vat, int] = {}
-        for line in self.lines:
-            nets[line.vat] = nets.get(line.vat, 0) + line.net_cents
-        return tuple(
-            VatTotal(vat, net, floor_divide(net * vat.rate_permille + 500, 1000))
-            for vat, net in nets.items()
-        )
+        return _sum_by_vat(self.lines)
 
     @property
     def net_cents(self) -> int:
@@ -173,6 +185,12 @@ class Document:
         return self.net_cents + sum(total.vat_cents for total in self.vat_totals)
 
     @property
+    def energy_cents(self) -> int:
+        """Total of the energy lines with their VAT; the rest of the total is fees."""
+        totals = _sum_by_vat([line for line in self.lines if line.unit == "kWh"])
+        return sum(total.net_cents + total.vat_cents for total in totals)
+
+    @property
     def owed_cents(self) -> int:
         """What the buyer owes the seller; negative: the seller owes the buyer."""
         return -self.total_cents if self.cancels else self.total_cents
@@ -181,6 +199,16 @@ class Document:
     def due_cents(self) -> int:
         """What is left of it after what was paid, or sent to the bank, before."""
         return self.owed_cents - self.paid_cents - self.sent_cents
+
+
+def _sum_by_vat(lines: Sequence[Line]) -> tuple[VatTotal, ...]:
+    nets: dict[Vat, int] = {}
+    for line in lines:
+        nets[line.vat] = nets.get(line.vat, 0) + line.net_cents
+    return tuple(
+        VatTotal(vat, net, floor_divide(net * vat.rate_permille + 500, 1000))
+        for vat, net in nets.items()
+    )
 
 
 def round_to_cents(amounts_nano: Sequence[int]) -> list[int]:

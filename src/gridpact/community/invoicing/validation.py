@@ -6,6 +6,7 @@ import unicodedata
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 
+from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
 from gridpact.community.invoicing.types import Document, Party
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
@@ -13,13 +14,12 @@ from gridpact.core.text.translation import Message, check_language
 REFERENCE_MAX = 140
 """Characters of a reference that a bank passes on."""
 
-SMALL_CENTS = 40_000
-"""Up to this total an Austrian invoice does without the buyer's address (§ 11 UStG 1994)."""
 
-
-def check_document(document: Document) -> None:
+def check_document(document: Document, profile: TaxProfile | None = None) -> None:
     """Collect everything that is missing or wrong in a document.
 
+    Args:
+        profile: names the required details; by default the shipped one of the community's country.
     Raises:
         InputError: at least one problem, each with its field.
     """
@@ -28,7 +28,7 @@ def check_document(document: Document) -> None:
     found = [*_control_characters(document), *_dates_and_lines(document)]
     found += [*_party("seller", document.seller), *_party("buyer", document.buyer)]
     if document.number:  # a preview is neither paid nor booked
-        found += [*_payment(document), *_taxes(document), *_addresses(document)]
+        found += [*_payment(document), *_taxes(document), *_required_fields(document, profile)]
     if found:
         raise InputError([Problem(f"{name}, {field}", message) for field, message in found])
 
@@ -132,12 +132,14 @@ def _payment(document: Document) -> Iterator[tuple[str, Message]]:
             "mandate",
             Message("a self-billed credit note is paid out; direct debits are for invoices"),
         )
+    elif document.mandate and not document.uses_sepa:
+        yield "mandate", Message("a direct debit needs SEPA; remove the mandate")
     elif document.mandate:
         if not document.buyer.iban:
             yield "buyer.iban", Message("empty; a direct debit needs the account to collect from")
         if not document.seller.creditor_id:
             yield "seller.creditor_id", Message("empty; a direct debit needs it")
-    elif member_pays and document.due_cents and not document.community.iban:
+    elif member_pays and document.due_cents and document.uses_sepa and not document.community.iban:
         yield (
             f"{'seller' if invoice else 'buyer'}.iban",
             Message("empty; the member must pay to it"),
@@ -175,14 +177,22 @@ def _taxes(document: Document) -> Iterator[tuple[str, Message]]:
             )
 
 
-def _addresses(document: Document) -> Iterator[tuple[str, Message]]:
-    """Where VAT applies, an Austrian invoice names addresses (§ 11 UStG 1994)."""
-    if document.community.country != "AT" or any(one.vat.category == "O" for one in document.lines):
+def _required_fields(
+    document: Document, profile: TaxProfile | None
+) -> Iterator[tuple[str, Message]]:
+    """Check the details of seller and buyer that the country requires where VAT applies."""
+    profile = profile or load_shipped_profiles().get(document.community.country)
+    if profile is None or any(line.vat.category == "O" for line in document.lines):
         return
-    for role in ("seller", "buyer")[: 1 + (abs(document.total_cents) > SMALL_CENTS)]:
-        party = getattr(document, role)
-        if not (party.street and party.town):
+    required = profile.required
+    is_small = abs(document.total_cents) <= round(100 * required.buyer_above)
+    for role, names in (("seller", required.seller), ("buyer", [] if is_small else required.buyer)):
+        if missing := [name for name in names if not getattr(getattr(document, role), name)]:
             yield (
-                f"{role}.street",
-                Message("this or the town is empty; § 11 UStG requires the address"),
+                f"{role}.{missing[0]}",
+                Message(
+                    "empty; fill in {fields}, as {law} requires",
+                    fields=", ".join(missing),
+                    law=required.law or Message("the tax profile"),
+                ),
             )

@@ -6,6 +6,7 @@ import re
 from datetime import UTC, date, datetime, timedelta
 from functools import cache
 
+from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
 from gridpact.energy.metering.directions import role_in
@@ -18,7 +19,6 @@ from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES
 
 POINT_RULE = "all its digits, in a column of text"
 DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"
-PRICE_RULE = f"0 to {HIGHEST_PRICES['EUR']} EUR per kWh, or cents in a column 'Preis ct/kWh'"
 
 Ways = tuple[bool, bool]
 """Whether a metering point takes energy, and whether it feeds in."""
@@ -67,17 +67,29 @@ def percent_in(text: str) -> int | None:
     return percent if percent and not rest else None
 
 
-def price_in(text: str, *, cents: bool = False) -> int | None:
-    """Read a price in EUR or cents per kWh as micro-EUR; None where it cannot be one.
+def describe_prices(profile: TaxProfile) -> str:
+    """Describe the prices that `price_in` accepts."""
+    limit = f"{_get_max_price(profile):g} {profile.currency}"
+    return f"0 to {limit} per kWh, or cents in a column 'Preis ct/kWh'"
+
+
+def _get_max_price(profile: TaxProfile) -> float:
+    return max(HIGHEST_PRICES.get(profile.currency, 0), profile.max_price / 100)
+
+
+def price_in(text: str, *, cents: bool = False, profile: TaxProfile | None = None) -> int | None:
+    """Read a price per kWh, in the currency or in cents, as millionths; by default in euros.
 
     >>> price_in("0,12 €/kWh"), price_in("12.5 ct"), price_in("12")
     (120000, 125000, None)
     """
     text = re.sub(r"/?\s*kwh$", "", text.casefold()).strip()
-    value = _number(re.sub(r"(€|eur|ct)$", "", text))
+    profile = profile or get_shipped_profile("AT")
+    units = "€|eur" if profile.currency == "EUR" else profile.currency.casefold()
+    value = _number(re.sub(rf"({units}|ct)$", "", text))
     factor = MICRO_PER_CURRENCY // 100 if cents or text.endswith("ct") else MICRO_PER_CURRENCY
     micro = -1 if value is None else floor_divide(value * factor, ONE)
-    return micro if 0 <= micro <= HIGHEST_PRICES["EUR"] * MICRO_PER_CURRENCY else None
+    return micro if 0 <= micro <= _get_max_price(profile) * MICRO_PER_CURRENCY else None
 
 
 def _number(text: str) -> int | None:

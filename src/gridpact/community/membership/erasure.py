@@ -25,9 +25,6 @@ if TYPE_CHECKING:
     from gridpact.node.privacy.erasure import Forgotten
     from gridpact.node.signer.keyfile import SigningKey
 
-KEPT_YEARS = 7
-"""After the year of a document; § 132 BAO in Austria."""
-
 
 class Left(NamedTuple):
     """What is still there of a member."""
@@ -65,7 +62,9 @@ def forget(office: Office, name: str, key: SigningKey) -> Left:
     return Left(
         removed,
         [path for one in documents for path in office.folder.glob(f"*/*/{one.number}.pdf")],
-        None if last is None else date(last + KEPT_YEARS + 1, 1, 1),
+        None
+        if last is None
+        else date(last + office.settings.general_profile.retention_years + 1, 1, 1),
     )
 
 

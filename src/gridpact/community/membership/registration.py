@@ -107,7 +107,7 @@ def update_of(office: Office, table: Path) -> Update:
     """
     known = read_people(office.folder)
     before = {one.id: one.member for one in known}
-    members, _, unused = read_members(table, office.settings.country)
+    members, _, unused = read_members(table, office.settings.country, office.settings.tax_profile)
     people = matched(known, members, office.public_key)
     tasks = joining(office, people)
     asked = {task.what for task in tasks}

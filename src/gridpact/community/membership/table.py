@@ -13,12 +13,12 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
 
 from gridpact.community.invoicing import Mandate, Party
-from gridpact.community.invoicing.vat import Status
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
 from gridpact.community.membership.cells import (
     DAY_RULE,
     POINT_RULE,
-    PRICE_RULE,
     day_in,
+    describe_prices,
     iban_in,
     parse_country,
     percent_in,
@@ -46,13 +46,6 @@ ONCE = ("email", "iban", "bic", "debit", "mandate", "signed", "vat", "vat_id", "
 """Columns in which all rows of a member agree, or are empty."""
 COLLECTED = {"core", "lastschrift", "sepa lastschrift", "einzug", "direct debit"}
 """Ways of payment that are direct debits. With others, B2B among them, a member transfers."""
-VAT_WORDS: dict[str, Status] = {
-    **dict.fromkeys(("privat", "privatperson", "private"), "private"),
-    **dict.fromkeys(("kleinunternehmer", "small business"), "small_business"),
-    **dict.fromkeys(("pauschaliert", "landwirt", "flat rate farmer"), "flat_rate_farmer"),
-    **dict.fromkeys(("unternehmer", "business", "reverse charge"), "reverse_charge"),
-    **dict.fromkeys(("regelbesteuert", "standard"), "standard"),
-}
 STATES: dict[State, str] = {
     "requested": "angefragt, requested, angemeldet, anmeldung, neu, new, init, approved",
     "awaiting consent": "zustimmung ausstehend, awaiting consent, pending",
@@ -65,7 +58,6 @@ _LEFT_OUT = "[###"
 """Beginning of the rows in eegfaktura's template that are not about members."""
 _SUMS = {"summe", "gesamt", "total"}
 """Words that mark a row as a sum."""
-VAT_RULE = ", ".join(VAT_WORDS)
 
 Value = TypeVar("Value")
 
@@ -80,12 +72,16 @@ class MemberTable(NamedTuple):
     """Names of columns that are not read."""
 
 
-def read_members(path: Path, country: str = "AT") -> MemberTable:
+def read_members(path: Path, country: str = "AT", profile: TaxProfile | None = None) -> MemberTable:
     """Read a member table. `country` is the community's, for rows that name none.
+
+    `profile` gives the words for VAT statuses and the currency. The default, Austria's, has the
+    words of all shipped profiles.
 
     Raises:
         InputError: all that is wrong with it.
     """
+    profile = profile or get_shipped_profile("AT")
     table = open_table(path, landmarks=LANDMARKS)
     names, points, language = columns_of(table)
     columns = names | {name: name for name in points}
@@ -96,7 +92,13 @@ def read_members(path: Path, country: str = "AT") -> MemberTable:
     complaints = Complaints(path.name, table.place)
     frame = filled_rows(table, list(columns.values()), complaints)
     rows = (
-        _Row(line, dict(zip(columns, map(str.strip, cells), strict=True)), columns, complaints)
+        _Row(
+            line,
+            dict(zip(columns, map(str.strip, cells), strict=True)),
+            columns,
+            complaints,
+            profile,
+        )
         for line, *cells in frame.iter_rows()
         if not any(cell.startswith(_LEFT_OUT) or cell.casefold() in _SUMS for cell in cells)
     )
@@ -122,6 +124,7 @@ class _Row:
     cells: Mapping[str, str]
     columns: Mapping[str, str]
     complaints: Complaints
+    profile: TaxProfile
 
     def text(self, key: str) -> str:
         """Return a cell, empty where the table has no such column."""
@@ -223,7 +226,8 @@ class _Rows:
                 f"{name} has left, but no last day is given; write it in a column 'bis' or 'to'"
             )
             self._complaints.note(row.line, message)
-        price = partial(price_in, cents="ct" in row.columns.get("price", "").casefold())
+        in_cents = "ct" in row.columns.get("price", "").casefold()
+        price = partial(price_in, cents=in_cents, profile=row.profile)
         return Holding(
             point=row.read("point", point_in, name, POINT_RULE),
             state=state,
@@ -236,7 +240,7 @@ class _Rows:
             ),
             share_ppm=row.read("share", ppm_in, 0, "0 to 100 %"),
             tariff=row.text("tariff"),
-            price_micro_per_kwh=row.read("price", price, None, PRICE_RULE),
+            price_micro_per_kwh=row.read("price", price, None, describe_prices(row.profile)),
         )
 
 
@@ -287,9 +291,13 @@ def _member(
     mandate = None
     if collected and party.iban and signed > FIRST_DATE:
         mandate = Mandate(text("mandate") or number, signed)
-    private: Status = "private"
+    vat_words = {
+        plain_name(word): status
+        for status, rule in rows[0].profile.vat.items()
+        for word in (*rule.words, status)
+    }
     status = row_with("vat").read(
-        "vat", lambda word: VAT_WORDS.get(plain_name(word)), private, VAT_RULE
+        "vat", lambda word: vat_words.get(plain_name(word)), DEFAULT_STATUS, ", ".join(vat_words)
     )
     return Member(
         party,

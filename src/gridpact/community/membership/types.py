@@ -9,8 +9,8 @@ from typing import Literal
 
 import msgspec
 
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Mandate, Party
-from gridpact.community.invoicing.vat import Status
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.markets.sharing.rules import WHOLE_PERCENT
 
@@ -51,7 +51,7 @@ class Member:
     """Metering points that take part on some days."""
     mandate: Mandate | None = None
     """For direct debits; None: the member pays by transfer."""
-    vat: Status = "private"
+    vat: str = DEFAULT_STATUS
     """VAT status, for its credit notes."""
     outside: tuple[Holding, ...] = ()
     """Metering points that do not take part: requested, awaiting consent or refused."""

@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from calendar import monthrange
+from collections import defaultdict
 from dataclasses import dataclass, field
 from datetime import timedelta
+from itertools import groupby
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import numpy as np
+from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
 from gridpact.community.readings.series import FED_IN
-from gridpact.community.tariffs.prices import SHARED_CENTS, micro_per_kwh
+from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
+from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
 from gridpact.core.text.translation import Message, Translator
-from gridpact.core.units import floor_divide, money_nano
-from gridpact.energy.tables.calendar import days_between
+from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide, money_nano
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.membership.types import Holding, Member
@@ -27,6 +31,7 @@ Kind = Literal["invoice", "self_billed"]
 DUE = timedelta(days=14)
 """After a document is issued."""
 NO_VAT = Vat("O")
+MEMBERSHIP_FEE = Message("Membership fee")
 ENERGY_LINES = {
     "invoice": Message("Energy from the community"),
     "self_billed": Message("Energy delivered to the community"),
@@ -35,7 +40,7 @@ ENERGY_LINES = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Prices:
-    """Micro-euro per kWh."""
+    """Prices of a preview, in millionths of the currency per kWh."""
 
     retail: int
     """Of energy from a member's own supplier, with all charges."""
@@ -50,7 +55,7 @@ class Prices:
     tariffs: Mapping[str, int] = field(default_factory=dict)
     """Prices of shared energy by the tariff that the member table names."""
     fee_per_month: int = 0
-    """Micro-euro of each member that takes part."""
+    """Fee of each member that takes part, in millionths of the currency."""
 
     @property
     def shared(self) -> int:
@@ -67,36 +72,59 @@ class Prices:
             return self.delivered
         return self.shared
 
-    def elsewhere(self, kind: Kind) -> int:
-        """Return what the same energy costs or earns without the community."""
-        return self.feed_in if kind == "self_billed" else self.retail - self.network_fee
+    @property
+    def comparison(self) -> Comparison:
+        """The prices of energy without the community."""
+        return Comparison(self.retail, self.feed_in, self.network_fee)
 
 
 class Row(NamedTuple):
-    """A priced row before it is rounded."""
+    """A line of a document before its amount is rounded."""
 
     what: str
     quantity_milli: int
-    """Wh, or thousandths of a month."""
+    """Wh, or thousandths of a month or piece."""
     price_micro: int
     first_day: date | None = None
     """First and last day of delivery; without them the document's period."""
     last_day: date | None = None
-    unit: Literal["kWh", "month"] = "kWh"
+    unit: Literal["kWh", "month", "piece"] = "kWh"
+    vat: Vat = NO_VAT
+    one_off_fee: str | UnsetType = UNSET
+
+
+class ComparedEnergy(NamedTuple):
+    """Billed energy of a day, with the comparison prices and the VAT of that day."""
+
+    day: date
+    energy_wh: int
+    prices: Comparison
+    vat: Vat = NO_VAT
 
 
 def fee_rows(
-    member: Member, fee_micro: int, first_day: date, last_day: date, translator: Translator
+    charges: Iterable[FeeCharge], period: tuple[date, date], get_vat: Callable[[date], Vat]
 ) -> list[Row]:
-    """Return a row with the fee for all months in which a member takes part; none without a fee."""
-    months = {
-        (day.year, day.month)
-        for day in days_between(first_day, last_day)
-        if any(one.first_day <= day <= one.last_day for one in member.holdings)
-    }
-    if not fee_micro or not months:
-        return []
-    return [Row(translator.gettext("Membership fee"), 1000 * len(months), fee_micro, unit="month")]
+    """Add up the charges with the same text, price and VAT."""
+    groups: dict[tuple[str, int, Vat, str], list[FeeCharge]] = defaultdict(list)
+    for charge in charges:
+        if charge.price_micro:
+            vat = get_vat(charge.day)
+            groups[charge.text, charge.price_micro, vat, charge.one_off_fee].append(charge)
+    rows = []
+    for (text, price_micro, vat, one_off_fee), group in groups.items():
+        quantity_milli = round(1000 * sum(charge.quantity for charge in group))
+        first, last = group[0], group[-1]
+        span = first.day, last.day
+        if one_off_fee:
+            rows.append(Row(text, quantity_milli, price_micro, *span, "piece", vat, one_off_fee))
+            continue
+        if last.quantity == 1:  # The charges are for whole months.
+            month_end = last.day.replace(day=monthrange(last.day.year, last.day.month)[1])
+            span = max(period[0], first.day.replace(day=1)), min(period[1], month_end)
+        first_day, last_day = (None, None) if span == period else span
+        rows.append(Row(text, quantity_milli, price_micro, first_day, last_day, "month", vat))
+    return rows
 
 
 def note_estimates(estimated_days: int, total_days: int) -> Message:
@@ -114,12 +142,12 @@ class Writer:
 
     community: Party
     """Who sells what members take, and buys what they deliver."""
-    prices: Prices
     translator: Translator
     first_day: date
     last_day: date
     issued: date
     due: date
+    sepa: bool = True
 
     def write(
         self,
@@ -127,18 +155,15 @@ class Writer:
         kind: Kind,
         rows: Sequence[Row],
         days: Sequence[Day],
-        vat: Vat,
+        compared: Sequence[ComparedEnergy],
         notes: Sequence[str] = (),
     ) -> Document:
         """Write what a member pays, or gets."""
-        translator, prices = self.translator, self.prices
+        translator = self.translator
         cents = round_to_cents([money_nano(row.price_micro, row.quantity_milli) for row in rows])
         energy_wh = sum(row.quantity_milli for row in rows if row.unit == "kWh")
-        elsewhere_nano = money_nano(prices.elsewhere(kind), energy_wh)
-        if kind == "self_billed":  # the grid pays the same VAT, while retail prices have theirs
-            elsewhere_nano += floor_divide(elsewhere_nano * vat.rate_permille, 1000)
-        elsewhere = round_to_cents([elsewhere_nano])[0]
-        compared = [self._note_comparison(kind)] if energy_wh > 0 else []
+        comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
+        collects = kind == "invoice" and self.sepa and self.community.creditor_id
         pair = (self.community, member.party)
         seller, buyer = pair if kind == "invoice" else pair[::-1]
         return Document(
@@ -160,20 +185,37 @@ class Writer:
                 )
             ),
             lines=tuple(
-                Line(**row._asdict(), net_cents=net_cents, vat=vat)
+                Line(**row._asdict(), net_cents=net_cents)
                 for row, net_cents in zip(rows, cents, strict=True)
             ),
-            notes=(*notes, *compared),
+            notes=(*notes, *comparison_notes),
             reference="",
-            mandate=member.mandate if kind == "invoice" and self.community.creditor_id else None,
+            mandate=member.mandate if collects else None,
             days=tuple(days) if energy_wh else (),
-            elsewhere_cents=elsewhere if energy_wh > 0 else None,
+            elsewhere_cents=_price_elsewhere(kind, compared) if energy_wh > 0 else None,
             language=translator.language,
+            non_sepa_currency=UNSET if self.sepa else translator.currency,
         )
 
-    def _note_comparison(self, kind: Kind) -> str:
+    def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
+        """Name the comparison prices, with the first billed day of each if they change."""
+        ordered = sorted(compared, key=lambda part: part.day)
+        starts = [
+            (note, next(parts).day)
+            for note, parts in groupby(
+                ordered, lambda part: self._note_comparison(kind, part.prices)
+            )
+        ]
+        if len(starts) == 1:
+            return [starts[0][0]]
+        return [
+            self.translator.gettext("From {day}: {note}", day=day, note=note)
+            for note, day in starts
+        ]
+
+    def _note_comparison(self, kind: Kind, prices: Comparison) -> str:
         """Name the prices with which a document compares the community's."""
-        prices, format_price = self.prices, self.translator.format_cents_per_kwh
+        format_price = self.translator.format_cents_per_kwh
         if kind == "self_billed":
             return self.translator.gettext(
                 "Compared with {price}, which the grid pays for energy fed in.",
@@ -185,6 +227,18 @@ class Writer:
             price=format_price(prices.retail),
             network_fee=format_price(prices.network_fee),
         )
+
+
+def _price_elsewhere(kind: Kind, compared: Sequence[ComparedEnergy]) -> int:
+    """Return the cents that the energy would have cost or earned without the community."""
+    delivered = kind == "self_billed"
+    total_nano = 0
+    for part in compared:
+        amount_nano = money_nano(part.prices.get_price(delivered=delivered), part.energy_wh)
+        if delivered:  # The grid pays the same VAT, whereas retail prices include theirs.
+            amount_nano += floor_divide(amount_nano * part.vat.rate_permille, 1000)
+        total_nano += amount_nano
+    return round_to_cents([total_nano])[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,7 +305,6 @@ class Billing:
         first_day, last_day = energies.days[0], energies.days[-1]
         self._writer = Writer(
             community=community,
-            prices=prices,
             translator=translator,
             first_day=first_day,
             last_day=last_day,
@@ -292,8 +345,12 @@ class Billing:
             for one, span, energy_wh, price in sold
         ]
         if kind == "invoice":
-            rows += fee_rows(member, self._prices.fee_per_month, days[0], days[-1], translator)
-        elsewhere_nano = money_nano(self._prices.elsewhere(kind), int(part.sum()))
+            fee = self._prices.fee_per_month / MICRO_PER_CURRENCY
+            charges = charge_whole_months(member, fee, translator.render(MEMBERSHIP_FEE), days)
+            rows += fee_rows(charges, (days[0], days[-1]), lambda _: NO_VAT)
+        compared = ComparedEnergy(days[0], int(part.sum()), self._prices.comparison)
+        elsewhere_price = compared.prices.get_price(delivered=kind == "self_billed")
+        elsewhere_nano = money_nano(elsewhere_price, compared.energy_wh)
         amounts_nano = (money_nano(row.price_micro, row.quantity_milli) for row in rows)
         sign = 1 if kind == "invoice" else -1
         gain_nano = sign * (elsewhere_nano - sum(amounts_nano))
@@ -303,6 +360,11 @@ class Billing:
         missing = int(unread.sum())
         notes = [translator.render(note_estimates(missing, len(days)))] if missing else []
         document = self._writer.write(
-            member, kind, rows, list(by_day), NO_VAT, [*notes, translator.gettext("Without VAT.")]
+            member,
+            kind,
+            rows,
+            list(by_day),
+            [compared],
+            [*notes, translator.gettext("Without VAT.")],
         )
         return Side(int(whole.sum()), int(part.sum()), gain_nano, document)

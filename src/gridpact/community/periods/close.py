@@ -19,7 +19,7 @@ from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, Task
-from gridpact.community.periods.documents import documents_of
+from gridpact.community.periods.documents import documents_of, list_billed_fees
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     document_count,
@@ -136,11 +136,12 @@ def _period_papers(
     proofs = prove_states(store, [bill_key(one.id, period) for one in billed])
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
+    billed_fees = list_billed_fees(known)
     problems: list[Problem] = []
     for person, proof in zip(billed, proofs, strict=True):
         lines = lines_of(store, known, person.id, period)
         try:
-            papers = documents_of(office, person, period, lines, today)
+            papers = documents_of(office, person, period, lines, today, billed_fees[person.id])
         except InputError as error:
             problems += error.problems
             continue

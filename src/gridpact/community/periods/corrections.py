@@ -44,11 +44,14 @@ class Correction(NamedTuple):
     """Number of the cancelled document in whose place it is; empty: it is the next one."""
     days: tuple[date, ...]
     """Days that change."""
+    currency: str
 
     def __str__(self) -> str:
         """Write a sentence."""
         verb = "owes" if self.amount_nano < 0 else "gets"
-        amount = f"{money_text(abs(self.amount_nano))} EUR" + " before VAT" * self.before_vat
+        amount = (
+            f"{money_text(abs(self.amount_nano))} {self.currency}" + " before VAT" * self.before_vat
+        )
         what = f"the document in place of {self.replaces}" if self.replaces else "the next document"
         first, *others = self.days
         days = f"{len(self.days)} days from {first} to {others[-1]}" if others else first
@@ -86,12 +89,19 @@ def corrections(
                 period = office.settings.period(date.fromisoformat(day))
                 where = replacing.get((person.id, period, kind), "")
                 papers[where][day] += after - before
-        before_vat = bool(
-            {office.settings.vat, person.member.vat} & {"standard", "flat_rate_farmer"}
-        )
+        rules = office.settings.general_profile.vat
+        statuses = {office.settings.vat, person.member.vat} & rules.keys()
+        before_vat = any(rules[status].category == "S" for status in statuses)
         for where, changes in papers.items():
             changed = tuple(map(date.fromisoformat, changes))
-            yield Correction(person.member.name, sum(changes.values()), before_vat, where, changed)
+            yield Correction(
+                person.member.name,
+                sum(changes.values()),
+                before_vat,
+                where,
+                changed,
+                office.settings.currency,
+            )
 
 
 def _amount_nano(entries: Mapping[str, Entry], key: str, kind: LineKind) -> int:

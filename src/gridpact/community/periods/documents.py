@@ -1,36 +1,40 @@
-"""A member's bill as documents: an invoice for energy taken, a credit note for energy given."""
+"""Turn a member's bill into an invoice for its consumption and a credit note for its feed-in."""
 
 from __future__ import annotations
 
 import dataclasses
 from collections import defaultdict
 from datetime import UTC, date, datetime, timedelta
+from functools import cache, partial
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from gridpact.community.invoicing.types import Day, Document, Party
 from gridpact.community.invoicing.validation import check_document
-from gridpact.community.invoicing.vat import vat_of
 from gridpact.community.ledger_days import energy_of, member_day
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.billing import (
     ENERGY_LINES,
+    MEMBERSHIP_FEE,
+    ComparedEnergy,
     Kind,
-    Prices,
     Row,
     Writer,
     fee_rows,
     note_estimates,
 )
-from gridpact.community.tariffs.prices import micro_per_kwh
+from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator
-from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing.tax_profile import TaxProfile
+    from gridpact.community.invoicing.types import Vat
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
 
@@ -38,105 +42,161 @@ KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "sel
 
 
 def documents_of(
-    office: Office, person: Person, period: str, lines: Sequence[BillLine], today: date
+    office: Office,
+    person: Person,
+    period: str,
+    lines: Sequence[BillLine],
+    today: date,
+    billed_fees: Collection[str] = (),
 ) -> list[Document]:
     """Write a member's documents of a period, without numbers.
 
     Args:
-        lines: of its bill on the ledger.
+        lines: the lines of its bill on the ledger.
+        billed_fees: its one-off fees that are on valid invoices already; see `list_billed_fees`.
     Raises:
-        InputError: something is missing that law or the bank wants.
+        InputError: a detail that the law or the bank requires is missing.
     """
-    settings, member = office.settings, person.member
+    settings, member, profile = office.settings, person.member, office.settings.tax
     first_day, last_day = settings.days_of(period)
-    translator = Translator(settings.language, settings.country)
-    prices = settings.prices
+    translator = Translator(settings.language, settings.country, settings.currency)
     writer = Writer(
         community=community_of(office),
-        prices=Prices(
-            retail=micro_per_kwh(prices.retail),
-            feed_in=micro_per_kwh(prices.feed_in),
-            network_fee=micro_per_kwh(prices.network_fee),
-        ),
         translator=translator,
         first_day=first_day,
         last_day=last_day,
         issued=today,
         due=today + timedelta(days=settings.due_days),
+        sepa=profile.sepa,
     )
-    fee_micro = round(prices.fee_per_month * MICRO_PER_CURRENCY)
-    found = []
-    for kind, name in KINDS.items():
-        rows = _rows(lines, kind, translator, first_day, last_day)
+    period_days = list(days_between(first_day, last_day))
+    documents = []
+    for line_kind, kind in KINDS.items():
+        status = settings.vat if kind == "invoice" else member.vat
+        get_vat = cache(partial(profile.get_vat, status, language=settings.language))
+        own_lines = [line for line in lines if line.kind == line_kind]
+        rows = _sum_energy(own_lines, kind, translator, period_days, get_vat)
         notes = list(settings.notes)
-        if any(row.first_day != first_day for row in rows):
+        if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
             reason = translator.gettext(
                 "Correction: readings or prices of that day were changed later."
             )
             notes.insert(0, reason)
-        if name == "invoice":
-            rows += fee_rows(member, fee_micro, first_day, last_day, translator)
+        if kind == "invoice":
+            text = translator.render(MEMBERSHIP_FEE)
+            charges = [
+                *charge_whole_months(member, settings.prices.fee_per_month, text, period_days),
+                *charge_fees(member, settings.fees, period_days, billed_fees),
+            ]
+            rows += fee_rows(charges, (first_day, last_day), get_vat)
         if not rows:
             continue
-        status = settings.vat if name == "invoice" else member.vat
-        vat = vat_of(settings.country, status, settings.language)
-        days, estimated = _days(office, person, kind, first_day, last_day)
+        days, estimated = _read_days(office, person, line_kind, period_days)
         if estimated:
             notes.insert(0, translator.render(note_estimates(estimated, len(days))))
-        document = writer.write(member, name, rows, days, vat, notes)
-        _check(document, member.name)
-        found.append(document)
-    return found
+        compared = [
+            ComparedEnergy(day, energy_wh, settings.prices.get_comparison(day), get_vat(day))
+            for day, energy_wh in _sum_days(own_lines).items()
+            if energy_wh
+        ]
+        document = writer.write(member, kind, rows, days, compared, notes)
+        _check(document, member.name, profile)
+        documents.append(document)
+    return documents
 
 
-def _check(document: Document, member: str) -> None:
+def list_billed_fees(bills: Mapping[str, Sequence[ClosedBill]]) -> dict[str, set[str]]:
+    """Return the keys of the one-off fees on each member's invoices that are not cancelled."""
+    documents = [
+        (bill.member, document)
+        for period_bills in bills.values()
+        for bill in period_bills
+        for document in bill.documents
+    ]
+    cancelled = {document.cancels for _, document in documents}
+    billed: dict[str, set[str]] = defaultdict(set)
+    for member, document in documents:
+        if not document.cancels and document.number not in cancelled:
+            billed[member].update(line.one_off_fee for line in document.lines if line.one_off_fee)
+    return billed
+
+
+def _check(document: Document, member: str, profile: TaxProfile) -> None:
     """Check a document before it gets a number; name the setting or cell that is wrong."""
     try:
-        check_document(dataclasses.replace(document, number=member, reference=member))
+        check_document(dataclasses.replace(document, number=member, reference=member), profile)
     except InputError as error:
         own = f"document {member}, {'seller' if document.kind == 'invoice' else 'buyer'}."
-        places = (one.where.replace(own, f"{SETTINGS}, [sender] ") for one in error.problems)
-        problems = zip(places, (one.message_source for one in error.problems), strict=True)
-        raise InputError([Problem(*one) for one in problems]) from error
+        problems = [
+            Problem(problem.where.replace(own, f"{SETTINGS}, [sender] "), problem.message_source)
+            for problem in error.problems
+        ]
+        raise InputError(problems) from error
 
 
-def _rows(
-    lines: Sequence[BillLine], kind: LineKind, translator: Translator, first: date, last: date
+def _get_day(line: BillLine) -> date:
+    return datetime.fromtimestamp(line.slot_start_s, UTC).date()
+
+
+def _get_energy_wh(line: BillLine) -> int:
+    """Return a line's energy; it is negative if the line reverses an earlier one."""
+    return -line.energy_wh if line.correction < 0 else line.energy_wh
+
+
+def _sum_days(lines: Sequence[BillLine]) -> dict[date, int]:
+    sums: dict[date, int] = defaultdict(int)
+    for line in lines:
+        sums[_get_day(line)] += _get_energy_wh(line)
+    return sums
+
+
+def _sum_energy(
+    lines: Sequence[BillLine],
+    kind: Kind,
+    translator: Translator,
+    period_days: Sequence[date],
+    get_vat: Callable[[date], Vat],
 ) -> list[Row]:
-    """Add up lines of the same price; what changed of an earlier day gets a row of its own."""
+    """Add up lines of the same price and VAT; each corrected day of another period gets a row."""
+    if not lines:  # A member that sells nothing needs no VAT rule.
+        return []
+    spans: dict[date, tuple[date, date]] = {}
+    for _, group in groupby(period_days, get_vat):
+        days = list(group)
+        spans |= dict.fromkeys(days, (days[0], days[-1]))
     sums: dict[tuple[date, date, int], int] = defaultdict(int)
     for line in lines:
-        if line.kind == kind:
-            day = datetime.fromtimestamp(line.slot_start_s, UTC).date()
-            span = (first, last) if first <= day <= last else (day, day)
-            sign = -1 if line.correction < 0 else 1
-            sums[*span, line.price_sum_micro_per_kwh // 2] += sign * line.energy_wh
-    what = translator.render(ENERGY_LINES[KINDS[kind]])
-    correction = translator.gettext("Correction: {description}", description=what)
-    return [
-        Row(what if since == first else correction, wh, price, since, until)
-        for (since, until, price), wh in sorted(sums.items(), reverse=True)
-        if wh
-    ]
+        day = _get_day(line)
+        price_micro = line.price_sum_micro_per_kwh // 2
+        sums[*spans.get(day, (day, day)), price_micro] += _get_energy_wh(line)
+    rows = []
+    for (first, last, price_micro), energy_wh in sorted(sums.items(), reverse=True):
+        text = translator.render(ENERGY_LINES[kind])
+        if first not in spans:
+            text = translator.gettext("Correction: {description}", description=text)
+        if energy_wh:
+            rows.append(Row(text, energy_wh, price_micro, first, last, vat=get_vat(first)))
+    return rows
 
 
-def _days(
-    office: Office, person: Person, kind: LineKind, first: date, last: date
+def _read_days(
+    office: Office, person: Person, kind: LineKind, period_days: Sequence[date]
 ) -> tuple[list[Day], int]:
-    """Return the energy of each day, and on how many some of it is no reading."""
-    found, estimated, taken = [], 0, kind == LineKind.PURCHASE
-    for day in days_between(first, last):
-        held = member_day(office, person.id, day)
-        if held is None:  # also where the day has ended
+    """Return the energy of each day, and the number of days with estimated readings."""
+    days, estimated, taken = [], 0, kind == LineKind.PURCHASE
+    for day in period_days:
+        settled = member_day(office, person.id, day)
+        if settled is None:  # This includes days that have ended.
             continue
-        shared = sum(one.allocated_wh if taken else one.sold_wh for one in held.points)
-        whole = sum(one.taken_wh if taken else one.given_wh for one in held.points)
-        found.append(Day(day, shared, whole - shared))
-        seen = energy_of(office, person.id, day)
-        estimated += seen is not None and any(
-            one.estimated and (one.taken_wh if taken else one.given_wh) for one in seen.points
+        shared = sum(point.allocated_wh if taken else point.sold_wh for point in settled.points)
+        total = sum(point.taken_wh if taken else point.given_wh for point in settled.points)
+        days.append(Day(day, shared, total - shared))
+        readings = energy_of(office, person.id, day)
+        estimated += readings is not None and any(
+            point.estimated and (point.taken_wh if taken else point.given_wh)
+            for point in readings.points
         )
-    return found, estimated
+    return days, estimated
 
 
 def community_of(office: Office) -> Party:

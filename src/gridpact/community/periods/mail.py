@@ -209,7 +209,7 @@ def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
     settings = office.settings
     pages = [page_of(one) for one in letter.documents]
     lines = "\n".join(f"{page['title']}: {page['due']}, {page['sum']}" for page in pages)
-    translator = Translator(settings.language, settings.country)
+    translator = Translator(settings.language, settings.country, settings.currency)
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
     message["To"] = Address(letter.name, *letter.address.rsplit("@", 1))
     message["Subject"] = f"{settings.name}: {', '.join(page['title'] for page in pages)}"

@@ -9,7 +9,7 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
-from gridpact.community.periods.documents import KINDS, documents_of
+from gridpact.community.periods.documents import KINDS, documents_of, list_billed_fees
 from gridpact.community.periods.issue_log import document_count, list_unreplaced, plans
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine
@@ -54,6 +54,7 @@ def replacements(
     """
     known, number = plans(office), document_count(office) + 1
     persons = {one.id: one for one in read_people(office.folder) if not one.is_forgotten}
+    billed_fees = list_billed_fees(known)
     first_s, last_s = (midnight_s(day.isoformat()) for day in office.settings.days_of(period))
     for papers, old in list_unreplaced(known, period):
         member, bill = papers.member, f"{period}.replaced-{old.number}"
@@ -81,10 +82,12 @@ def replacements(
                 reference=old.reference,
                 check_code=old.check_code,
             )
-            for one in documents_of(office, persons[member], period, lines, today)
+            for one in documents_of(
+                office, persons[member], period, lines, today, billed_fees[member]
+            )
             if one.kind == old.kind
         ]
         for one in new:  # who was to get money may have to pay some back
-            check_document(one)
+            check_document(one, office.settings.tax)
         yield ClosedBill(member, number, new, papers.proof, bill, moved)
         number += len(new)

@@ -4,55 +4,89 @@ from __future__ import annotations
 
 from datetime import date
 from decimal import Decimal
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import msgspec
 from msgspec import Meta
 
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 MICRO_PER_CENT = 10_000
-CENTS_MAX = 200
-Cents = Annotated[float, Meta(ge=0, le=CENTS_MAX)]
-"""Per kWh."""
+Cents = Annotated[float, Meta(ge=0, le=1e9)]
+"""Hundredths of the currency per kWh. The tax profile sets the plausible maximum."""
 Steps = dict[date, Cents]
-"""Prices by the day from which each holds."""
+"""Prices by their first day."""
+Price = Cents | Annotated[Steps, Meta(min_length=1)]
+Amount = Annotated[float, Meta(ge=0, le=1e9)]
+"""A fee in the currency, without VAT."""
+DatedAmount = Annotated[dict[date, Amount], Meta(min_length=1)]
 SHARED_CENTS = 12
 """Price of shared energy until a community sets its own, per kWh: more than the grid pays for it,
 and less than it costs elsewhere."""
-FEE_MAX = 1000
-"""EUR per month."""
+
+
+class Comparison(NamedTuple):
+    """Prices of energy without the community, in millionths of the currency per kWh."""
+
+    retail: int
+    feed_in: int
+    network_fee: int
+
+    def get_price(self, *, delivered: bool) -> int:
+        """Return the price to compare with. The network fee is due in the community too."""
+        return self.feed_in if delivered else self.retail - self.network_fee
 
 
 class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """Prices of shared energy, and of the same energy without the community."""
+    """The table `[prices]`. The first price of energy also applies before its first day."""
 
-    shared: Cents | Annotated[Steps, Meta(min_length=1)]
-    """What members pay for it."""
-    delivered: Cents | Annotated[Steps, Meta(min_length=1)]
-    """What members get for it."""
-    retail: Cents
-    """For comparison: what members' own suppliers charge, with taxes and fees."""
-    feed_in: Cents
-    """For comparison: what the grid pays."""
-    network_fee: Cents = 0.0
-    """For comparison: what the grid charges for energy from the community."""
-    fee_per_month: Annotated[float, Meta(ge=0, le=FEE_MAX)] = 0.0
-    """EUR, of each member that takes part."""
+    shared: Price
+    """Price that members pay for shared energy."""
+    delivered: Price
+    """Price that members receive for shared energy."""
+    retail: Price
+    """For comparison: the price of members' own suppliers, with taxes and fees."""
+    feed_in: Price
+    """For comparison: the feed-in tariff."""
+    network_fee: Price = 0.0
+    """For comparison: the network fee for energy from the community."""
+    fee_per_month: Amount | DatedAmount = 0.0
+    """Fee of each member for every month in which it takes part, even for a day."""
 
     @property
     def first_day(self) -> date:
-        """Return the first day that a common price names; the last of all where none does."""
-        days = [day for one in (self.shared, self.delivered) for day, _ in steps_of(one)]
+        """The earliest date in `shared` and `delivered`, or LAST_DATE if both are plain numbers."""
+        days = [day for price in (self.shared, self.delivered) for day, _ in steps_of(price)]
         return min((day for day in days if day > FIRST_DATE), default=LAST_DATE)
 
     def on(self, day: date) -> tuple[int, int]:
-        """Return what members pay and get on a day; a first price also holds before its day."""
-        paid, got = (
-            [price for since, price in steps if since <= day] or [steps[0][1]]
-            for steps in map(steps_of, (self.shared, self.delivered))
-        )
-        return paid[-1], got[-1]
+        """Return the prices that members pay and receive on a day."""
+        return get_price(self.shared, day), get_price(self.delivered, day)
+
+    def get_comparison(self, day: date) -> Comparison:
+        """Return the comparison prices of a day."""
+        prices = (self.retail, self.feed_in, self.network_fee)
+        return Comparison(*(get_price(price, day) for price in prices))
+
+
+def get_price(price: float | Steps, day: date) -> int:
+    """Return the price of a day in the ledger's unit; the first price also applies earlier."""
+    if not isinstance(price, dict):
+        return micro_per_kwh(price)
+    return micro_per_kwh(price[max((start for start in price if start <= day), default=min(price))])
+
+
+def get_fee_micro(amount: float | dict[date, float], day: date) -> int:
+    """Return the fee of a day in millionths of the currency; it is zero before its first day.
+
+    >>> get_fee_micro({date(2027, 1, 1): 2}, date(2026, 11, 1))
+    0
+    """
+    if isinstance(amount, dict):
+        starts = [start for start in amount if start <= day]
+        amount = amount[max(starts)] if starts else 0
+    return round(amount * MICRO_PER_CURRENCY)
 
 
 def micro_per_kwh(cents: float) -> int:

@@ -64,6 +64,8 @@ class Formatter:
     """Locale identifier, such as `de` or `pt_BR`."""
     country: str = ""
     """ISO 3166 code. It selects regional month names, such as Jänner in Austria."""
+    currency: str = "EUR"
+    """ISO 4217 code of amounts and prices that are given without one."""
 
     @property
     def decimal_symbol(self) -> str:
@@ -99,9 +101,9 @@ class Formatter:
             text = format_currency(value, currency, pattern, locale, currency_digits=False)
         return text.replace("-", MINUS)
 
-    def format_cents(self, amount_cents: int, currency: str = "EUR") -> str:
+    def format_cents(self, amount_cents: int, currency: str = "") -> str:
         """Format an amount that is given in hundredths of the currency."""
-        return self.format_money(amount_cents * NANO_PER_CENT, currency, 2)
+        return self.format_money(amount_cents * NANO_PER_CENT, currency or self.currency, 2)
 
     def format_price(self, price_micro: int, currency: str) -> str:
         """Format a unit price without rounding, with at least two decimals."""
@@ -109,7 +111,9 @@ class Formatter:
         return self.format_money(price_micro * 1000, currency, max(2, digits))
 
     def format_cents_per_kwh(self, price_micro_per_kwh: int) -> str:
-        """Format an energy price in ct/kWh without rounding, with at least two decimals."""
+        """Format an energy price without rounding: in ct/kWh for euros, else in the currency."""
+        if self.currency != "EUR":  # Hundredths have another name in most currencies.
+            return f"{self.format_price(price_micro_per_kwh, self.currency)}/kWh"
         cents = round_fraction(price_micro_per_kwh, MICRO_PER_CENT, 4)
         return f"{self.format_number(cents, 2)} ct/kWh"
 

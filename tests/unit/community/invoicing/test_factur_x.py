@@ -18,8 +18,9 @@ from tests.support.document_rules import broken_rules
 
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.tax_profile import load_shipped_profiles
 from gridpact.community.invoicing.validation import check_document
-from gridpact.community.invoicing.vat import RULES, vat_of
+from gridpact.community.invoicing.vat import vat_of
 
 CORRECTED = lines(
     ("Strom aus der Gemeinschaft", 1_001, "kWh", 123_456, SMALL),
@@ -37,7 +38,8 @@ DOCUMENTS = {
     "corrections": replace(INVOICE, lines=CORRECTED, metering_points=("1", "2"), notes=("<&>",)),
     **{
         f"{country} {status}": taxed(SELF_BILLED, vat_of(country, status))
-        for country, status in RULES
+        for country, profile in load_shipped_profiles().items()
+        for status in profile.vat
     },
 }
 

@@ -47,7 +47,7 @@ def test_pdf_holds_page_xml_and_attachments() -> None:
     for expected in (
         "Rechnung R-2026-0017",
         "Zu zahlen bis 24. Dezember 2026 27,22 €",
-        "17,14 € mehr gekostet",
+        "18,64 € mehr gekostet",
         "214,312 kWh 12,00 ct/kWh 25,72 €",
         "Kleinunternehmer, § 6 Abs. 1 Z 27 UStG 1994",
         "AT61 1904 3002 3457 3201",
@@ -218,7 +218,7 @@ def test_bad_input_is_named(document: Document, words: str) -> None:
 
 
 def test_unknown_status_names_the_known_ones() -> None:
-    with pytest.raises(InputError, match="flat_rate_farmer in DE; known: private in AT"):
+    with pytest.raises(InputError, match="flat_rate_farmer in DE; use one of private"):
         vat_of("DE", "flat_rate_farmer")
 
 
@@ -231,9 +231,6 @@ msgstr "Facture"
 
 msgid "To pay by {day}"
 msgstr "À payer avant le {day}"
-
-msgid "Reverse charge"
-msgstr "Autoliquidation"
 
 msgid "{count} month"
 msgid_plural "{count} months"
@@ -256,4 +253,4 @@ def test_one_po_file_adds_a_language(tmp_path, monkeypatch) -> None:
     for expected in ("Facture R-2026-0017", "avant le 24 décembre 2026", "1 200,00 €", "2 mois"):
         assert expected in text
     assert "How to pay" in text  # Messages without a translation stay English.
-    assert b"Autoliquidation" in write_xml(invoice)
+    assert b"Reverse charge" in write_xml(invoice)  # So does wording that the tax profile lacks.

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 from datetime import date
 from itertools import product
-from typing import get_args
 
 import msgspec
 import pytest
@@ -14,7 +13,6 @@ from tests.support.document_rules import broken_rules
 
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.invoicing.vat import RULES, Status
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.periods.documents import documents_of
@@ -53,9 +51,7 @@ def test_documents_of_every_vat_status_keep_the_rules(
     )
     ada = read_people(office.folder)[0]
     written = []
-    for status in get_args(Status):
-        if (country, status) not in RULES:
-            continue
+    for status in office.settings.tax.vat:
         party = dataclasses.replace(
             ada.member.party, tax_number="12 345/6789", street="Weg 1", town="Linz", country=country
         )

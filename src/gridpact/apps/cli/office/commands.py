@@ -58,11 +58,18 @@ def init(
     unsealed: Annotated[
         bool, typer.Option("--unsealed", help="No passphrase: whoever reads the folder can sign.")
     ] = False,
+    country: Annotated[
+        str | None, typer.Option(help="Country with an included tax profile: AT (default) or DE.")
+    ] = None,
+    tax_profile: Annotated[
+        Path | None, typer.Option(help="Your own tax profile, which sets country and currency.")
+    ] = None,
 ) -> None:
     """Make a community's folder with settings to edit, a key and an empty ledger.
 
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
+    from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.office import KEY, SETTINGS, command_line, create
     from gridpact.community.office_key import new_code
     from gridpact.community.settings import example
@@ -72,6 +79,10 @@ def init(
     known = ("dynamic", "static", "static-then-dynamic")
     if key not in known:
         raise InputError([Problem("--key", f"{key!r} is not one of: {', '.join(known)}")])
+    profile = read_profile(tax_profile) if tax_profile else get_shipped_profile(country or "AT")
+    if country not in {None, profile.country}:
+        text = f"{country!r} differs from {profile.country} in the tax profile; leave it out"
+        raise InputError([Problem("--country", text)])
     passphrase = None
     if not unsealed:
         passphrase = find_passphrase("the office's new key", passphrase_file, ask_twice)
@@ -80,7 +91,8 @@ def init(
         if passphrase is not None:
             tell_code(folder, new_code(aside / KEY, passphrase))
 
-    create(folder, example(name, time_zone, language), KEYS[key], passphrase, finish)
+    settings = example(name, time_zone, language, profile, own_profile=tax_profile is not None)
+    create(folder, settings, KEYS[key], passphrase, finish, tax_profile)
     typer.echo(
         f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"
     )

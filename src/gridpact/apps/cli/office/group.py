@@ -145,11 +145,12 @@ def _price(option: str, text: str) -> int:
 def _fee(text: str) -> int:
     """Read the monthly fee in EUR as micro-EUR."""
     from gridpact.community.banking.statements import cents_of
-    from gridpact.community.tariffs.prices import FEE_MAX, MICRO_PER_CENT
+    from gridpact.community.invoicing.tax_profile import get_shipped_profile
+    from gridpact.community.tariffs.prices import MICRO_PER_CENT
 
-    cents = cents_of(text)
-    if cents is None or not 0 <= cents <= FEE_MAX * 100:
-        message = f"{text!r} is no fee; allowed: 0 to {FEE_MAX} EUR per month, such as 1.50"
+    cents, max_fee = cents_of(text), get_shipped_profile("AT").max_fee
+    if cents is None or not 0 <= cents <= max_fee * 100:
+        message = f"{text!r} is no fee; allowed: 0 to {max_fee:g} EUR per month, such as 1.50"
         raise InputError([Problem("--fee", message)])
     return cents * MICRO_PER_CENT
 

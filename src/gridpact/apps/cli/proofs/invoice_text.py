@@ -19,12 +19,13 @@ INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
 """Types of EN 16931; a cancelled invoice is in both."""
 
 
-def document_texts(xml: bytes, statement: Statement) -> list[str]:
+def document_texts(xml: bytes, statement: Statement, ledger_currency: str = "") -> list[str]:
     """Say how a document's total comes about, and which part of it the ledger proves.
 
     Args:
         xml: the invoice that is in its PDF.
         statement: the proved bill.
+        ledger_currency: empty if the proof does not include the genesis file.
     Raises:
         ProofError: the document has other energy than the bill, or does not add up.
     """
@@ -41,6 +42,9 @@ def document_texts(xml: bytes, statement: Statement) -> list[str]:
     kind, number = text("ExchangedDocument/TypeCode"), text("ExchangedDocument/ID")
     old = text("InvoiceReferencedDocument/IssuerAssignedID")
     first_day = text("ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod/DateTimeString")
+    currency = text("InvoiceCurrencyCode")
+    if not re.fullmatch("[A-Z]{3}", currency) or ledger_currency not in {"", currency}:
+        raise ProofError(f"the invoice data cannot be read: wrong currency {currency!r}")
     rows = root.findall(".//{*}IncludedSupplyChainTradeLineItem")
     parts = dict.fromkeys(("energy", "corrections", "fee"), Decimal(0))
     for row in rows:
@@ -51,7 +55,9 @@ def document_texts(xml: bytes, statement: Statement) -> list[str]:
     parts["VAT"] = _amount(text("TaxTotalAmount") or "0")
     sum_of_parts, total = sum(parts.values()), _amount(text("GrandTotalAmount"))
     if sum_of_parts != total:
-        raise ProofError(f"the parts of {number} are {sum_of_parts} EUR, its total is {total} EUR")
+        raise ProofError(
+            f"the parts of {number} are {sum_of_parts} {currency}, its total is {total} {currency}"
+        )
     if first_day != _beginning(period):
         raise ProofError(f"{number} begins on {first_day}, its proof is of {period}")
 
@@ -65,7 +71,9 @@ def document_texts(xml: bytes, statement: Statement) -> list[str]:
     cents = Decimal(len(rows)).scaleb(-2)  # each row is rounded
     other = {part: parts[part] - amount for part, amount in proved.items()}
     if abs(other["energy"]) >= cents and not old:
-        amounts = f"{parts['energy']} EUR, that on the ledger {proved['energy']:.2f} EUR"
+        amounts = (
+            f"{parts['energy']} {currency}, that on the ledger {proved['energy']:.2f} {currency}"
+        )
         raise ProofError(f"the energy on {number} is {amounts}")
 
     name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
@@ -74,7 +82,7 @@ def document_texts(xml: bytes, statement: Statement) -> list[str]:
     shown = " + ".join(f"{part} {amount:.2f}" for part, amount in proved.items() if amount)
     found = [
         f"{number} of {name}{relation}:",
-        f"  {sums or 0} = {total} EUR, as on the document".replace("+ -", "- "),
+        f"  {sums or 0} = {total} {currency}, as on the document".replace("+ -", "- "),
         f"proved by the ledger, for its member {member} in {period}:",
         f"  {shown or 'no energy'}".replace("+ -", "- "),
     ]

@@ -146,7 +146,7 @@ def _verify_entry(data: bytes, root: bytes, xml: bytes, *, as_json: bool) -> Non
     statement = open_claim(proved.state) if proved.state is not None else None
     if xml and statement is None:
         raise ProofError("the proof is of a transaction, not of a bill")
-    about = document_texts(xml, statement) if xml and statement is not None else []
+    about = document_texts(xml, statement, currency) if xml and statement is not None else []
     if proved.receipt is not None:
         facts["transaction"] = proved.receipt.transaction.hex()
         facts["verdict"] = Verdict(proved.receipt.verdict).name

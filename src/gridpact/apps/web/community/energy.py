@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from array import array
+from datetime import UTC, datetime
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
 from gridpact.community.office import MARKET
-from gridpact.community.tariffs.prices import micro_per_kwh
 from gridpact.core.model import LineKind, Verdict
 from gridpact.core.units import money_nano
 from gridpact.markets.sharing.days.settlement import Registers, split_intervals
@@ -99,14 +99,14 @@ def _rules(office: Office) -> SharingRules:
 
 def gain_nano(lines: Sequence[BillLine], settings: Settings) -> int:
     """Return how much less a member paid, or more it got, than without the community."""
-    prices = settings.prices
-    retail = micro_per_kwh(prices.retail) - micro_per_kwh(prices.network_fee)
-    feed_in = micro_per_kwh(prices.feed_in)
     gain = 0
     for line in lines:
         if line.kind in {LineKind.PURCHASE, LineKind.SALE}:
             sign = -1 if line.correction < 0 else 1
-            elsewhere = -retail if line.kind == LineKind.PURCHASE else feed_in
+            day = datetime.fromtimestamp(line.slot_start_s, UTC).date()
+            sold = line.kind == LineKind.SALE
+            price = settings.prices.get_comparison(day).get_price(delivered=sold)
+            elsewhere = price if sold else -price
             gain += line.amount_nano - sign * money_nano(elsewhere, line.energy_wh)
     return gain
 

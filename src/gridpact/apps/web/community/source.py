@@ -111,7 +111,8 @@ class Source:
         log = ledger.with_name(f"{DATABASE}-wal")
         periods = sorted((self.folder / DOCUMENTS).glob("*"))  # what is sent is noted there
         files = map(self.folder.joinpath, FILES)
-        return tuple(_mark(path) for path in (ledger, log, *files, *periods))
+        profiles = sorted(self.folder.glob("*.toml"))
+        return tuple(_mark(path) for path in (ledger, log, *files, *profiles, *periods))
 
 
 FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)

@@ -26,6 +26,7 @@ class Words:
 
     language: str
     country: str
+    currency: str = "EUR"
 
     def __call__(self, key: str, *values: object) -> str:
         """Return a text with the values in its places, such as `member.yesterday`."""
@@ -34,7 +35,7 @@ class Words:
     @property
     def translator(self) -> Translator:
         """Translates messages and formats values for this reader."""
-        return Translator(self.language, self.country)
+        return Translator(self.language, self.country, self.currency)
 
     @property
     def writing(self) -> Wording:

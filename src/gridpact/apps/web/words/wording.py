@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Wording:
-    """Formats numbers, euros, energy and dates. New code uses `Words.translator` instead."""
+    """Formats numbers, money, energy and dates. New code uses `Words.translator` instead."""
 
     translator: Translator
 
@@ -23,7 +23,7 @@ class Wording:
         return self.translator.format_number(value, least)
 
     def money(self, cents: int) -> str:
-        """Format euro cents."""
+        """Format an amount in hundredths of the currency."""
         return self.translator.format_cents(cents)
 
     def energy(self, energy_wh: int) -> str:

@@ -214,7 +214,7 @@ def test_names_that_stay_english_are_explained(office, tmp_path) -> None:
         ('language = "', 'language = "x', "gibt es keine Übersetzung. Möglich sind: de, en"),
         ('"month"', '"week"', "'week' ist für billing nicht möglich; bitte berichtigen"),
         ('"AT"', '"Österreich"', "country muss aus zwei Großbuchstaben bestehen, wie AT; bitte"),
-        ("delivered = 10", "delivered = 13", "delivered = 13.0 ist höher als shared = 12.0; die"),
+        ("delivered = 10", "delivered = 13", "delivered = 13 ist höher als shared = 12; die"),
     ],
 )
 def test_settings_are_refused_in_german(folder, tmp_path, before, after, said) -> None:

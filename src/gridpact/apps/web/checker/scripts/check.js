@@ -55,7 +55,7 @@ export async function check(data, typed) {
   const entry = await provedEntry(read);
   const currency = await currencyOf(read);
   const bill = await billOf(entry);
-  const document = xml && documentOf(xml, bill);
+  const document = xml && documentOf(xml, bill, currency);
   const { hash, record } = read;
   return { ...bill, document, currency, key: entry.key, hash, height: record.height };
 }

@@ -64,30 +64,33 @@ function beginning(period) {
   return `${year}${String(month).padStart(2, "0")}01`;
 }
 
-const inEuros = (amount) => (Number(amount) / 1e9).toFixed(2);
-
 /**
  * Compare a document with its proved bill.
  *
  * @param {Uint8Array} xml the invoice that is in the PDF
  * @param proved what `billOf` returned
+ * @param {string} ledgerCurrency empty if the proof does not include the genesis file
  * @returns its facts; `parts` as the document has them, `proved` as the ledger has them, and
  *   `open`: what of `proved` is not as in `parts`; `lines`: those of the bill that it is about
  */
-export function documentOf(xml, proved) {
+export function documentOf(xml, proved, ledgerCurrency = "") {
   const tree = parsed(xml);
   const type = say(tree, "ExchangedDocument/TypeCode");
   const number = say(tree, "ExchangedDocument/ID");
   const old = say(tree, "InvoiceReferencedDocument/IssuerAssignedID");
   const period = "ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod";
   const firstDay = say(tree, `${period}/DateTimeString`);
+  const currency = say(tree, "InvoiceCurrencyCode");
+  readable(/^[A-Z]{3}$/.test(currency) && ["", currency].includes(ledgerCurrency),
+    `wrong currency '${currency}'`);
+  const money = (amount) => `${(Number(amount) / 1e9).toFixed(2)} ${currency}`;
   const rows = [...tree.getElementsByTagNameNS("*", "IncludedSupplyChainTradeLineItem")];
   const parts = partsOf(rows, firstDay);
   parts.vat = nano(say(tree, "TaxTotalAmount") || "0");
   const total = nano(say(tree, "GrandTotalAmount"));
   const sum = Object.values(parts).reduce((before, amount) => before + amount, 0n);
   must(sum === total, "other-total",
-    `the parts of ${number} are ${inEuros(sum)} EUR, its total is ${inEuros(total)} EUR`);
+    `the parts of ${number} are ${money(sum)}, its total is ${money(total)}`);
   must(firstDay === beginning(proved.period), "other-period",
     `${number} begins on ${firstDay}, its proof is of ${proved.period}`);
 
@@ -105,11 +108,11 @@ export function documentOf(xml, proved) {
     if (other >= cents || -other >= cents) open[part] = other;
   }
   must(!("energy" in open) || old, "other-energy",
-    `the energy on ${number} is ${inEuros(parts.energy)} EUR, ` +
-      `that on the ledger ${inEuros(shown.energy)} EUR`,
-    { here: parts.energy, there: shown.energy });
+    `the energy on ${number} is ${money(parts.energy)}, ` +
+      `that on the ledger ${money(shown.energy)}`,
+    { here: parts.energy, there: shown.energy, currency });
   return {
-    number, isInvoice, old, firstDay, total, parts, proved: shown, open, lines,
+    number, isInvoice, old, firstDay, total, parts, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
     lastDay: say(tree, `${period}/EndDateTime/DateTimeString`),

@@ -18,7 +18,9 @@ const BILL_PARTS = [
 export function refusalParts({ reason, message, values }) {
   const tone = UNCHECKED.includes(reason) ? "unchecked" : "refused";
   const told = { ...values, groups: values.groups?.join(", ") };
-  for (const name of ["here", "there"]) if (name in values) told[name] = money(values[name], "EUR");
+  for (const name of ["here", "there"]) {
+    if (name in values) told[name] = money(values[name], values.currency);
+  }
   const isSure = tone === "refused" && reason !== "mistyped";
   const texts = [say(`${reason}.text`, told), isSure ? say("ask_first") : ""];
   return [
@@ -32,7 +34,7 @@ export const provedParts = (found) => (found.document ? ofDocument(found) : ofBi
 
 function ofDocument(found) {
   const { document: paper, member } = found;
-  const total = money(paper.total, "EUR");
+  const total = money(paper.total, paper.currency);
   const kind = paper.cancels ? "cancellation" : paper.isInvoice ? "invoice" : "credit";
   const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
   const isOpen = Object.keys(paper.open).length > 0;
@@ -47,7 +49,7 @@ function ofDocument(found) {
     element("p", { className: "note" }, say("compare", { total, name: paper.name })),
     element("h2", {}, say("how")),
     sumTable(paper, total),
-    lineTable(paper.lines, paper.isInvoice ? -1n : 1n, "EUR",
+    lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
       (line) => shortDay(Number(line.start))),
     folded(say("limits"), element("ul", {}, ...["account", "rates"].map((limit) =>
       element("li", {}, say(`limit_${limit}`))))),
@@ -55,24 +57,24 @@ function ofDocument(found) {
   ];
 }
 
-function sumTable({ parts, proved, open, old }, total) {
+function sumTable({ parts, proved, open, old, currency }, total) {
   const rows = Object.entries(parts)
     .filter(([part, amount]) => amount || proved[part] || open[part])
     .map(([part, amount]) => {
-      const state = stateOf(part, { proved, open, old });
-      return [element("span", {}, say(`part_${part}`), ...state), money(amount, "EUR")];
+      const state = stateOf(part, { proved, open, old, currency });
+      return [element("span", {}, say(`part_${part}`), ...state), money(amount, currency)];
     });
   return table({ className: "sum" }, { rows, foot: [say("total"), total] });
 }
 
 /** Say which part of an amount the ledger proves. */
-function stateOf(part, { proved, open, old }) {
+function stateOf(part, { proved, open, old, currency }) {
   const note = (className, text) => element("small", { className }, text);
   if (!(part in proved)) return [note("", say(`unproved_${part}`))];
   if (!(part in open)) return [note("yes", `✓ ${say("is_proved")}`)];
-  const amount = money(old ? open[part] : -open[part], "EUR");
+  const amount = money(old ? open[part] : -open[part], currency);
   return [
-    note("yes", `✓ ${say("proved_amount", { amount: money(proved[part], "EUR") })}`),
+    note("yes", `✓ ${say("proved_amount", { amount: money(proved[part], currency) })}`),
     note("open", say(old ? "open_replaced" : "open_elsewhere", { amount })),
   ];
 }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from datetime import date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -14,13 +15,19 @@ from litestar.params import URLEncodedBody
 
 from gridpact.apps.web.community.office.components import button_link, counted, error_text, hidden
 from gridpact.apps.web.community.office.jobs import PageError
-from gridpact.apps.web.community.office.price_fields import COMMON, price_fields, with_prices
+from gridpact.apps.web.community.office.price_fields import (
+    FEE,
+    NAMES,
+    list_steps,
+    price_fields,
+    with_prices,
+)
 from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.community.office.sender_fields import sender_fields, with_sender
 from gridpact.apps.web.layout import form, page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import SETTINGS
+from gridpact.community.office import LEDGER, SETTINGS, check_currency
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.settlement import first_unbilled_day, repriced_days, settling
 from gridpact.community.settings import read_settings
@@ -29,7 +36,9 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.files import write_atomically
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import FIRST_DATE
+from gridpact.node.storage.store import LedgerStore
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -73,7 +82,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         words, sent = visit.words, Changed(data.text.replace("\r\n", "\n"), data.before)
         try:
-            _read(sent.text)
+            _read(source.folder, sent.text)
         except InputError as error:  # with the text, so that nobody has to type it again
             return _page(visit, copy.office, sent, error)
         return begin(words, sent)
@@ -84,8 +93,8 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         copy = await source.copy()
         typed = {name: str(value) for name, value in (await request.form()).items()}
         shown, settings = _shown(source.folder), read_settings(source.folder / SETTINGS)
-        text = with_prices(shown.text, settings.prices, typed, _unbilled(copy.office))
-        _read(text)
+        text = with_prices(shown.text, settings, typed, _unbilled(copy.office))
+        _read(source.folder, text)
         return begin(visit_of(request).words, Changed(text, typed.get("before", "")))
 
     @post("/settings/sender")
@@ -199,17 +208,20 @@ def save(folder: Path, sent: Changed) -> Settings:
     old = path.read_bytes()
     if _hash(old) != sent.before:
         raise PageError("office.settings.meanwhile")
-    found = _read(sent.text)
+    found = _read(folder, sent.text)
     ending = "\r\n" if b"\r\n" in old else "\n"
     write_atomically(path, sent.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
     return found
 
 
-def _read(text: str) -> Settings:
+def _read(folder: Path, text: str) -> Settings:
     with TemporaryDirectory() as aside:
         path = Path(aside) / SETTINGS
         path.write_text(text, encoding="utf-8")
-        return read_settings(path)
+        settings = read_settings(path, folder)
+    with closing(LedgerStore.open(folder / LEDGER, writable=False)) as store:
+        check_currency(settings, store.genesis.currency)
+    return settings
 
 
 def _hash(data: bytes) -> str:
@@ -217,17 +229,22 @@ def _hash(data: bytes) -> str:
 
 
 def _steps(words: Words, settings: Settings) -> Iterator[Html]:
-    """Write common prices that change, and that of each tariff, with each first day."""
-    writing = words.writing
-    dated = {
-        words(f"office.settings.common.{name}"): price
-        for name in COMMON
-        if isinstance(price := getattr(settings.prices, name), dict)
-    }
-    tariffs = {words("office.settings.tariff", name): one for name, one in settings.tariffs.items()}
-    for name, price in [*dated.items(), *tariffs.items()]:
-        for day, value in steps_of(price):
+    """List the prices and fees that change, and each tariff, with their first days."""
+    writing, prices = words.writing, settings.prices
+    series = [
+        (words(f"office.settings.common.{name}"), name == FEE, list_steps(prices, name))
+        for name in NAMES
+        if isinstance(getattr(prices, name), dict)
+    ]
+    for name, price in settings.tariffs.items():
+        steps = [(day, Decimal(cents_text(value))) for day, value in steps_of(price)]
+        series.append((words("office.settings.tariff", name), False, steps))
+    for label, is_fee, steps in series:
+        for day, value in steps:
             since = "" if day == FIRST_DATE else words("office.members.from", writing.day(day))
-            yield tag("dt", " ".join(filter(None, (name, since))))
-            cents = writing.number(Decimal(cents_text(value)))
-            yield tag("dd", words("office.settings.cents", cents))
+            yield tag("dt", " ".join(filter(None, (label, since))))
+            if is_fee:
+                fee_micro = round(value * MICRO_PER_CURRENCY)
+                yield tag("dd", words.translator.format_price(fee_micro, settings.currency))
+            else:
+                yield tag("dd", words("office.settings.cents", writing.number(value)))

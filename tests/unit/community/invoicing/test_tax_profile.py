@@ -1,0 +1,160 @@
+"""A community outside Austria and Germany closes a month with its own tax profile."""
+
+from __future__ import annotations
+
+import io
+from datetime import date
+from pathlib import Path
+
+import msgspec
+import pytest
+from pypdf import PdfReader
+from tests.support.community_folder import ADA, SUN, TODAY, join, month
+from tests.support.document_cases import INVOICE
+from tests.support.document_rules import broken_rules
+from tests.support.tariff_settings import close_period, edit_settings
+from typer.testing import CliRunner
+
+from gridpact.apps.cli import app
+from gridpact.community.invoicing.pdf import page_of
+from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import Office
+from gridpact.community.periods.documents import documents_of
+from gridpact.community.settings import PROFILE_FILE
+from gridpact.core.errors import InputError
+from gridpact.core.model import BillLine, LineKind
+from gridpact.markets.sharing.days.types import midnight_s
+
+SWITZERLAND = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"
+IBAN = "CH9300762011623852957"
+MEMBERS = f"""Name;Zählpunkt;Richtung;Ort;USt-Status;Steuernummer;IBAN;Mandatsdatum
+Ada Moser;{ADA};Verbrauch;Hochdorf;;;{IBAN};01.10.2026
+Sun GmbH;{SUN};Erzeugung;Hitzkirch;MWST-pflichtig;CHE-116.281.710;{IBAN};
+"""
+
+
+def init(folder, *options):
+    arguments = ["community", "init", folder, "--name", "LEG Seetal", "--unsealed", *options]
+    return CliRunner().invoke(app, list(map(str, arguments)))
+
+
+@pytest.fixture
+def swiss(tmp_path):
+    result = init(tmp_path / "c", "--tax-profile", SWITZERLAND, "--time-zone", "Europe/Zurich")
+    assert result.exit_code == 0, result.output
+    office = edit_settings(
+        Office.open(tmp_path / "c"),
+        vat='"standard"',
+        town='"Hochdorf"',
+        tax_number='"CHE-107.787.577"',
+        iban=f'"{IBAN}"',
+        creditor_id='"CH51ZZZ12345678901"',
+        fee_per_month=2,
+    )
+    join(office, MEMBERS)
+    return office
+
+
+def test_a_swiss_community_closes_a_month_in_francs_without_sepa(swiss):
+    month(swiss)
+    documents = close_period(swiss, "2026-11")
+    # 240 kWh at 0.12 and a fee of 2 for each member, all with 8.1 %.
+    assert [document.total_cents for document in documents] == [3329, 216, 3113]
+    for document in documents:
+        path = swiss.folder / "documents/2026-11" / f"{document.number}.pdf"
+        pdf = PdfReader(io.BytesIO(path.read_bytes()))
+        text, (xml,) = pdf.pages[0].extract_text(), pdf.attachments["factur-x.xml"]
+        assert "CHF" in text
+        assert not any(word in text for word in ("€", "EUR", "ct/kWh", "Lastschrift"))
+        assert page_of(document)["payment"]["code"] == ""
+        assert broken_rules(xml) == []
+        assert b"EUR" not in xml
+        assert b"TypeCode>58<" not in xml
+    verified = CliRunner().invoke(app, ["verify", str(path), "--root", document.check_code])
+    assert "= 31.13 CHF" in verified.output
+    assert verified.exit_code == 0
+
+
+def test_an_invoice_needs_no_iban_outside_sepa(swiss):
+    swiss = edit_settings(swiss, iban='""')
+    (invoice,) = documents_of(swiss, read_people(swiss.folder)[0], "2026-11", [], TODAY)
+    assert invoice.total_cents == 216
+
+
+def test_each_delivery_has_the_vat_rate_of_its_day(swiss):
+    path = swiss.folder / PROFILE_FILE
+    path.write_text(path.read_text().replace("= 8.1", "= 8.1, 2026-12-01 = 8.8"))
+    swiss = edit_settings(swiss, billing='"quarter"')
+    lines = [
+        BillLine(midnight_s(day), LineKind.PURCHASE, 0, "", 100_000, 200_000, 0)
+        for day in ("2023-12-31", "2026-10-01", "2026-11-30", "2026-12-01")
+    ]
+    (invoice,) = documents_of(
+        swiss, read_people(swiss.folder)[0], "2026-q4", lines, date(2027, 1, 2)
+    )
+    nets = {total.vat.rate_permille: total.net_cents for total in invoice.vat_totals}
+    assert nets == {77: 1000, 81: 2000 + 400, 88: 1000 + 200}
+
+
+def test_the_currency_cannot_change_after_the_ledger_was_created(swiss):
+    path = swiss.folder / PROFILE_FILE
+    path.write_text(path.read_text().replace('"CHF"', '"GBP"'))
+    with pytest.raises(InputError, match="in GBP, but the ledger was created in CHF"):
+        Office.open(swiss.folder)
+
+
+@pytest.mark.parametrize(
+    ("values", "error"),
+    [
+        ({"tax_profile": '"../other.toml"'}, "not the name of a .toml file"),
+        ({"tax_profile": '"absent.toml"'}, "absent.toml"),
+        ({"country": '"AT"'}, "AT differs from CH"),
+        ({"vat": '"reverse_charge"'}, "use one of private, small_business, standard"),
+    ],
+)
+def test_settings_must_agree_with_the_profile(swiss, values, error):
+    with pytest.raises(InputError, match=error):
+        edit_settings(swiss, **values)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "error"),
+    [
+        ('"CHF"', '"JPY"', "minor unit is not a hundredth"),
+        ('"CHF"', '"KWD"', "minor unit is not a hundredth"),
+        ('"CHF"', '"SFR"', "not an ISO 4217 code"),
+        ("sepa = false", "sepa = true", "SEPA pays only in EUR"),
+        ("8.1", "9.975", "at most one decimal"),
+        ('"E"', '"S"', "category S needs percent"),
+        ('"S"', '"AE"', "wording is missing"),
+        ("vat.private", "vat.person", "vat.private: missing"),
+        ('"befreit"', '"Privat"', "also names another status"),
+        ("retention_years", "years", "unknown field"),
+    ],
+)
+def test_a_wrong_profile_is_rejected(tmp_path, old, new, error):
+    path = tmp_path / "profile.toml"
+    path.write_text(SWITZERLAND.read_text().replace(old, new))
+    with pytest.raises(InputError, match=error):
+        read_profile(path)
+
+
+@pytest.mark.parametrize("path", sorted(PROFILES.glob("*.toml")), ids=lambda path: path.name)
+def test_init_takes_the_country_of_a_valid_shipped_profile(tmp_path, path):
+    profile = read_profile(path)
+    assert init(tmp_path / "c", "--country", profile.country).exit_code == 0
+    assert Office.open(tmp_path / "c").settings.tax == profile
+
+
+@pytest.mark.parametrize(
+    "options", [["--country", "CH"], ["--country", "AT", "--tax-profile", SWITZERLAND]]
+)
+def test_init_creates_nothing_without_a_matching_profile(tmp_path, options):
+    assert init(tmp_path / "c", *options).exit_code != 0
+    assert not (tmp_path / "c").exists()
+
+
+def test_new_fields_stay_out_of_the_json_whose_hash_is_on_the_ledger():
+    encoded = msgspec.json.decode(msgspec.json.encode(INVOICE))
+    assert not {"non_sepa_currency", "one_off_fee"} & {*encoded, *encoded["lines"][0]}
