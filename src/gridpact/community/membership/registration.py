@@ -2,36 +2,28 @@
 
 from __future__ import annotations
 
+from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from nacl.utils import random
-
 from gridpact.community.membership.directory import matched, read_people, write_people
+from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.table import read_members
-from gridpact.community.membership.terms import priced, terms_of
+from gridpact.community.membership.terms import priced
 from gridpact.community.membership.types import key_of
-from gridpact.community.office import MARKET, SETTINGS, Task
+from gridpact.community.office import SETTINGS, Task
 from gridpact.community.periods.corrections import Correction, corrections
-from gridpact.community.readings.gaps import unread_points
+from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
-from gridpact.community.readings.settlement import repriced_days, settling
+from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.staleness import find_stale_days
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import AccountMode
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.transactions import Kind, ParticipantPayload, RegisterParticipant
+from gridpact.ledger.rules.transactions import RegisterParticipant
 from gridpact.markets.sharing.days.types import (
-    Membership,
-    SetMembership,
-    membership_key,
-)
-from gridpact.markets.sharing.rules import (
-    MIDDLE,
-    SharingKey,
-    SharingRules,
-    rule_problems,
+    ReportDay,
+    SettleDay,
 )
 
 if TYPE_CHECKING:
@@ -42,38 +34,6 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
     from gridpact.node.signer.keyfile import SigningKey
-
-SECRET_BYTES = 32
-
-
-def joining(office: Office, people: Sequence[Person]) -> list[Task]:
-    """Return the transactions that register new members and set changed terms.
-
-    Raises:
-        InputError: shares sum to more than the whole, or metering points are alike.
-    """
-    terms = {one.id: terms_of(one, office.settings) for one in people if not one.is_forgotten}
-    together = SharingRules(
-        SharingKey.STATIC,
-        MIDDLE,
-        [each for one in terms.values() for each in one.participations],
-        [each for one in terms.values() for each in one.shares],
-    )
-    if problems := rule_problems(together):
-        raise InputError([Problem("members", each) for each in problems])
-    tasks = []
-    for one in people:
-        if one.is_forgotten:
-            continue
-        name = one.member.name
-        if party_key(one.id) not in office.entries:
-            joined = RegisterParticipant(one.id, bytes.fromhex(one.public_key), 0)
-            agreed = ParticipantPayload(random(SECRET_BYTES), AccountMode.POSTPAID, 0)
-            tasks.append(Task(Kind.REGISTER_PARTICIPANT, joined, agreed, name))
-        if office.value(membership_key(one.id, MARKET), Membership) != terms[one.id]:
-            body = SetMembership(MARKET, one.id, 0)
-            tasks.append(Task(Kind.MEMBERSHIP, body, terms[one.id], name))
-    return tasks
 
 
 class Update(NamedTuple):
@@ -109,9 +69,12 @@ def update_of(office: Office, table: Path) -> Update:
     before = {one.id: one.member for one in known}
     members, _, unused = read_members(table, office.settings.country, office.settings.tax_profile)
     people = matched(known, members, office.public_key)
-    tasks = joining(office, people)
+    tasks = plan_enrolment(office, people)
     asked = {task.what for task in tasks}
-    days = office.open_days() if asked else repriced_days(office)
+    open_days = set(office.open_days())
+    days = set(days_with_readings(office))
+    if not tasks:
+        days -= open_days - find_stale_days(office, people).keys()
     tasks += settling(office, people, days, {}).tasks
     remarks = [f"columns that are not used: {', '.join(unused)}"] if unused else []
     if reported := latest_points(office.folder):
@@ -219,7 +182,10 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write the member list, then the transactions."""
     write_people(office.folder, update.people)
     office.finish(key)
-    office.write([task for task in update.tasks if not _is_registered(office, task)], key)
+    tasks = [task for task in update.tasks if not _is_registered(office, task)]
+    # Readings are accepted only for a member whose terms took effect in an earlier block.
+    for _, group in groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay)):
+        office.write(list(group), key)
     office.write(key_changes(office, update.people), key)  # of a `key --member` that was killed
 
 

@@ -31,6 +31,7 @@ from gridpact.community.periods.issue_log import (
 )
 from gridpact.community.periods.replacements import lines_of, replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
+from gridpact.community.readings.staleness import require_current
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -92,6 +93,7 @@ def drafts(office: Office, period: str, today: date) -> list[ClosedBill]:
     known = read_bills(office, period)
     if not known:
         _require_settled(office, period, today)
+    require_current(office, period)
     with office.ledger() as store:
         write = replacements if known else _period_papers
         return list(write(store, office, period, today))

@@ -7,24 +7,19 @@ from datetime import date
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.office import MARKET, OFFICE, Task
+from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.documents import KINDS
 from gridpact.community.periods.issue_log import list_unreplaced, plans
+from gridpact.community.readings.staleness import simulate
 from gridpact.core.text.amounts import money_text
-from gridpact.ledger.app.transaction_types import LEAVES, rules_of
-from gridpact.ledger.kernel.memory_state import PlainState
-from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.markets.sharing.days.types import (
-    DayEnergy,
     MemberDay,
-    ReportDay,
     SettleDay,
-    energy_key,
     member_day_key,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
@@ -71,7 +66,8 @@ def corrections(
     }
     if not days:
         return
-    settled = _settled(office, tasks, days)
+    relevant = {None, *days}  # changes of terms have no day
+    settled, _ = simulate(office, (t for t in tasks if getattr(t.body, "day", None) in relevant))
     known = plans(office)
     replacing = {
         (papers.member, period, old.kind): old.number
@@ -109,25 +105,3 @@ def _amount_nano(entries: Mapping[str, Entry], key: str, kind: LineKind) -> int:
     value = entries[key].value if key in entries else None
     lines = value.lines if isinstance(value, MemberDay) else ()
     return sum(line.amount_nano for line in lines if line.kind == kind)
-
-
-def _settled(office: Office, tasks: Sequence[Task], days: Collection[str]) -> PlainState:
-    """Apply the tasks that concern these days to a copy of the state in memory, and return it."""
-    with office.ledger() as store:
-        rules = rules_of(store.genesis)
-    state = PlainState(LEAVES.values())
-    for key, entry in office.entries.items():
-        state.put(key, entry)
-    for task in tasks:
-        body = task.body
-        if getattr(body, "day", None) not in {None, *days}:
-            continue
-        draft = state.draft(0)
-        if isinstance(body, ReportDay) and isinstance(task.payload, DayEnergy):
-            draft.put(energy_key(body.participant, MARKET, body.day), task.payload)
-        else:  # it waits for the barrier that follows
-            rule = rules.kinds[task.kind]
-            if rule.effect is not None:
-                rule.effect(Claimed(rules, draft, OFFICE, b""), body, task.payload)
-        draft.commit()
-    return state

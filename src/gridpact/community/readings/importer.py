@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of, member_day, settled_day
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.corrections import Correction, corrections
@@ -110,6 +111,7 @@ def import_of(
     require_issued(office)
     files = listed(files)
     people = read_people(office.folder)
+    require_enrolled(office, people)
     members = [one.member for one in people]
     readings, about_files, left_out = read_meter_files(
         files, members, office.settings.time_zone, form

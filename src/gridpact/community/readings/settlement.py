@@ -1,4 +1,4 @@
-"""Find the days that can be settled, and the members whose readings the others lack."""
+"""Settlement of days whose readings are complete, at the prices that apply to them."""
 
 from __future__ import annotations
 
@@ -6,11 +6,12 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.membership.terms import terms_of
+from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
+from gridpact.community.readings.holders import assign_readings, plan_moves
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import SettleDay, midnight_s
+from gridpact.markets.sharing.days.types import SettleDay
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -21,27 +22,27 @@ if TYPE_CHECKING:
 
 
 class Settling(NamedTuple):
-    """Settlements to write, and days that cannot be settled yet."""
+    """Transactions that settle days, and the days that cannot be settled yet."""
 
     tasks: list[Task]
     waiting: dict[date, list[str]]
-    """Members without readings, by day."""
+    """Names of the members whose readings are missing, by day."""
 
 
 def first_unbilled_day(office: Office) -> date:
-    """Return the day after the last billing period with documents; the first of all without any."""
+    """Return the day after the last closed period, or the earliest date if none is closed."""
     ends = [office.settings.days_of(period)[1] for period in office.issued_periods()]
     return max(ends) + timedelta(days=1) if ends else FIRST_DATE
 
 
 def repriced_days(office: Office) -> list[date]:
-    """Return the settled days for which the settings have another price by now."""
+    """Return the settled days whose common price has changed in the settings."""
     unbilled = first_unbilled_day(office)
-    known = ((day, settled_day(office, day)) for day in office.open_days())
     return [
         day
-        for day, one in known
-        if one is not None and _prices(office, day, one, unbilled) != _prices_known(one)
+        for day in office.open_days()
+        if (known := settled_day(office, day))
+        and _choose_prices(office, day, known, unbilled) != _get_settled_prices(known)
     ]
 
 
@@ -51,61 +52,67 @@ def settling(
     days: Iterable[date],
     energies: Mapping[tuple[str, date], DayEnergy],
 ) -> Settling:
-    """Return the settlements of days for which all readings are there.
+    """Plan the settlement of days, after moving their readings to the members who held the points.
 
     Args:
-        energies: that are about to be written, by member and day.
+        energies: readings that are written just before these transactions, by member and day.
     """
-    terms = {one.id: terms_of(one, office.settings) for one in people}
+    names = {person.id: person.member.name for person in people}
+    holdings = [
+        (point_id(holding.point), person.id, holding)
+        for person in people
+        for holding in person.member.holdings
+    ]
     tasks, waiting = [], {}
     unbilled = first_unbilled_day(office)
     for day in sorted(days):
         known = settled_day(office, day)
-        if known is not None and known.ended:
+        holders = {
+            point: (member_id, holding)
+            for point, member_id, holding in holdings
+            if holding.first_day <= day <= holding.last_day
+        }
+        if known.ended if known is not None else not holders:
             continue
-        at_s = midnight_s(day.isoformat())
-        missing, stated = [], True
-        for one in people:
-            held = energies.get((one.id, day)) or energy_of(office, one.id, day)
-            seen = {each.point: each for each in held.points} if held is not None else {}
-            wanted = [
-                each.meter
-                for each in terms[one.id].participations
-                if each.since_s <= at_s < each.until_s
-            ]
-            if any(point not in seen for point in wanted):
-                missing.append(one.member.name)
-            stated &= all(
-                bool(seen[point].allocated_wh or seen[point].sold_wh)
-                for point in wanted
-                if point in seen
-            )
+        stored = {
+            member_id: energy
+            for member_id in names
+            if (energy := energies.get((member_id, day)) or energy_of(office, member_id, day))
+        }
+        assigned = assign_readings(stored, holders)
+        tasks += plan_moves(day, stored, assigned)
+        missing, stated = {}, True
+        for point, (member_id, _) in holders.items():
+            readings = assigned.get(member_id, {}).get(point)
+            if readings is None:
+                missing[member_id] = names[member_id]
+            elif not (readings.allocated_wh or readings.sold_wh):
+                stated = False
         if missing:
-            waiting[day] = missing
+            waiting[day] = list(missing.values())
             continue
-        period = office.settings.period(max(day, unbilled))  # lines go on documents to come
-        prices = _prices(office, day, known, unbilled)
+        period = office.settings.period(max(day, unbilled))  # closed bills take no more lines
+        prices = _choose_prices(office, day, known, unbilled)
         body = SettleDay(MARKET, day.isoformat(), period, *prices, int(stated), 0)
         tasks.append(Task(Kind.SETTLE_DAY, body, None, f"settlement of {day}"))
     return Settling(tasks, waiting)
 
 
-def _prices(
+def _choose_prices(
     office: Office, day: date, known: CommunityDay | None, unbilled: date
 ) -> tuple[int, int]:
-    """Return what members pay and get on a day, per kWh.
+    """Return the day's prices for consumers and for producers, in millionths per kWh.
 
     Args:
         known: the day, if it is settled.
         unbilled: the first day without documents.
     """
     prices = office.settings.prices
-    # Members know the price of a day from its document. Before the first day that the settings
-    # name, a price is that of the time at which a day was settled.
+    # An invoiced day keeps its prices. So does a settled day before the first dated price.
     if known is not None and day < max(unbilled, prices.first_day):
-        return _prices_known(known)
+        return _get_settled_prices(known)
     return prices.on(day)
 
 
-def _prices_known(day: CommunityDay) -> tuple[int, int]:
+def _get_settled_prices(day: CommunityDay) -> tuple[int, int]:
     return day.price_micro_per_kwh, day.paid_micro_per_kwh

@@ -1,0 +1,79 @@
+"""Transactions that bring the ledger's members and terms in line with the office's database."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from nacl.utils import random
+
+from gridpact.community.membership.terms import terms_of
+from gridpact.community.office import MARKET, Task, command_line
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import AccountMode
+from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind, ParticipantPayload, RegisterParticipant
+from gridpact.markets.sharing.days.types import Membership, SetMembership, membership_key
+from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules, rule_problems
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+
+SECRET_BYTES = 32
+_NO_TERMS = Membership([], [], [])
+
+
+def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
+    """Return the transactions that register new members and set changed terms.
+
+    Raises:
+        InputError: shares sum to more than 100 %, or two metering points have the same ledger id.
+    """
+    people = [person for person in people if not person.is_forgotten]
+    terms = {person.id: terms_of(person, office.settings) for person in people}
+    combined = SharingRules(
+        SharingKey.STATIC,
+        MIDDLE,
+        [term for membership in terms.values() for term in membership.participations],
+        [share for membership in terms.values() for share in membership.shares],
+    )
+    if problems := rule_problems(combined):
+        raise InputError([Problem("members", problem) for problem in problems])
+    releases, tasks = [], []
+    for person in people:
+        name, new = person.member.name, terms[person.id]
+        if party_key(person.id) not in office.entries:
+            account = RegisterParticipant(person.id, bytes.fromhex(person.public_key), 0)
+            payload = ParticipantPayload(random(SECRET_BYTES), AccountMode.POSTPAID, 0)
+            tasks.append(Task(Kind.REGISTER_PARTICIPANT, account, payload, name))
+        old = _read_terms(office, person)
+        if old == new:
+            continue
+        body = SetMembership(MARKET, person.id, 0)
+        tasks.append(Task(Kind.MEMBERSHIP, body, new, name))
+        # The ledger checks overlaps and the sum of shares after each member. Releasing the old
+        # terms first keeps every step valid, even if two members swap their metering points.
+        if old is not None and (old.participations, old.shares) != (new.participations, new.shares):
+            releases.append(Task(Kind.MEMBERSHIP, body, _NO_TERMS, name))
+    return releases + tasks if len(tasks) > 1 else tasks
+
+
+def require_enrolled(office: Office, people: Sequence[Person]) -> None:
+    """Raise InputError unless the ledger gives each member the same metering points and days."""
+    for person in people:
+        stored = _read_terms(office, person) or _NO_TERMS
+        if stored.participations != terms_of(person, office.settings).participations:
+            text = Message(
+                "The ledger lacks the latest change to {name}. Read the member table again: "
+                "{command}",
+                name=person.member.name,
+                command=command_line("members", office.folder, "FILE"),
+            )
+            raise InputError([Problem(str(office.folder), text)])
+
+
+def _read_terms(office: Office, person: Person) -> Membership | None:
+    return office.value(membership_key(person.id, MARKET), Membership)

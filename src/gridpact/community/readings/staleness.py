@@ -1,0 +1,96 @@
+"""Stale days: settled under another membership, other terms or other readings than today's.
+
+A day is checked by settling it again on a copy of the state, with the ledger's own rules.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.office import MARKET, OFFICE, command_line
+from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.settlement import settling
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
+from gridpact.core.text.translation import Message
+from gridpact.ledger.app.transaction_types import LEAVES, rules_of
+from gridpact.ledger.kernel.memory_state import PlainState
+from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.markets.sharing.days.types import DayEnergy, ReportDay, SettleDay, energy_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office, Task
+
+
+def find_stale_days(
+    office: Office, people: Sequence[Person], last_day: date = date.max
+) -> dict[date, list[str]]:
+    """Return the stale days up to `last_day`, each with the members whose readings it lacks."""
+    days = [day for day in office.open_days() if day <= last_day]
+    if not days:
+        return {}
+    tasks, stale = settling(office, people, days, {})
+    _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])
+    return {day: [] for day in changed_days} | stale
+
+
+def require_current(office: Office, period: str) -> None:
+    """Raise InputError if a day up to the end of this period or of a closed one is stale."""
+    # Closing an earlier period again also makes old days of later periods final.
+    last_day = max(office.settings.days_of(name)[1] for name in {period, *office.issued_periods()})
+    stale = find_stale_days(office, read_people(office.folder), last_day)
+    problems = [Problem(period, text) for text in describe_waiting_days(stale)]
+    if complete := sorted(day for day, names in stale.items() if not names):
+        text = Message(
+            "Members, prices or readings have changed since {first} was settled. "
+            "Read the member table again to settle it anew: {command}",
+            "Members, prices or readings have changed since {count} days from {first} on were "
+            "settled. Read the member table again to settle them anew: {command}",
+            count=len(complete),
+            first=complete[0],
+            command=command_line("members", office.folder, "FILE"),
+        )
+        problems.append(Problem(period, text))
+    if problems:
+        raise InputError(problems)
+
+
+def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message]:
+    """Describe settled days that cannot be settled again because readings are missing."""
+    for first, last, names in spans_of(waiting):
+        yield Message(
+            "{first} was settled without the readings of {names}. "
+            "Import them, or correct the first day in the member table.",
+            "{count} days from {first} on were settled without the readings of {names}. "
+            "Import them, or correct the first day in the member table.",
+            count=(last - first).days + 1,
+            first=first,
+            names=", ".join(names),
+        )
+
+
+def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[date]]:
+    """Apply transactions to a copy of the state; also return the days that change or fail."""
+    with office.ledger() as store:
+        rules = rules_of(store.genesis)
+    state = PlainState(LEAVES.values())
+    for key, entry in office.entries.items():
+        state.put(key, entry)
+    changed_days = set()
+    for task in tasks:
+        body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED
+        if isinstance(body, ReportDay) and isinstance(task.payload, DayEnergy):
+            draft.put(energy_key(body.participant, MARKET, body.day), task.payload)
+        elif effect := rules.kinds[task.kind].effect:
+            verdict = effect(Claimed(rules, draft, OFFICE, b""), body, task.payload)
+        # Settling a day writes nothing if the result is the stored one.
+        if isinstance(body, SettleDay) and (draft.writes or verdict != Verdict.ACCEPTED):
+            changed_days.add(date.fromisoformat(body.day))
+        draft.commit()
+    return state, changed_days
