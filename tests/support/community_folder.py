@@ -50,14 +50,14 @@ def with_sender(settings: str) -> str:
     return settings
 
 
-def new_office(folder: Path) -> Office:
+def new_office(folder: Path, table: str = TABLE) -> Office:
     """A community with two members."""
     settings = example("Sonnfeld", "Europe/Vienna", "de").replace(
         "delivered = 12", "delivered = 10"
     )
     create(folder / "c", with_sender(settings), SharingKey.DYNAMIC, None)
     found = Office.open(folder / "c")
-    join(found, TABLE)
+    join(found, table)
     return found
 
 

@@ -33,14 +33,13 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office.commands import ask
-from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.erasure import forget
 from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
-from gridpact.community.payments.balances import account_items, batches_of, open_lines
-from gridpact.community.payments.batches import prepare, take_back
+from gridpact.community.payments.balances import account_items, open_lines
+from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.bookings import book, write_off
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
@@ -538,81 +537,6 @@ def collecting(office: Office, table: str) -> Office:
     month(office)
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     return office
-
-
-def test_the_bank_gets_the_accounts_that_the_member_table_has(office: Office) -> None:
-    """Sun's IBAN was missing; Ada has another bank, and later no mandate, or another name."""
-    table, now = PAYERS.replace(";Haus;", ";;"), datetime(2026, 12, 4, tzinfo=UTC)
-    office = collecting(office, table.replace("AT611904300234573201", ""))
-    moved = table.replace("AT48 3200 0000 1234 5864;M-1", "DE89370400440532013000;M-2")
-    join(office, moved.replace("Ada Moser", "Cleo Wolf").replace("AT611904300234573201", ""))
-    written, left_out = prepare(office, now)
-    assert [str(one)[:34] for one in left_out] == ["Sun GmbH, RF0420260002: IBAN '' is"]
-    (collection,) = written
-    assert b"<IBAN>AT483200000012345864</IBAN>" in collection.read_bytes()
-    take_back(office, collection.name)
-    join(office, moved)
-    written, left_out = prepare(office, now)
-    collection, payout = (path.read_text() for path in written)
-    assert not left_out
-    assert "<IBAN>DE89370400440532013000</IBAN>" in collection
-    assert "<MndtId>M-2</MndtId>" in collection
-    assert payout.count("<IBAN>AT611904300234573201</IBAN>") == 2  # also the community's
-    take_back(office, next(iter(written)).name)
-    join(office, moved.replace("M-2;01.10.2026", ";"))
-    assert prepare(office, now) == ({}, [])
-
-
-def test_a_file_that_the_bank_does_not_have_is_written_anew(office: Office) -> None:
-    """With what is open by then; never once the bank has booked some of it."""
-    office = collecting(office, PAYERS.replace(";Haus;", ";;"))
-    folder, key = office.folder.parent, unlock(office.folder / KEY)
-    lost, payout = prepare(office, datetime(2026, 12, 4, tzinfo=UTC))[0]
-    lost.unlink()
-    book(office, [statement(folder, ("2026-0001", "8,80"))], key, BOOKED)
-    assert prepare(office, datetime(2026, 12, 5, tzinfo=UTC)) == ({}, [])
-    said = pay(office, "--not-at-bank", str(lost))
-    assert f"taken back: {lost.name}: 1 payment, 28.80 EUR together\n" in said
-    assert "Ada Moser owes 20.00 EUR, 2026-0001, due on 2026-12-17" in open_lines(office, TODAY)
-    written, _ = prepare(office, datetime(2026, 12, 5, tzinfo=UTC))
-    assert list(written.values()) == ["1 direct debit, 20.00 EUR together"]
-    path = statement(folder, ("2026-0002", "-27,12"))
-    path.write_text(path.read_text("utf-8").replace("10.12.", "17.12."), "utf-8")
-    book(office, [path], key, BOOKED)
-    kept = batches_of(office)
-    for file, why in ((payout, "the bank has it, and booked RF0420260002"), (lost, "no file in")):
-        with pytest.raises(InputError, match=why):
-            take_back(office, file.name)
-    assert batches_of(office) == kept
-
-
-def test_files_of_the_same_minute_have_names_of_their_own(office: Office) -> None:
-    """The bank has the first one, while the second has what is due since."""
-    office = collecting(office, PAYERS.replace(";Haus;", ";;"))
-    now = datetime(2026, 12, 4, 9, tzinfo=UTC)
-    first, payout = prepare(office, now)[0]
-    sent = first.read_bytes()
-    take_back(office, payout.name)
-    (second,) = prepare(office, now)[0]
-    assert second.name == "2026-12-04-0900-payout-2.xml"
-    assert (first.read_bytes(), payout.exists()) == (sent, True)
-    assert take_back(office, second.name) == ("1 payment, 27.12 EUR together", [])
-
-
-def test_files_of_earlier_versions_are_found(office: Office) -> None:
-    """They recorded no file names, so a file that is gone is found by the day in its name."""
-    office = collecting(office, PAYERS.replace(";Haus;", ";;"))
-    collection, payout = prepare(office, datetime(2026, 12, 4, 9, tzinfo=UTC))[0]
-    with write_database(office.folder) as db:
-        db.execute("UPDATE sepa_batches SET file = '' WHERE file = ?", (payout.name,))
-    before = batches_of(office)
-    payout.unlink()
-    for wrong in ("2026-12-03-0900-payout.xml", "2026-12-04-payout.xml", ""):
-        with pytest.raises(InputError, match="no file in"):
-            take_back(office, wrong)
-    assert batches_of(office) == before
-    assert take_back(office, payout.name)[0] == "1 payment, 27.12 EUR together"
-    assert take_back(office, collection.name)[0] == "1 payment, 28.80 EUR together"
 
 
 def test_what_a_row_is_for_needs_the_statement(office: Office) -> None:

@@ -1,5 +1,6 @@
 """Money for documents: files that tell the bank to collect and pay, and its answers matched."""
 
+from gridpact.community.banking.attempts import underway
 from gridpact.community.banking.items import (
     BankRow,
     Batch,
@@ -9,7 +10,7 @@ from gridpact.community.banking.items import (
     open_items,
 )
 from gridpact.community.banking.matching import Matches, Unmatched, match
-from gridpact.community.banking.sepa import SepaFiles, batch_of, sepa_files, underway
+from gridpact.community.banking.sepa import SepaFiles, batch_of, sepa_files
 from gridpact.community.banking.statements import read_bank_file
 
 __all__ = [

@@ -90,6 +90,14 @@ class BatchItem:
     """Positive: collected from the member; negative: paid to the member."""
     route: str
     """Reference of the mandate, or IBAN of the payout."""
+    # Earlier versions did not store the following fields. They are left out of `repr`, from which
+    # `batch_of` derives an id.
+    iban: str = field(default="", compare=False, repr=False)
+    """The member's account."""
+    signed: date | None = field(default=None, compare=False, repr=False)
+    """Date of the mandate's signature; None for a payout."""
+    end_to_end_id: str = field(default="", compare=False, repr=False)
+    """End-to-end identification of the SEPA transaction."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,3 +185,15 @@ def open_items(
             if reference in items:
                 items[reference] = items[reference].after(cents)
     return items
+
+
+def complete_item(sent: BatchItem, item: OpenItem | None) -> BatchItem:
+    """Fill in the account and signature date, which older batches lack, from the documents."""
+    if sent.iban:
+        return sent
+    if sent.cents < 0:
+        return replace(sent, iban=sent.route)
+    if item and item.mandate and item.mandate.reference == sent.route:
+        account = "".join(item.member.iban.split()).upper()
+        return replace(sent, iban=account, signed=item.mandate.signed)
+    return sent

@@ -1,21 +1,28 @@
-"""Tables of the SEPA batches that were written for the bank."""
+"""Tables of the SEPA batches that were prepared for the bank."""
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from datetime import date
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.banking.items import Batch, BatchItem
+from gridpact.community.database.mandates import MandateVersion, ensure_mandate
+from gridpact.community.invoicing.types import Mandate
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from sqlite3 import Connection
 
+BatchState = Literal["pending", "written", "withdrawn"]
+"""A batch is pending until its file is known to exist. A withdrawn batch, which the bank did not
+execute, is kept so that its ids are not used again."""
 SCHEMA = """
 CREATE TABLE sepa_batches (
     id TEXT PRIMARY KEY,
     day TEXT NOT NULL,              -- requested date of execution
-    file TEXT NOT NULL
+    file TEXT NOT NULL,
+    state TEXT NOT NULL CHECK (state IN ('pending', 'written', 'withdrawn'))
 ) STRICT;
 
 CREATE TABLE sepa_items (
@@ -23,31 +30,72 @@ CREATE TABLE sepa_items (
     reference TEXT NOT NULL REFERENCES payment_references,
     cents INTEGER NOT NULL CHECK (cents != 0),  -- positive: collected from the member
     route TEXT NOT NULL,            -- the mandate's reference, or the IBAN of a payout
-    UNIQUE (batch_id, reference)
+    mandate_id INTEGER REFERENCES mandates ON DELETE SET NULL,
+    end_to_end_id TEXT UNIQUE,      -- unknown for batches of format 1
+    UNIQUE (batch_id, reference),
+    CHECK (cents > 0 OR mandate_id IS NULL)
 ) STRICT;
+CREATE INDEX sepa_items_by_mandate ON sepa_items (mandate_id);
 """
 
 
 def select_batches(db: Connection) -> list[Batch]:
-    """Return all batches in the order in which they were written."""
+    """Return the batches that are not withdrawn, in the order in which they were prepared."""
     items = defaultdict(list)
-    for batch_id, *item in db.execute("SELECT * FROM sepa_items ORDER BY rowid"):
-        items[batch_id].append(BatchItem(*item))
+    for row in db.execute(
+        "SELECT sepa_items.*, signed, iif(cents < 0, route, coalesce(iban, '')) AS account"
+        " FROM sepa_items LEFT JOIN mandates ON mandates.id = mandate_id ORDER BY sepa_items.rowid"
+    ):
+        signed = date.fromisoformat(row["signed"]) if row["signed"] else None
+        details = row["route"], row["account"], signed, row["end_to_end_id"] or ""
+        items[row["batch_id"]].append(BatchItem(row["reference"], row["cents"], *details))
     return [
         Batch(row["id"], date.fromisoformat(row["day"]), tuple(items[row["id"]]), row["file"])
-        for row in db.execute("SELECT * FROM sepa_batches ORDER BY rowid")
+        for row in db.execute(
+            "SELECT * FROM sepa_batches WHERE state != 'withdrawn' ORDER BY rowid"
+        )
     ]
 
 
-def insert_batch(db: Connection, batch: Batch) -> None:
-    """Store a batch with its items."""
-    db.execute("INSERT INTO sepa_batches VALUES (?, ?, ?)", (batch.id, str(batch.day), batch.file))
-    db.executemany(
-        "INSERT INTO sepa_items VALUES (?, ?, ?, ?)",
-        [(batch.id, item.reference, item.cents, item.route) for item in batch.items],
+def select_batch_ids(db: Connection, state: BatchState) -> set[str]:
+    """Return the ids of the batches in a state."""
+    return {row[0] for row in db.execute("SELECT id FROM sepa_batches WHERE state = ?", (state,))}
+
+
+def count_withdrawn_items(db: Connection) -> Counter[str]:
+    """Count the items of withdrawn batches by payment reference."""
+    rows = db.execute(
+        "SELECT reference FROM sepa_items JOIN sepa_batches ON id = batch_id"
+        " WHERE state = 'withdrawn'"
     )
+    return Counter(row[0] for row in rows)
 
 
-def delete_batch(db: Connection, batch_id: str) -> None:
-    """Remove a batch that the bank did not execute."""
-    db.execute("DELETE FROM sepa_batches WHERE id = ?", (batch_id,))
+def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") -> None:
+    """Store a batch, and link each direct debit to the version of the mandate that it uses."""
+    db.execute(
+        "INSERT INTO sepa_batches VALUES (?, ?, ?, ?)",
+        (batch.id, str(batch.day), batch.file, state),
+    )
+    for item in batch.items:
+        mandate_id = None
+        query = "SELECT member_id FROM payment_references WHERE reference = ?"
+        if item.signed and (owner := db.execute(query, (item.reference,)).fetchone()):
+            version = MandateVersion(Mandate(item.route, item.signed), item.iban)
+            mandate_id = ensure_mandate(db, owner[0], version)
+        db.execute(
+            "INSERT INTO sepa_items VALUES (?, ?, ?, ?, ?, nullif(?, ''))",
+            (batch.id, item.reference, item.cents, item.route, mandate_id, item.end_to_end_id),
+        )
+
+
+def set_batch_state(db: Connection, batches: Iterable[Batch], state: BatchState) -> None:
+    """Record that the batches' file was written or withdrawn."""
+    rows = [(state, batch.id) for batch in batches]
+    db.executemany("UPDATE sepa_batches SET state = ? WHERE id = ?", rows)
+
+
+def delete_batches(db: Connection, batches: Iterable[Batch]) -> None:
+    """Remove pending batches whose file was never written, which frees their ids."""
+    rows = [(batch.id,) for batch in batches]
+    db.executemany("DELETE FROM sepa_batches WHERE id = ? AND state = 'pending'", rows)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gridpact.community.banking.items import Batch, Payment
+from gridpact.community.banking.items import Batch, Payment, complete_item, open_items
 from gridpact.community.database.bank import save_payments
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.invoices import ClosedBill, insert_bill
@@ -37,8 +37,10 @@ def import_json_files(db: Connection, folder: Path) -> None:
     ]
     for period, papers in sorted(bills, key=lambda bill: bill[1].first_number):
         insert_bill(db, period, papers)
+    items = open_items(document for _, bill in bills for document in bill.documents)
     for batch in _read_batches(folder):
-        insert_batch(db, batch)
+        completed = (complete_item(item, items.get(item.reference)) for item in batch.items)
+        insert_batch(db, replace(batch, items=tuple(completed)))
     save_payments(db, read_list(folder / PAYMENTS, Payment))
 
 

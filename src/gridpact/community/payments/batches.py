@@ -1,4 +1,4 @@
-"""Write the files with which the bank collects from members and pays them, and take them back."""
+"""Writing the office's SEPA files, and withdrawing a file that the bank did not execute."""
 
 from __future__ import annotations
 
@@ -7,164 +7,193 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from gridpact.community.banking import Batch, SepaFiles, batch_of, sepa_files, underway
-from gridpact.community.database.batches import delete_batch, insert_batch
-from gridpact.community.database.connection import write_database
-from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import (
-    FOLDER,
-    batches_of,
-    dues,
-    paid_and_sent,
-    payments_of,
-    to_replace,
+from gridpact.community.banking import batch_of
+from gridpact.community.banking.attempts import trace_attempts
+from gridpact.community.database.batches import (
+    delete_batches,
+    insert_batch,
+    select_batch_ids,
+    set_batch_state,
 )
-from gridpact.community.periods.documents import community_of
+from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
+from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, free_name, write_atomically
+from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.community.invoicing import Document
-    from gridpact.community.membership.types import Member
+    from gridpact.community.banking import Batch, SepaFiles
     from gridpact.community.office import Office
 
 TIME = "%Y-%m-%d-%H%M"
 SIGNS = {"collection": 1, "payout": -1}
-"""Names of files for the bank, and the signs of their amounts."""
+"""The two kinds of file, as they appear in file names, and the signs of their amounts."""
 
 
 def files_for_bank(office: Office, now: datetime) -> SepaFiles:
-    """Return direct debits and payouts that are due and in no earlier file.
-
-    Those of cancelled documents wait for the new ones.
+    """Return the direct debits and payouts that `prepare` would write.
 
     Raises:
         InputError: the community's own data are wrong.
     """
-    members = {one.member.name: one.member for one in read_people(office.folder)}
-    held = to_replace(office)
-    documents = [
-        _with_account(one.document, members)
-        for one in issued_documents(office)
-        if one.document.reference not in held
-    ]
-    batches, payments = batches_of(office), payments_of(office)
-    files = sepa_files(community_of(office), documents, payments, batches, now)
-    waiting = [
-        Problem(
-            f"{one.item.member.name}, {one.item.reference}",
-            f"waits for a new document, as the old one was cancelled; close {one.waits_for} again",
-        )
-        for one in dues(office)
-        if one.waits_for
-    ]
-    return replace(files, left_out=(*files.left_out, *waiting))
+    _, unwritten = _find_interrupted(office)
+    return plan_files(office, _list_batches(office, without=unwritten), now)
 
 
 def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Problem]]:
-    """Write files with which the bank collects and pays what is due; nothing goes twice.
+    """Write the files with which the bank collects and pays what is open.
+
+    Batches are committed before their file appears, so no file is ever unknown to the office. If a
+    crash came in between, they are planned again: with the same ids, but with today's dates and
+    open amounts.
 
     Returns:
-        the files with what is in them, and members whose data the bank would refuse.
+        A summary of each file to send, and the reasons for all that was left out.
     Raises:
         InputError: the community's own data are wrong.
     """
-    files, batches = files_for_bank(office, now), batches_of(office)
+    finished, unwritten = _find_interrupted(office)
+    known = _list_batches(office, without=unwritten)
+    files = plan_files(office, known, now)
     folder = office.folder / FOLDER
-    folder.mkdir(exist_ok=True)
-    taken = {one.file for one in batches} | {path.name for path in folder.iterdir()}
-    written, new_batches = {}, []
-    for name, data, what in (
-        ("collection", files.collection, "direct debit"),
-        ("payout", files.payout, "payout"),
-    ):
-        if data:
-            path = folder / free_name(f"{now:{TIME}}-{name}.xml", taken)
-            own = [one for one in files.batches if SIGNS[name] * one.cents > 0]
-            own = [replace(one, file=path.name) for one in own]
-            write_atomically(path, data, OWNER_ONLY)
-            written[path] = _together(own, what)
-            new_batches += own
-    if files.batches:
+    make_folder(folder)
+    taken = {batch.file for batch in known} | {path.name for path in folder.iterdir()}
+    contents, new_batches = {}, []
+    for kind, xml in (("collection", files.collection), ("payout", files.payout)):
+        if xml:
+            name = free_name(f"{now:{TIME}}-{kind}.xml", taken)
+            contents[name] = xml
+            new_batches += [
+                replace(batch, file=name)
+                for batch in files.batches
+                if SIGNS[kind] * batch.cents > 0
+            ]
+    if new_batches or unwritten:
         with write_database(office.folder) as db:
+            delete_batches(db, unwritten)
             for batch in new_batches:
-                insert_batch(db, batch)
-    return written, list(files.left_out)
+                insert_batch(db, batch, "pending")
+    for name, xml in contents.items():
+        write_atomically(folder / name, xml, OWNER_ONLY)
+    if finished := finished + new_batches:
+        with write_database(office.folder) as db:
+            set_batch_state(db, finished, "written")
+    summaries = {}
+    for name in dict.fromkeys(batch.file for batch in finished):
+        batches = [batch for batch in finished if batch.file == name]
+        noun = "direct debit" if batches[0].cents > 0 else "payout"
+        summaries[folder / name] = _summarize(batches, noun)
+    text = Message(
+        "The document counts on a payment whose file was never written. "
+        "Cancel it, and close its period again."
+    )
+    outdated = [Problem(number, text) for number, _ in _find_outdated(office, unwritten)]
+    return summaries, [*files.left_out, *outdated]
 
 
 def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
-    """Forget that a file was written, so that `prepare` writes its payments again.
+    """Withdraw a file, so that `prepare` writes its payments again under new ids.
 
     Returns:
-        the number and sum of its payments, and `outdated` documents.
+        A summary of the file, and the number and period of each document that counts on it.
     Raises:
-        InputError: no such file is with the bank, or the bank has booked some of it.
+        InputError: there is no such file, or the bank has booked some of it.
     """
-    batches, payments = batches_of(office), payments_of(office)
-    own = [one for one in batches if file and one.file == file] or _written_on_day(file, batches)
-    if not own:
-        text = f"no file in {office.folder / FOLDER} with payments for the bank has this name"
+    batches = batches_of(office)
+    withdrawn = [batch for batch in batches if file and batch.file == file]
+    withdrawn = withdrawn or _find_unnamed(file, batches)
+    if not withdrawn:
+        text = Message(
+            "No file for the bank has this name, or it was taken back already. "
+            "The files are in {folder}.",
+            folder=str(office.folder / FOLDER),
+        )
         raise InputError([Problem(file, text)])
+    # Compared by identity, because a retry's item equals the first one.
+    items = {id(item) for batch in withdrawn for item in batch.items}
     booked = [
-        part.reference
-        for one in own
-        for part in one.items
-        if (one.day, part.cents) not in underway(part.reference, batches, payments)[0]
+        reference
+        for reference, attempts in trace_attempts(batches, payments_of(office)).items()
+        for attempt in attempts
+        if id(attempt.item) in items and (attempt.is_booked or attempt.returned)
     ]
     if booked:
-        raise InputError([Problem(file, f"the bank has it, and booked {', '.join(booked)}")])
+        text = Message(
+            "The bank has this file, since it has booked {references}.",
+            references=", ".join(booked),
+        )
+        raise InputError([Problem(file, text)])
     with write_database(office.folder) as db:
-        for batch in own:
-            delete_batch(db, batch.id)
-    references = {part.reference for one in own for part in one.items}
-    return _together(own, "payment"), list(outdated(office, references))
+        set_batch_state(db, withdrawn, "withdrawn")
+    return _summarize(withdrawn, "payment"), list(_find_outdated(office, withdrawn))
 
 
-def outdated(office: Office, references: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield number and period of documents that count on money which is no longer under way."""
+def _list_batches(office: Office, without: Sequence[Batch]) -> list[Batch]:
+    excluded = {batch.id for batch in without}
+    return [batch for batch in batches_of(office) if batch.id not in excluded]
+
+
+def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
+    """Return the batches of a killed `prepare` whose file was written, and the others."""
+    with read_database(office.folder) as db:
+        pending = select_batch_ids(db, "pending")
+    written: list[Batch] = []
+    unwritten: list[Batch] = []
+    if pending:
+        pending -= {payment.batch for payment in payments_of(office)}
+        for batch in batches_of(office):
+            if batch.id in pending:
+                exists = (office.folder / FOLDER / batch.file).exists()
+                (written if exists else unwritten).append(batch)
+    return written, unwritten
+
+
+def _find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[str, str]]:
+    """Yield number and period of the documents that count on money of the removed batches."""
+    references = {item.reference for batch in removed for item in batch.items}
+    if not references:
+        return
+    payments = payments_of(office)
+    moved_cents = dict.fromkeys(references, 0)
+    for reference, cents in (part for payment in payments for part in payment.parts):
+        if reference in references:
+            moved_cents[reference] += cents
+    attempts = trace_attempts(batches_of(office), payments)
     issued = issued_documents(office)
-    cancelled = {one.document.cancels for one in issued}
-    for period, _, one in issued:
-        if one.reference in references and one.sent_cents and one.number not in cancelled:
-            sign = 1 if one.kind == "invoice" else -1
-            now_cents = sign * sum(paid_and_sent(office, one.reference))
-            if (one.paid_cents + one.sent_cents - now_cents) * one.sent_cents > 0:
-                yield one.number, period
+    cancelled = {each.document.cancels for each in issued}
+    for period, _, document in issued:
+        reference = document.reference
+        if reference in references and document.sent_cents and document.number not in cancelled:
+            sent = (each.item.cents for each in attempts.get(reference, ()) if not each.is_booked)
+            sign = 1 if document.kind == "invoice" else -1
+            actual_cents = sign * (moved_cents[reference] + sum(sent))
+            if (document.paid_cents + document.sent_cents - actual_cents) * document.sent_cents > 0:
+                yield document.number, period
 
 
-def _written_on_day(file: str, batches: Sequence[Batch]) -> list[Batch]:
-    """Return what an earlier version wrote into a file that is gone, by the day in its name."""
-    for name, sign in SIGNS.items():
+def _find_unnamed(file: str, batches: Sequence[Batch]) -> list[Batch]:
+    """Find the batches of a lost file of an early version, which did not record file names."""
+    for kind, sign in SIGNS.items():
         with suppress(ValueError):
-            written = datetime.strptime(file, f"{TIME}-{name}.xml").date()  # noqa: DTZ007
+            created = datetime.strptime(file, f"{TIME}-{kind}.xml").date()  # noqa: DTZ007
+            # The ids of those versions depend on the day of writing.
             return [
-                one
-                for one in batches
-                if not one.file
-                and sign * one.cents > 0
-                and one == batch_of(written, one.day, one.items)  # its id has the day of writing
+                batch
+                for batch in batches
+                if not batch.file
+                and sign * batch.cents > 0
+                and batch == batch_of(created, batch.day, batch.items)
             ]
     return []
 
 
-def _together(batches: Sequence[Batch], what: str) -> str:
-    count, cents = sum(len(one.items) for one in batches), sum(one.cents for one in batches)
-    return f"{counted(count, what)}, {abs(cents) / 100:,.2f} EUR together"
-
-
-def _with_account(document: Document, members: Mapping[str, Member]) -> Document:
-    """Give a document the IBAN that the member table has, and the mandate, if it is collected.
-
-    Members are found by name: who took over a metering point does not pay for the one before.
-    """
-    role = "buyer" if document.kind == "invoice" else "seller"
-    party = getattr(document, role)
-    if (member := members.get(party.name)) is None:
-        return document
-    own = {role: replace(party, iban=member.party.iban)}
-    return replace(document, mandate=document.mandate and member.mandate, **own)
+def _summarize(batches: Sequence[Batch], noun: str) -> str:
+    count = sum(len(batch.items) for batch in batches)
+    cents = sum(batch.cents for batch in batches)
+    return f"{counted(count, noun)}, {abs(cents) / 100:,.2f} EUR together"

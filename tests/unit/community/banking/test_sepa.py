@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime
 from pathlib import Path
+from typing import Any
 
 import pytest
 from hypothesis import given, settings
@@ -13,7 +14,15 @@ from hypothesis import strategies as st
 from lxml import etree
 from tests.unit.community.banking.books import COMMUNITY, document, mandate, member
 
-from gridpact.community.banking import BankRow, Batch, Payment, SepaFiles, sepa_files
+from gridpact.community.banking import (
+    BankRow,
+    Batch,
+    BatchItem,
+    Payment,
+    SepaFiles,
+    batch_of,
+    sepa_files,
+)
 from gridpact.community.invoicing import Document, Mandate, Party
 from gridpact.core.errors import InputError
 
@@ -93,7 +102,7 @@ def test_nothing_is_sent_twice_unless_it_came_back_for_lack_of_money() -> None:
 
     refused = files([invoice], came_back("MD06"), first.batches, later)
     assert not refused.batches
-    assert "came back on 2026-06-17 MD06; let the member transfer" in str(refused.left_out[0])
+    assert "June 2026 (MD06). Ask the member to transfer" in str(refused.left_out[0])
     (again,) = files([invoice], came_back("AM04"), first.batches, later).batches
     assert again.cents == 4210
     assert again.id != first.batches[0].id
@@ -101,6 +110,50 @@ def test_nothing_is_sent_twice_unless_it_came_back_for_lack_of_money() -> None:
     other = replace(invoice, mandate=mandate(9))
     root = checked(files([other], came_back("MD06"), first.batches, later).collection)
     assert texts(root, "MndtId") == ["M-9"]
+
+
+def collect_july(reason: str | None, **changes: Any) -> SepaFiles:
+    """Write July's files after June's debit was booked and, with a reason, returned."""
+    june = document("R-1", member(1), 4210, mandate=mandate(1))
+    july = replace(document("R-2", member(1), 800, mandate=mandate(1)), **changes)
+    rows = [BankRow(date(2026, 6, 15), 4210, "")]
+    if reason is not None:
+        rows.append(BankRow(date(2026, 6, 17), -4210, "", reason=reason))
+    payments = [Payment(row, (("R-1", row.cents),)) for row in rows]
+    return files([june, july], payments, files([june]).batches, CREATED.replace(month=7))
+
+
+@pytest.mark.parametrize("reason", ["MD01", "MD07", "AC04"])
+def test_a_return_that_ends_the_mandate_also_stops_later_invoices(reason: str) -> None:
+    stopped = collect_july(reason)
+    assert not stopped.batches
+    assert [reason in problem.message for problem in stopped.left_out] == [True, True]
+    renewed = collect_july(reason, mandate=mandate(1, date(2026, 6, 20)))
+    assert texts(checked(renewed.collection), "SeqTp") == ["FRST"]
+
+
+@pytest.mark.parametrize("reason", ["MD06", "MS03", ""])
+def test_other_returns_stop_only_their_own_invoice(reason: str) -> None:
+    assert texts(checked(collect_july(reason).collection), "EndToEndId") == ["R-2"]
+
+
+def test_a_new_account_under_the_same_mandate_is_an_amendment() -> None:
+    root = checked(collect_july(None, buyer=member(1, iban=member(2).iban)).collection)
+    assert (texts(root, "SeqTp"), texts(root, "AmdmntInd")) == (["RCUR"], ["true"])
+    assert root.findtext(".//{*}OrgnlDbtrAcct/{*}Id/{*}Othr/{*}Id") == "SMNDA"
+    assert not texts(checked(collect_july(None).collection), "AmdmntInd")
+
+
+def test_an_account_outside_the_sepa_area_is_left_out() -> None:
+    abroad = member(1, iban="TR330006100519786457841326")
+    result = files([document("G-1", abroad, 500, kind="self_billed")])
+    assert not result.payout
+    assert "outside the SEPA area" in result.left_out[0].message
+
+
+def test_batch_ids_ignore_the_fields_that_earlier_versions_did_not_store() -> None:
+    (batch,) = files([document("R-1", member(1), 4210, mandate=mandate(1))]).batches
+    assert batch == batch_of(CREATED.date(), batch.day, [BatchItem("R-1", 4210, "M-1")])
 
 
 def test_a_member_may_have_one_reference_for_ever() -> None:

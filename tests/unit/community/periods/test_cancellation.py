@@ -206,8 +206,8 @@ def test_nothing_is_paid_back_before_the_new_document(office: Office) -> None:
     written, (told,) = prepare(office, now)
     assert list(written.values()) == ["1 payout, 24.00 EUR together"]
     assert str(told) == (
-        "Ada Moser, RF3120260001: waits for a new document, as the old one was cancelled; "
-        "close 2026-11 again"
+        "Ada Moser, RF3120260001: The document was cancelled, and no money moves until it "
+        "is replaced. Close 2026-11 again."
     )
     join(office, f"{columns}\nAda Moser;{ADA};Verbrauch;10;{own}\n{suns}")
     close(office, "2026-11", key, TODAY)
@@ -257,7 +257,7 @@ def test_a_direct_debit_under_way_counts_on_the_new_document(office: Office) -> 
 def is_collected_anew(office: Office) -> bool:
     """Tell whether the last document and the next file for the bank have the 24.00 EUR."""
     page = page_of(last_document(office))
-    written, _ = prepare(office, datetime(2026, 12, 5, tzinfo=UTC))
+    written, _ = prepare(office, datetime(2026, 12, 17, tzinfo=UTC))
     told = page["due"][:10], page["sum"], *written.values()
     return told == ("Wir buchen", "24,00\xa0€", "1 direct debit, 24.00 EUR together")
 

@@ -84,20 +84,20 @@ def _prepare(office: Office) -> None:
     for path, what in written.items():
         typer.echo(f"send to the bank: {path}: {what}")
     if not written:
-        typer.echo("nothing to collect or to pay")
+        typer.echo("no file was written" if left_out else "nothing to collect or to pay")
 
 
 def _take_back(office: Office, file: str) -> None:
-    """Forget a file that the bank does not have, and print the next step."""
+    """Withdraw a file that the bank did not execute, and print the next step."""
     from gridpact.community.office import command_line
     from gridpact.community.payments.batches import take_back
 
     payments, outdated = take_back(office, file)
     typer.echo(f"taken back: {file}: {payments}")
     again = command_line("pay", office.folder)
-    typer.echo(f"do not send it any more; `{again}` writes another one")
+    typer.echo(f"Do not send this file. `{again}` writes a new one, with new ids.")
     for number, period in outdated:
-        typer.echo(f"! {number} says that this money is under way. For one that does not, run")
+        typer.echo(f"! {number} says that this money is under way. To correct it, run")
         typer.echo(f"  {command_line('cancel', office.folder, number)}")
         typer.echo(f"  {command_line('close', office.folder, period)}")
 

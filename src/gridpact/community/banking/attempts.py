@@ -1,0 +1,80 @@
+"""The outcome of each direct debit and payout that was sent to the bank."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from datetime import date
+
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem, Payment
+
+
+@dataclass(frozen=True, slots=True)
+class Attempt:
+    """One item of a batch, and what the statements say about it."""
+
+    item: BatchItem
+    day: date
+    """Requested date of execution."""
+    is_booked: bool
+    returned: BankRow | None = None
+    """The row that brought the money back."""
+
+
+def trace_attempts(
+    batches: Iterable[Batch], payments: Iterable[Payment]
+) -> dict[str, list[Attempt]]:
+    """Pair the items of batches with their bookings and returns, by payment reference."""
+    sent = defaultdict(list)
+    for batch in batches:
+        for item in batch.items:
+            sent[item.reference].append((item, batch.day))
+    bookings = defaultdict(list)
+    for payment in payments:
+        for reference, cents in payment.parts:
+            # Money that moved without the bank, such as a set-off, has a row of zero.
+            if payment.row.cents:
+                bookings[reference].append((payment.row, cents))
+    return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
+
+
+def _pair(sent: list[tuple[BatchItem, date]], bookings: list[tuple[BankRow, int]]) -> list[Attempt]:
+    def take(cents: int, since: date, *, needs_reason: bool = False) -> BankRow | None:
+        for index, (row, booked_cents) in enumerate(bookings):
+            if booked_cents == cents and row.day >= since and (row.reason or not needs_reason):
+                return bookings.pop(index)[0]
+        return None
+
+    # Executions are paired first, so that a refund is not mistaken for the return of a debit.
+    executions = [take(item.cents, day) for item, day in sent]
+    attempts = []
+    for (item, day), row in zip(sent, executions, strict=True):
+        # A return can be read before the statement that has its execution.
+        returned = take(-item.cents, row.day if row else day, needs_reason=row is None)
+        attempts.append(Attempt(item, day, row is not None, returned))
+    return attempts
+
+
+def underway(
+    reference: str, batches: Iterable[Batch], payments: Iterable[Payment]
+) -> tuple[list[tuple[date, int]], dict[str, str]]:
+    """Return what was sent for a reference and is not booked yet, and what was returned.
+
+    Returns:
+        The dates and cents that are under way. And for each mandate or IBAN that was used, the
+        return that stops `sepa_files` from using it again for this reference, or an empty text.
+    """
+    attempts = trace_attempts(batches, payments).get(reference, [])
+    stopped = {}
+    for attempt in attempts:
+        stopped[attempt.item.route] = ""
+        if (row := attempt.returned) and row.reason != "AM04":
+            event = f"came back on {row.day} {row.reason}".strip()
+            remedy = "let the member transfer, or use another mandate or IBAN"
+            stopped[attempt.item.route] = f"{event}; {remedy}"
+    pending = [(attempt.day, attempt.item.cents) for attempt in attempts if not attempt.is_booked]
+    return pending, stopped

@@ -1,0 +1,171 @@
+"""ISO 20022 messages for direct debits (pain.008.001.08) and transfers (pain.001.001.09)."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal, NamedTuple
+from unicodedata import normalize
+
+from lxml import etree
+from stdnum import iban
+from stdnum.eu import at_02
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import date, datetime
+
+    from gridpact.community.banking.items import Batch, BatchItem, OpenItem
+    from gridpact.community.invoicing.types import Party
+
+_NO_BIC = "FinInstnId/Othr/Id"
+"""Path of the mark that no BIC is given, since banks route by IBAN. Transfers omit the creditor's
+bank, as some banks accept only a BIC there."""
+_LETTERS = str.maketrans(
+    {"ä": "ae", "ö": "oe", "ü": "ue", "Ä": "Ae", "Ö": "Oe", "Ü": "Ue", "ß": "ss", "&": "+"}
+    | dict(zip("łŁøØđĐ", "lLoOdD", strict=True))
+)
+
+
+class Amendment(NamedTuple):
+    """The changes to a mandate that the debtor's bank has not accepted yet."""
+
+    original_reference: str = ""
+    has_new_account: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Transaction:
+    """One direct debit or transfer."""
+
+    item: OpenItem
+    batch_item: BatchItem
+    account_holder: Party
+    day: date
+    """Requested date of execution."""
+    sequence: Literal["FRST", "RCUR", ""]
+    """First or recurring use of the mandate; empty for a transfer."""
+    amendment: Amendment
+
+
+class PaymentBlock(NamedTuple):
+    """A batch with its transactions, which all have the same date and sequence type."""
+
+    batch: Batch
+    transactions: Sequence[Transaction]
+
+
+def write_message(community: Party, blocks: Sequence[PaymentBlock], created: datetime) -> bytes:
+    """Return the XML of either direct debits or transfers; empty without any blocks."""
+    if not blocks:
+        return b""
+    collects = blocks[0].batch.cents > 0
+    role = "Cdtr" if collects else "Dbtr"
+    space = f"urn:iso:std:iso:20022:tech:xsd:{'pain.008.001.08' if collects else 'pain.001.001.09'}"
+    root = etree.Element(f"{{{space}}}Document", nsmap={None: space})
+    message = _add(root, "CstmrDrctDbtInitn" if collects else "CstmrCdtTrfInitn", {
+        "GrpHdr/MsgId": blocks[0].batch.id,
+        "GrpHdr/CreDtTm": created.replace(tzinfo=None).isoformat(timespec="seconds"),
+        "GrpHdr/NbOfTxs": str(sum(len(block.transactions) for block in blocks)),
+        "GrpHdr/CtrlSum": _format_euros(sum(block.batch.cents for block in blocks)),
+        "GrpHdr/InitgPty/Nm": to_latin(community.name),
+    })  # fmt: skip
+    scheme = {
+        "CdtrSchmeId/Id/PrvtId/Othr/Id": at_02.compact(community.creditor_id),
+        "CdtrSchmeId/Id/PrvtId/Othr/SchmeNm/Prtry": "SEPA",
+    }
+    for batch, transactions in blocks:
+        element = _add(message, "PmtInf", {
+            "PmtInfId": batch.id,
+            "PmtMtd": "DD" if collects else "TRF",
+            "NbOfTxs": str(len(transactions)),
+            "CtrlSum": _format_euros(batch.cents),
+            "PmtTpInf/SvcLvl/Cd": "SEPA",
+            "PmtTpInf/LclInstrm/Cd": "CORE" if collects else "",
+            "PmtTpInf/SeqTp": transactions[0].sequence,
+            "ReqdColltnDt" if collects else "ReqdExctnDt/Dt": str(batch.day),
+            **_describe_party(role, community),
+            f"{role}Agt/{_NO_BIC}": "NOTPROVIDED",
+            "ChrgBr": "SLEV",
+            **(scheme if collects else {}),
+        })  # fmt: skip
+        for transaction in transactions:
+            _add_transaction(element, transaction)
+    xml: bytes = etree.tostring(root, encoding="UTF-8", xml_declaration=True, pretty_print=True)
+    return xml
+
+
+def _add_transaction(block: etree._Element, transaction: Transaction) -> None:
+    item, sent = transaction.item, transaction.batch_item
+    collects = sent.cents > 0
+    numbers = " ".join(dict.fromkeys((item.reference, *item.documents)))
+    element = _add(block, "DrctDbtTxInf" if collects else "CdtTrfTxInf", {
+        "PmtId/EndToEndId": sent.end_to_end_id,
+        "InstdAmt" if collects else "Amt/InstdAmt": _format_euros(sent.cents),
+        **(_describe_mandate(sent, transaction.amendment) if collects else {}),
+        **_describe_party("Dbtr" if collects else "Cdtr", transaction.account_holder),
+        "RmtInf/Ustrd": to_latin(numbers, 140),
+    })  # fmt: skip
+    element.find(".//{*}InstdAmt").set("Ccy", "EUR")
+
+
+def _describe_mandate(sent: BatchItem, amendment: Amendment) -> dict[str, str]:
+    details = {
+        "MndtId": sent.route,
+        "DtOfSgntr": str(sent.signed),
+        "AmdmntInd": "true" if any(amendment) else "",
+        "AmdmntInfDtls/OrgnlMndtId": amendment.original_reference,
+        # SMNDA means "same mandate, new debtor account", at the same bank or at another one.
+        "AmdmntInfDtls/OrgnlDbtrAcct/Id/Othr/Id": "SMNDA" if amendment.has_new_account else "",
+    }
+    return {
+        **{f"DrctDbtTx/MndtRltdInf/{path}": text for path, text in details.items()},
+        f"DbtrAgt/{_NO_BIC}": "NOTPROVIDED",
+    }
+
+
+def _describe_party(role: str, party: Party) -> dict[str, str]:
+    """Return a party's name, account and structured address; banks reject address lines."""
+    address = {
+        "StrtNm": to_latin(party.street),
+        "PstCd": to_latin(party.post_code, 16),
+        "TwnNm": to_latin(party.town, 35),
+        "Ctry": party.country,
+    }
+    if not address["TwnNm"] or not re.fullmatch("[A-Z]{2}", party.country):
+        address = {}  # the address is optional, but needs town and country if present
+    return {
+        f"{role}/Nm": to_latin(party.name),
+        **{f"{role}/PstlAdr/{tag}": text for tag, text in address.items()},
+        f"{role}Acct/Id/IBAN": iban.compact(party.iban),
+    }
+
+
+def _add(parent: etree._Element, name: str, texts: Mapping[str, str]) -> etree._Element:
+    """Append an element with the non-empty texts, given by path and in the schema's order."""
+    space = f"{{{etree.QName(parent).namespace}}}"
+    added = etree.SubElement(parent, space + name)
+    for path, text in texts.items():
+        if not text:
+            continue
+        element = added
+        for tag in path.split("/"):
+            known = len(element) and element[-1].tag == space + tag
+            element = element[-1] if known else etree.SubElement(element, space + tag)
+        element.text = text
+    return added
+
+
+def to_latin(text: str, max_length: int = 70) -> str:
+    """Transliterate a text to the character set that every SEPA bank accepts.
+
+    >>> to_latin("Jörg Groß & Söhne, Łódź")
+    'Joerg Gross + Soehne, Lodz'
+    """
+    plain = normalize("NFKD", normalize("NFC", text).translate(_LETTERS))
+    plain = "".join(char for char in plain if char.isascii())
+    return " ".join(re.sub(r"[^A-Za-z0-9/\-?:().,'+ ]", " ", plain).split())[:max_length].strip()
+
+
+def _format_euros(cents: int) -> str:
+    return f"{abs(cents) // 100}.{abs(cents) % 100:02}"

@@ -1,0 +1,266 @@
+"""The direct debits and payouts that the office sends next, and their ids."""
+
+from __future__ import annotations
+
+import hashlib
+from collections import Counter, defaultdict
+from dataclasses import replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from stdnum import iban
+
+from gridpact.community.banking.attempts import Attempt, trace_attempts
+from gridpact.community.banking.items import Batch, BatchItem
+from gridpact.community.banking.sepa import SepaFiles, write_files
+from gridpact.community.banking.sepa_rules import (
+    Order,
+    check_community,
+    deduct_underway,
+    is_outside_sepa,
+    locate,
+    make_end_to_end_id,
+    schedule,
+)
+from gridpact.community.banking.sepa_xml import PaymentBlock
+from gridpact.community.database.batches import count_withdrawn_items
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.mandates import select_mandate_versions
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import SETTINGS
+from gridpact.community.payments.balances import (
+    account_items,
+    payable_items,
+    payments_of,
+    to_replace,
+)
+from gridpact.community.periods.documents import community_of
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import Message, Money
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from datetime import date, datetime
+
+    from gridpact.community.banking.items import OpenItem
+    from gridpact.community.banking.sepa_xml import Transaction
+    from gridpact.community.database.mandates import MandateVersion
+    from gridpact.community.membership.types import Member
+    from gridpact.community.office import Office
+
+MAX_LEAD_TIME = timedelta(days=14)
+"""The scheme does not allow a direct debit to be submitted earlier before its date."""
+RETRIES = {"AM04": 2, "MS03": 1, "ED05": 1}
+"""How often a returned amount is sent again, by reason: insufficient funds; no reason given, which
+is how German and Austrian banks often report insufficient funds; and a failed settlement between
+the banks. Every return costs a fee."""
+
+Attempts = dict[str, list[Attempt]]
+
+
+def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaFiles:
+    """Return the direct debits and payouts that can be sent and are in none of `batches`.
+
+    Raises:
+        InputError: the community's own data are wrong.
+    """
+    community, items = community_of(office), account_items(office)
+    attempts = trace_attempts(batches, payments_of(office))
+    orders, problems = _make_orders(office, attempts)
+    held = to_replace(office)
+    problems += _explain_cancelled(items, attempts, held)
+    if office.settings.currency != "EUR" or is_outside_sepa(community.iban):
+        manual = _list_manual_payments(orders, office.settings.currency)
+        return SepaFiles(b"", b"", (), (*manual, *problems))
+    transactions, rejected = schedule(orders, now.date(), RETRIES)
+    check_community(community, transactions)
+    problems = rejected + problems
+    if office.settings.payout_after_collection:
+        transactions, waiting = _hold_payouts(transactions, items, attempts)
+        problems += waiting
+    transactions, early = _hold_early_debits(transactions, now.date())
+    blocks = _make_blocks(transactions, office.genesis_hash)
+    return write_files(community, blocks, now, problems + early)
+
+
+def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[Problem]]:
+    """Give each payable item its member's current account, holder, address and mandate."""
+    members = {person.id: person.member for person in read_people(office.folder)}
+    owners = {issued.document.reference: issued.member for issued in issued_documents(office)}
+    with read_database(office.folder) as db:
+        versions, withdrawn = select_mandate_versions(db), count_withdrawn_items(db)
+    by_member: Attempts = defaultdict(list)
+    first_use: dict[str, tuple[str, str]] = {}
+    for reference, earlier in attempts.items():
+        by_member[owners[reference]] += earlier
+        for attempt in earlier:
+            first_use.setdefault(attempt.item.route, (owners[reference], attempt.item.iban))
+    orders, problems = [], []
+    for booked in sorted(payable_items(office), key=lambda item: item.due):
+        member_id, earlier = owners[booked.reference], attempts.get(booked.reference, [])
+        member = members[member_id]
+        # An invoice that asks for a transfer is never debited: the member was not notified.
+        current = replace(booked, member=member.party, mandate=booked.mandate and member.mandate)
+        if (item := deduct_underway(current, earlier)) is None:
+            continue
+        account, history = iban.compact(member.party.iban), by_member[member_id]
+        if item.open_cents > 0 and item.mandate:
+            name = item.mandate.reference
+            first_user, first_account = first_use.setdefault(name, (member_id, account))
+            if first_user != member_id and first_account != account:
+                text = Message(
+                    "The mandate reference {reference} was used for another member's account. "
+                    "Give this member's mandate a reference of its own.",
+                    reference=name,
+                )
+                problems.append(Problem(locate(item), text))
+                continue
+            history = _list_mandate_uses(member, versions.get(member_id, ()), history)
+        else:
+            history = [attempt for attempt in history if attempt.item.iban == account]
+        # Only a deliberate repetition is counted, so only that gets a new id.
+        number = len(earlier) + withdrawn[item.reference] + 1
+        end_to_end_id = make_end_to_end_id(item.reference, f"-R{number}" if number > 1 else "")
+        holder = member.account_holder
+        orders.append(
+            Order(item=item, history=history, end_to_end_id=end_to_end_id, account_holder=holder)
+        )
+    return orders, problems
+
+
+def _list_mandate_uses(
+    member: Member, versions: Sequence[MandateVersion], attempts: Sequence[Attempt]
+) -> list[Attempt]:
+    """List the debits under a member's current mandate, including the last one before gridpact.
+
+    The date of the signature identifies the mandate: its reference and IBAN can be amended.
+    """
+    if (mandate := member.mandate) is None:
+        return []
+    uses = [
+        attempt
+        for attempt in attempts
+        if attempt.item.signed == mandate.signed
+        # A batch of format 1 may have no date; its reference then has to do.
+        or (attempt.item.signed, attempt.item.route) == (None, mandate.reference)
+    ]
+    if (last_used := member.mandate_last_used) and last_used >= mandate.signed:
+        first = next(version for version in versions if version.mandate.signed == mandate.signed)
+        item = BatchItem("", 0, first.mandate.reference, first.iban, mandate.signed)
+        uses.insert(0, Attempt(item, last_used, is_booked=True))
+    return uses
+
+
+def _explain_cancelled(
+    items: Sequence[OpenItem], attempts: Attempts, periods: Mapping[str, str]
+) -> Iterator[Problem]:
+    for item in items:
+        sent = (each.item.cents for each in attempts.get(item.reference, ()) if not each.is_booked)
+        if item.reference in periods and item.open_cents != sum(sent):
+            text = Message(
+                "The document was cancelled, and no money moves until it is replaced. "
+                "Close {period} again.",
+                period=periods[item.reference],
+            )
+            yield Problem(locate(item), text)
+
+
+def _list_manual_payments(orders: Sequence[Order], currency: str) -> Iterator[Problem]:
+    if orders:
+        text = Message(
+            "No files are written, because SEPA needs euros and an account in the SEPA area. "
+            "Make the following payments by hand, then book the bank's statement."
+        )
+        yield Problem(SETTINGS, text)
+    for order in orders:
+        item = order.item
+        amount = Money(abs(item.open_cents) * NANO_PER_CENT, currency)
+        if item.open_cents > 0:
+            text = Message("Ask the member to transfer {amount}.", amount=amount)
+        else:
+            text = Message(
+                "Transfer {amount} to {holder} by {day}, account {iban}.",
+                amount=amount,
+                holder=order.account_holder or item.member.name,
+                day=item.due,
+                iban=item.member.iban or Message("unknown", context="account"),
+            )
+        yield Problem(locate(item), text)
+
+
+def _hold_payouts(
+    transactions: Sequence[Transaction], items: Sequence[OpenItem], attempts: Attempts
+) -> tuple[list[Transaction], list[Problem]]:
+    """Hold each payout back while a direct debit that is due no later has not been booked."""
+    # Retries are not awaited, or one member without funds would delay everybody's payout.
+    awaited = [
+        debit.item
+        for debit in transactions
+        if debit.sequence and debit.item.reference not in attempts
+    ]
+    awaited += [
+        item
+        for item in items
+        for first in attempts.get(item.reference, [])[:1]
+        if first.item.cents > 0 and not (first.is_booked or first.returned)
+    ]
+    if (earliest := min(awaited, key=lambda item: item.due, default=None)) is None:
+        return list(transactions), []
+    ready = [each for each in transactions if each.sequence or each.item.due < earliest.due]
+    if len(ready) == len(transactions):
+        return ready, []
+    text = Message(
+        "{count} payout waits for direct debits that are not booked yet, such as {item}. "
+        "Book the statement that has them, then write the files again.",
+        "{count} payouts wait for direct debits that are not booked yet, such as {item}. "
+        "Book the statement that has them, then write the files again.",
+        count=len(transactions) - len(ready),
+        item=locate(earliest),
+    )
+    return ready, [Problem("payout_after_collection", text)]
+
+
+def _hold_early_debits(
+    transactions: Sequence[Transaction], today: date
+) -> tuple[list[Transaction], list[Problem]]:
+    ready = []
+    early: Counter[date] = Counter()
+    for transaction in transactions:
+        if transaction.sequence and transaction.day > today + MAX_LEAD_TIME:
+            early[transaction.day] += 1
+        else:
+            ready.append(transaction)
+    problems = []
+    for day, count in sorted(early.items()):
+        text = Message(
+            "{count} direct debit is held back, as banks accept none more than 14 days ahead. "
+            "Write the files again from {day}.",
+            "{count} direct debits are held back, as banks accept none more than 14 days ahead. "
+            "Write the files again from {day}.",
+            count=count,
+            day=day - MAX_LEAD_TIME,
+        )
+        problems.append(Problem(Message("Due on {day}", day=day), text))
+    return ready, problems
+
+
+def _make_blocks(transactions: Sequence[Transaction], community_id: bytes) -> list[PaymentBlock]:
+    """Group transactions into batches whose ids do not depend on the day of writing.
+
+    After a crash or a restore, the bank thus sees the ids again and rejects the duplicate.
+    """
+    groups: dict[tuple[date, str], list[Transaction]] = defaultdict(list)
+    for transaction in transactions:
+        # The date of execution moves with the day of writing, but the due date does not.
+        groups[transaction.item.due, transaction.sequence].append(transaction)
+    blocks = []
+    for _, group in sorted(groups.items()):
+        items = tuple(transaction.batch_item for transaction in group)
+        # End-to-end ids are unique, so the first one suffices. Unlike a hash of all items, it
+        # stays the same if another member's amount has changed.
+        digest = hashlib.sha256(community_id + items[0].end_to_end_id.encode()).hexdigest()
+        batch_id = f"{'DD' if group[0].sequence else 'CT'}-{digest[:20]}"
+        blocks.append(PaymentBlock(Batch(batch_id, group[0].day, items), group))
+    return blocks
