@@ -7,14 +7,19 @@ ETHEREUM := .venv/ethereum
 INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 LOCKED := $(INSTALL) --constraint constraints.txt
 PYTEST := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile
+# Quick tests of the core. Naming folders also saves the time to collect all the others.
+FAST := tests/golden $(addprefix tests/unit/,ledger/kernel ledger/rules ledger/settlement \
+  markets/auction markets/bilateral markets/requests markets/sharing community/database apps/meter)
 SEEDS ?= 0:200
 SHIPPED := .venv/shipped
-.PHONY: demo test test-long test-studies lint check bench fuzz explore kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-fast test-long test-studies lint check bench fuzz explore kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
 test: .venv/.test         ## the tests; ARGS="-k auction" for some
 	$(PYTEST) -m "not slow and not studies" $(ARGS)
+test-fast: .venv/.test    ## golden files, ledger, markets and a sample of the rest, in under a minute
+	$(PYTEST) -m "not slow and not studies" $(FAST) $(ARGS)
 test-long: .venv/.test    ## long searches, real networks, comparisons with other programs
 	$(PYTEST) -m slow $(ARGS)
 test-studies: .venv/.test ethereum ## whole studies, tutorials, the Ethereum contract

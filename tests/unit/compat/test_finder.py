@@ -14,6 +14,7 @@ from gridpact.compat.paths import MOVED
 
 PACKAGE = Path(gridpact.__file__).parent
 RELEASED_MODULES = Path(__file__).with_name("modules_583b1d35.txt").read_text().split()
+"""The modules of that release. An internal one leaves the list when its code is deleted."""
 
 
 def has_file(module):

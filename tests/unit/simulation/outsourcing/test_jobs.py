@@ -34,7 +34,7 @@ from gridpact.simulation.outsourcing.packages import part_of_flow
 FLOW = random_flow(4, 12, 8, acyclic=True)
 FACTORS = [0.1 + 0.1 * i for i in range(len(FLOW.network.source_ids))]
 SEED = 3
-LIAR = Path(__file__).parents[1] / "node" / "clouds" / "liar.py"
+LIAR = Path(__file__).with_name("providers") / "liar.py"
 PATIENCE_S = 600.0
 """No honest provider takes this long, however busy the machine is."""
 
