@@ -9,6 +9,7 @@ from datetime import date, timedelta
 from pathlib import Path
 
 from gridpact.community.database.connection import write_database
+from gridpact.community.invoicing.tax_profile import read_profile
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import KEY, Office, create
 from gridpact.community.readings.importer import import_of
@@ -50,12 +51,13 @@ def with_sender(settings: str) -> str:
     return settings
 
 
-def new_office(folder: Path, table: str = TABLE) -> Office:
+def new_office(folder: Path, table: str = TABLE, profile: Path | None = None) -> Office:
     """A community with two members."""
-    settings = example("Sonnfeld", "Europe/Vienna", "de").replace(
+    own = read_profile(profile) if profile else None
+    settings = example("Sonnfeld", "Europe/Vienna", "de", own, own_profile=bool(own)).replace(
         "delivered = 12", "delivered = 10"
     )
-    create(folder / "c", with_sender(settings), SharingKey.DYNAMIC, None)
+    create(folder / "c", with_sender(settings), SharingKey.DYNAMIC, None, profile=profile)
     found = Office.open(folder / "c")
     join(found, table)
     return found

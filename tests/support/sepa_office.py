@@ -27,8 +27,8 @@ ROWS = (
 TABLE = "\n".join([HEADER, *ROWS])
 
 
-def build_office(folder, table=TABLE):
-    office = configure(new_office(folder, table), creditor_id='"AT61ZZZ01234567890"')
+def build_office(folder, table=TABLE, profile=None):
+    office = configure(new_office(folder, table, profile), creditor_id='"AT61ZZZ01234567890"')
     for day in (date(2026, 6, 30), date(2026, 7, 1)):
         take(office, day_file(folder, day, ben=True))
     return office
@@ -38,8 +38,7 @@ def configure(office, **values):
     path = office.folder / SETTINGS
     lines = path.read_text().splitlines()
     for key, value in values.items():
-        keys = [line.split(" ")[0] for line in lines]
-        lines[keys.index(key) if key in keys else 0] = f"{key} = {value}"  # line 0 is a comment
+        lines[[line.split(" ")[0] for line in lines].index(key)] = f"{key} = {value}"
     path.write_text("\n".join(lines))
     return Office.open(office.folder)
 

@@ -71,7 +71,7 @@ def plan_files(office: Office, batches: Sequence[Batch], now: datetime) -> SepaF
     orders, problems = _make_orders(office, attempts)
     held = to_replace(office)
     problems += _explain_cancelled(items, attempts, held)
-    if office.settings.currency != "EUR" or is_outside_sepa(community.iban):
+    if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         manual = _list_manual_payments(orders, office.settings.currency)
         return SepaFiles(b"", b"", (), (*manual, *problems))
     transactions, rejected = schedule(orders, now.date(), RETRIES)

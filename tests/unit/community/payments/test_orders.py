@@ -1,6 +1,7 @@
 """What the office collects and pays: current accounts, mandate histories, returns and timing."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace as replace_field
@@ -25,6 +26,7 @@ from gridpact.community.database.mandates import select_mandate_versions
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.payments.balances import account_items, batches_of
 
+SWISS_PROFILE = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"
 TURKISH_IBAN = "TR330006100519786457841326"
 
 
@@ -173,10 +175,10 @@ def test_an_account_outside_sepa_stops_nobody_else(june):
 
 
 @pytest.mark.parametrize(
-    ("setting", "amount"), [({"currency": '"CHF"'}, "CHF"), ({"iban": f'"{TURKISH_IBAN}"'}, "€")]
+    ("profile", "account", "amount"), [(SWISS_PROFILE, NEW_IBAN, "CHF"), (None, TURKISH_IBAN, "€")]
 )
-def test_a_community_without_sepa_gets_a_list_to_pay_by_hand(tmp_path, setting, amount):
-    office = configure(build_office(tmp_path), **setting)
+def test_a_community_without_sepa_gets_a_list_to_pay_by_hand(tmp_path, profile, account, amount):
+    office = configure(build_office(tmp_path, profile=profile), iban=f'"{account}"')
     close_month(office, 6)
     run = Run(office, 7, 3)
     assert not run.written
