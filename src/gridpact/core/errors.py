@@ -88,7 +88,7 @@ EXTRAS = {
     **dict.fromkeys(("numba", "numpy", "plotly", "polars", "power_grid_model"), "run"),
     **dict.fromkeys(("joblib", "tzdata", "xlsxwriter"), "run"),
     **dict.fromkeys(("clarabel", "piqp", "scipy"), "microgrid"),
-    **dict.fromkeys(("facturx", "lxml", "pypdf", "segno", "stdnum", "typst"), "community"),
+    **dict.fromkeys(("facturx", "lxml", "mt940", "pypdf", "segno", "stdnum", "typst"), "community"),
     "distributed": "cluster",
     "hypothesis": "lab",
     **dict.fromkeys(("aiomqtt", "httpx", "serial"), "meter"),

@@ -1,185 +1,190 @@
-"""Files that people download from their bank: CAMT.053, also zipped, and tables of any bank.
-
-A table needs a date and an amount. Everything else in a row is kept as one text, in which payments
-are found by references and IBANs, so that it does not matter how a bank names its columns.
-"""
+"""Bank statement files: format detection, ZIP archives and size limits."""
 
 from __future__ import annotations
 
+import io
 import re
 import zipfile
-from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+import zlib
+from pathlib import Path, PurePosixPath
 
-from gridpact.community.banking.camt import read_camt
-from gridpact.community.banking.items import BankRow, Statement
+from gridpact.community.banking.items import BankRow, SkippedRow, Statement
+from gridpact.community.banking.readers.camt import read_camt
+from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
+from gridpact.community.banking.readers.options import CHOICES, ReadOptions, rejection
+from gridpact.community.banking.readers.swift import is_mt940, read_mt940
+from gridpact.community.banking.readers.table import GUESS_DATE_ORDER, read_table
 from gridpact.core.errors import InputError, Problem, shown
-from gridpact.core.model import IntervalLabel
-from gridpact.energy.tables.problems import Complaints
-from gridpact.energy.tables.reader import open_table, unreadable
-from gridpact.energy.tables.timestamps import Clock, looks_like_a_time, month_first
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.reader import decoded, encoding_of, unreadable
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
-
-    from gridpact.energy.tables.reader import MeterTable
-
-_DATES = (
-    "buchungstag", "buchungsdatum", "buchung", "datum",
-    "booking date", "transaction date", "completed date", "date",
-)  # fmt: skip
-_AMOUNTS = ("betrag", "umsatz", "zahlungsbetrag", "amount", "payment amount", "transaction amount")
-_RECEIVED = ("haben", "gutschrift", "credit", "paid in", "money in")
-_SPENT = ("soll", "lastschrift", "debit", "paid out", "money out")
-_CURRENCIES = ("währung", "waehrung", "currency", "payment currency")
-"""Names of columns, the first one found counts; `_SPENT` and `_RECEIVED` where no amount is."""
-_UNIT = re.compile(r"\s*(in |\(|\[)?(eur|€)[)\]]?$")
-_SPENT_MARKS = {"S", "DBIT", "DEBIT"}
-"""What some banks write into a column of its own instead of a sign."""
-_PENDING = {"umsatz vorgemerkt", "vorgemerkt", "pending"}
-_MONEY = re.compile(
-    r"([+-]?)(?:([1-9]\d{0,2}(?:([., '\u2019])\d{3})(?:\3\d{3})*)|(\d+))(?:[.,](\d\d?))?([+-]?)",
-    re.ASCII,
-)
-"""Three digits after a point or comma are thousands: cents have at most two."""
+SIZE_MAX_MB = 100
+"""Limit for a file, and for the unpacked contents of an archive or a workbook."""
+ARCHIVE_FILES_MAX = 2_000
+_CELLS_MAX = 5_000_000
+_ZIP, _XLS, _PDF = b"PK", b"\xd0\xcf\x11\xe0", b"%PDF"
+_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError)
 
 
 def read_statements(
-    path: Path, *, currency: str = "EUR", own_iban: str = "", direction: str | None = None
+    path: Path, *, currency: str = "EUR", own_iban: str = "", **answers: str | None
 ) -> list[Statement]:
-    """Read a file from the bank; a ZIP file can hold several statements."""
-    del currency, own_iban, direction
-    return [Statement(path.name, tuple(read_bank_file(path)))]
+    """Read a CAMT, MT940, CSV or XLSX file, or a ZIP archive with several of them.
+
+    Args:
+        currency: the community's currency; a statement in another one is rejected.
+        own_iban: the community's account; a statement of another one is rejected.
+        answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees` and `account`,
+            as in `ReadOptions`.
+    Raises:
+        InputError: a row is invalid, the balances do not agree, or the file is ambiguous.
+    """
+    for option, choices in CHOICES.items():
+        if (answer := answers.get(option)) and answer not in choices:
+            message = Message(
+                "{value} is not allowed. Choose one of these: {choices}.",
+                value=shown(answer),
+                choices=", ".join(choices),
+            )
+            raise rejection(f"--{option.replace('_', '-')}", message)
+    return _read_path(path, ReadOptions(currency=currency, own_iban=own_iban, **answers))
 
 
 def read_bank_file(path: Path) -> list[BankRow]:
-    """Read the booked rows of a file from the bank, in the file's order.
+    """Read the booked rows of a statement in euros, in the file's order.
+
+    Unlike `read_statements`, this function does not reject dates such as 03/04/2026. It takes the
+    order in which days follow each other, or else the day first.
 
     Raises:
-        InputError: all rows that cannot be read; or it is no such file.
+        InputError: the file is not a statement, or rows cannot be read with certainty.
     """
+    statements = _read_path(path, ReadOptions(date_order=GUESS_DATE_ORDER))
+    return [row for statement in statements for row in statement.rows]
+
+
+def _read_path(path: Path, options: ReadOptions) -> list[Statement]:
     try:
-        with path.open("rb") as stream:
-            start = stream.read(100).lstrip(b"\xef\xbb\xbf \r\n\t")
-        if start.startswith(b"<"):
-            return read_camt(path.read_bytes(), path.name)
-        if zipfile.is_zipfile(path):
-            with zipfile.ZipFile(path) as archive:
-                names = archive.namelist()
-                if "xl/workbook.xml" not in names:
-                    statements = [name for name in names if name.lower().endswith(".xml")]
-                    return [
-                        row for name in statements for row in read_camt(archive.read(name), name)
-                    ]
-    except (OSError, zipfile.BadZipFile) as error:
+        _check_size(path.stat().st_size, path.name)
+        data = path.read_bytes()
+    except OSError as error:
         raise InputError([unreadable(path, error)]) from error
-    return _read_table(open_table(path, landmarks=(*_DATES, *_AMOUNTS, *_RECEIVED)))
-
-
-def cents_of(text: str) -> int | None:
-    """Read an amount as banks write it; None for anything else.
-
-    >>> [cents_of(text) for text in ("-1.077,75", "1,234.5", "1.234", "9,90-", "12 EUR", "0,123")]
-    [-107775, 123450, 123400, -990, 1200, None]
-    """
-    found = _MONEY.fullmatch(_without_unit(text).replace("\u2212", "-"))
-    if found is None or (found[1] and found[6]):
-        return None
-    whole = re.sub(r"\D", "", found[2] or found[4])
-    cents = int(whole) * 100 + int((found[5] or "0").ljust(2, "0"))
-    return -cents if "-" in (found[1], found[6]) else cents
-
-
-def _read_table(table: MeterTable) -> list[BankRow]:
-    """Read all rows of a table, or complain about those that cannot be read."""
-    day_place, money = _columns(table)
-    frame, unread = table.rows(table.header, Complaints(table.path.name))
-    complaints = Complaints(table.path.name, table.place)
-    labels = frame[str(day_place)].fill_null("")
-    # What follows the last row with a date is a sum or a balance.
-    count = max((i for i, text in enumerate(labels, 1) if looks_like_a_time(text)), default=0)
-    frame, labels = frame.head(count), labels.head(count)
-    for line in unread:
-        if count and line < frame["line"][-1]:
-            complaints.note(line, "has another number of fields than the header; correct the row")
-    clock = Clock(UTC, IntervalLabel.START, 0, month_first=bool(month_first(labels)))
-    currencies = [i for i, name in enumerate(table.header) if name.casefold() in _CURRENCIES]
-    times = clock.times(labels).tolist()
-    rows = []
-    for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True):
-        cells = [" ".join((cell or "").split()) for cell in fields]
-        written = [(cells[place], sign) for place, sign in money if cells[place]]
-        amounts = [cents_of(text) for text, _ in written]
-        if (not written and time_s < 0) or _PENDING.intersection(map(str.casefold, cells)):
-            continue
-        if time_s < 0:
-            complaints.note(line, f"{shown(cells[day_place])} is no date; write 2026-06-01")
-        if not written or None in amounts:
-            found = shown(written[0][0]) if written else "an empty field"
-            complaints.note(line, f"{found} is no amount; write 12,50 or -12,50")
-        for place in currencies:
-            if cells[place] not in {"", "EUR", "€"}:
-                message = f"currency {shown(cells[place])} is not allowed; allowed: EUR"
-                complaints.note(line, f"{message}; remove the row")
-        if complaints.count:
-            continue
-        cents = sum(
-            (amount or 0) if sign == 0 else sign * abs(amount or 0)
-            for amount, (_, sign) in zip(amounts, written, strict=True)
+    try:
+        if not _is_zip(data) or _is_workbook(data):
+            return [_read_file(data, path.name, options)]
+        return _read_archive(data, path.name, options)
+    except _ZIP_ERRORS as error:
+        if not _is_zip(data):
+            raise
+        message = Message(
+            "The ZIP file cannot be unpacked: {error}. Download it again, or unpack it yourself.",
+            error=str(error)[:200],
         )
-        if _SPENT_MARKS.intersection(map(str.upper, cells)):
-            cents = -abs(cents)
-        day = datetime.fromtimestamp(time_s, UTC).date()
-        rows.append(BankRow(day, cents, _told(cells), place=complaints.place(line)))
-    if complaints.count:
-        raise InputError(complaints.problems())
-    return [row for row in rows if row.cents]
+        raise rejection(path.name, message) from error
 
 
-def _columns(table: MeterTable) -> tuple[int, list[tuple[int, int]]]:
-    """Find the place of the date, and the places of amounts, each with the sign that it means.
-
-    Columns are known by their names, and by their cells where no other can be meant.
-    A sign of 0 says that the amount has its own.
-    """
-    names = [_without_unit(name) for name in table.header]
-
-    def first(known: Sequence[str]) -> int:
-        return next((names.index(name) for name in known if name in names), -1)
-
-    day, amount = first(_DATES), first(_AMOUNTS)
-    received, spent = first(_RECEIVED), first(_SPENT)
-    columns = list(enumerate(zip(*table.sample, strict=False)))
-    if day < 0:
-        day = next((i for i, cells in columns if all(map(looks_like_a_time, cells))), -1)
-    if amount < 0 and min(received, spent) < 0:
-        sums = [i for i, cells in columns if None not in map(cents_of, cells)]
-        # Whole numbers count something else, and of two amounts one may be a balance.
-        sums = [i for i in sums if re.search("[.,]", "".join(columns[i][1]))]
-        amount = sums[0] if len(sums) == 1 else -1
-    if day >= 0 and amount >= 0:
-        return day, [(amount, 0)]
-    if day >= 0 and min(received, spent) >= 0:
-        return day, [(received, 1), (spent, -1)]
-    lacking = "a date" if day < 0 else "an amount"
-    message = f"has no column with {lacking}; its columns: {shown(', '.join(table.header))}"
-    remedy = "download CAMT.053, or a CSV with columns such as Buchungsdatum and Betrag"
-    raise InputError([Problem(table.path.name, f"{message}; {remedy}")])
+def _read_archive(data: bytes, name: str, options: ReadOptions) -> list[Statement]:
+    files = [
+        (inner, content)
+        for inner, content in _unpack(data, name)
+        # macOS and other systems add hidden files with metadata.
+        if not PurePosixPath(inner).name.startswith(".")
+    ]
+    workbooks = (content for _, content in files if _is_zip(content))
+    _check_size(sum(_unpacked_size(content) for content in workbooks), name)
+    if all(content.startswith(_PDF) for _, content in files):
+        message = Message("The ZIP file holds no statement. Download CAMT.053, MT940 or CSV.")
+        raise rejection(name, message)
+    statements: list[Statement] = []
+    problems: list[Problem] = []
+    for inner, content in files:
+        printable = "".join(character if character.isprintable() else "?" for character in inner)
+        if content.startswith(_PDF):  # Banks add a printable copy of the statement.
+            skipped = SkippedRow(printable, "no_transaction", "PDF")
+            statements.append(Statement(printable, (), (skipped,)))
+            continue
+        try:
+            statements.append(_read_file(content, printable, options))
+        except InputError as error:
+            problems += error.problems
+    if problems:
+        raise InputError(problems)
+    return statements
 
 
-def _without_unit(text: str) -> str:
-    """Reduce an amount, or the name of a column with amounts, to what stands before the euro."""
-    return _UNIT.sub("", " ".join(text.casefold().split()))
+def _read_file(data: bytes, name: str, options: ReadOptions) -> Statement:
+    if _is_workbook(data):
+        _check_sheets(data, name)
+        return read_table(read_workbook_rows(data, name), name, options)
+    if data.startswith(_XLS):
+        return read_table(read_workbook_rows(data, name), name, options)
+    if _is_zip(data) or data.startswith(_PDF):
+        message = Message(
+            "PDF files and nested ZIP files are not read. Download CAMT.053, MT940 or CSV."
+        )
+        raise rejection(name, message)
+    text = decoded(data, encoding_of(data))
+    if text.lstrip().startswith("<"):
+        return read_camt(data, name, options)
+    if is_mt940(text):
+        return read_mt940(text, name, options)
+    return read_table(read_csv_rows(text, name), name, options)
 
 
-def _told(cells: Sequence[str]) -> str:
-    """Join what a row says, without dates, amounts and balances."""
-    kept = (
-        cell
-        for cell in cells
-        if cell not in {"", "EUR", "NOTPROVIDED"}
-        and not looks_like_a_time(cell)
-        and (cell.isdecimal() or cents_of(cell) is None)
+def _is_zip(data: bytes) -> bool:
+    return data.startswith((_ZIP + b"\x03\x04", _ZIP + b"\x05\x06"))
+
+
+def _is_workbook(data: bytes) -> bool:
+    return _is_zip(data) and "xl/workbook.xml" in zipfile.ZipFile(io.BytesIO(data)).namelist()
+
+
+def _unpacked_size(data: bytes) -> int:
+    return sum(member.file_size for member in zipfile.ZipFile(io.BytesIO(data)).infolist())
+
+
+def _unpack(data: bytes, name: str) -> list[tuple[str, bytes]]:
+    """Unpack an archive in memory, after checking the sizes that it declares."""
+    _check_size(_unpacked_size(data), name)
+    files = []
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        members = [member for member in archive.infolist() if not member.is_dir()]
+        if len(members) > ARCHIVE_FILES_MAX:
+            raise _too_large(name)
+        for member in members:
+            # Only for these methods does zipfile stop at the requested size.
+            if member.compress_type not in {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
+                raise zipfile.BadZipFile("unsupported compression method")
+            with archive.open(member) as stream:
+                files.append((member.filename, stream.read(member.file_size + 1)))
+    return files
+
+
+def _check_sheets(data: bytes, name: str) -> None:
+    """Reject a sheet with a far-off cell, because the whole rectangle up to it is allocated."""
+    for _, content in _unpack(data, name):
+        cells = re.findall(rb'<(?:\w+:)?c [^>]{0,99}?\br="([A-Z]{1,3})(\d{1,7})"', content)
+        letters = max((column for column, _ in cells), key=lambda c: (len(c), c), default=b"")
+        width = sum((letter - ord("@")) * 26**i for i, letter in enumerate(reversed(letters)))
+        height = max((int(row) for _, row in cells), default=0)
+        if width * height > _CELLS_MAX:
+            message = Message(
+                "A sheet extends to cell {cell}. Delete the cells outside the table.",
+                cell=f"{letters.decode()}{height}",
+            )
+            raise rejection(name, message)
+
+
+def _check_size(size: int, name: str) -> None:
+    if size > SIZE_MAX_MB * 1_000_000:
+        raise _too_large(name)
+
+
+def _too_large(name: str) -> InputError:
+    message = Message(
+        "The limits are {size} MB after unpacking and {files} files in an archive. "
+        "Download a shorter period.",
+        size=SIZE_MAX_MB,
+        files=ARCHIVE_FILES_MAX,
     )
-    return " | ".join(dict.fromkeys(kept))
+    return rejection(name, message)

@@ -1,4 +1,4 @@
-"""Tables as banks write them, with made-up people, and CAMT.053 in two versions."""
+"""Bank files through `read_bank_file`, and ZIP archives. All people are invented."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from pathlib import Path
 
 import polars as pl
 import pytest
+import xlsxwriter
 
-from gridpact.community.banking import BankRow, read_bank_file
+from gridpact.community.banking import BankRow, read_bank_file, statements
 from gridpact.core.errors import InputError
 
 GEORGE = """\
@@ -74,7 +75,7 @@ Date opération;Libellé;Montant
 @pytest.mark.parametrize(
     "text", [GEORGE, ELBA, BAWAG, SPARKASSE, DEUTSCHE_BANK, DKB, ENGLISH, MARKED, FRENCH]
 )
-def test_reads_what_banks_write(tmp_path: Path, text: str, encoding: str) -> None:
+def test_reads_the_tables_of_several_banks(tmp_path: Path, text: str, encoding: str) -> None:
     path = tmp_path / "umsaetze.csv"
     path.write_text(text, encoding=encoding)
     rows = sorted(read_bank_file(path), key=lambda row: row.day)
@@ -101,36 +102,38 @@ def test_reads_a_workbook(tmp_path: Path) -> None:
     assert read_bank_file(path) == [BankRow(date(2026, 6, 2), 104_210, "R-2026-1")]
 
 
-def test_names_every_row_that_is_wrong(tmp_path: Path) -> None:
+def test_names_every_invalid_row(tmp_path: Path) -> None:
     path = tmp_path / "konto.csv"
-    rows = ("31.02.2026;a;1,00;EUR", "01.03.2026;b;viel;EUR", "02.03.2026;c;1,00;CHF", "d;e", ";;;")
+    rows = ("31.02.2026;a;1,00;EUR", "01.03.2026;b;viel;EUR", "02.03.2026;c;1,00;EUR", "d;e", ";;;")
     path.write_text("\n".join(["Datum;Text;Betrag;Währung", *rows, "03.03.2026;f;2,00;EUR"]))
     with pytest.raises(InputError) as wrong:
         read_bank_file(path)
-    assert [str(problem) for problem in wrong.value.problems] == [
-        "konto.csv:2: '31.02.2026' is no date; write 2026-06-01",
-        "konto.csv:3: 'viel' is no amount; write 12,50 or -12,50",
-        "konto.csv:4: currency 'CHF' is not allowed; allowed: EUR; remove the row",
-        "konto.csv:5: has another number of fields than the header; correct the row",
+    assert [str(problem).split(". ")[0] for problem in wrong.value.problems] == [
+        "konto.csv:2: '31.02.2026' is not a date",
+        "konto.csv:3: 'viel' is not an amount",
+        "konto.csv:5: The row has 2 fields, which do not fit the table's columns",
     ]
 
 
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ("Name;Ort\nAda;Wien\n", "no column with a date"),
-        ("Tag;Text;Saldo;Wert\n1.6.2026;a;9,10;1,50\n", "no column with an amount"),
-        (":20:STARTUMSE\n:25:AT61/1\n:61:2606010601C12,00NTRF\n", "download CAMT.053"),
-        ("", "has no header"),
+        ("Name;Ort\nAda;Wien\n", "name the columns Date and Amount"),
+        ("Tag;Text;Stand;Wert\n1.6.2026;a;9,10;1,50\n", "name the columns Date and Amount"),
+        (
+            ":20:STARTUMSE\n:25:AT61/1\n:61:2606010601C12,00NTRF\n",
+            "lacks its opening or closing balance",
+        ),
+        ("", "Download CAMT.053"),
         ("<Document>", "not readable as XML"),
         (
             "<Document xmlns='urn:iso:std:iso:20022:tech:xsd:camt.054.001.08'/>",
-            "is camt.054.001.08",
+            "camt.054.001.08. and holds no account",
         ),
-        ("<html><body>Please log in</body></html>", "is html"),
+        ("<html><body>Please log in</body></html>", "html. and holds no account"),
     ],
 )
-def test_says_what_to_download_instead(tmp_path: Path, content: str, words: str) -> None:
+def test_rejects_files_that_are_not_statements(tmp_path: Path, content: str, words: str) -> None:
     path = tmp_path / "file"
     path.write_text(content)
     with pytest.raises(InputError, match=words):
@@ -210,3 +213,64 @@ def test_names_entries_without_date_or_euro(tmp_path: Path) -> None:
         read_bank_file(path)
     lines = [problem.where.removeprefix("camt.xml:") for problem in wrong.value.problems]
     assert lines == ["2", "10", "13"]
+
+
+def write_archive(path, files):
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return path
+
+
+def test_an_archive_can_mix_formats(tmp_path):
+    workbook = tmp_path / "c.xlsx"
+    pl.DataFrame({"Datum": [date(2026, 6, 2)], "Betrag": [-1.25]}).write_excel(workbook)
+    files = {
+        "a.xml": HEAD.format("02", ACCOUNT) + OLD + TAIL,
+        "b.csv": SPARKASSE,
+        "c.xlsx": workbook.read_bytes(),
+        "copy.pdf": b"%PDF-1.7",
+        "__MACOSX/._a.xml": b"\x00\x05\x16\x07",
+    }
+    result = statements.read_statements(write_archive(tmp_path / "all.zip", files))
+    assert [(file.name, len(file.rows), len(file.skipped)) for file in result] == [
+        ("a.xml", 1, 2),
+        ("b.csv", 2, 1),
+        ("c.xlsx", 1, 0),
+        ("copy.pdf", 0, 1),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("files", "words"),
+    [
+        ({}, "holds no statement"),
+        ({"copy.pdf": b"%PDF-1.7"}, "holds no statement"),
+        ({"a.csv": SPARKASSE, "notes.txt": "hello"}, "notes.txt"),
+        ({"a.csv": b" " * 600_000, "b.csv": b" " * 600_000}, "limits are 1 MB"),
+        ({f"{number}.csv": SPARKASSE for number in range(4)}, "3 files"),
+    ],
+)
+def test_rejects_an_archive_as_a_whole(tmp_path, monkeypatch, files, words):
+    monkeypatch.setattr(statements, "SIZE_MAX_MB", 1)
+    monkeypatch.setattr(statements, "ARCHIVE_FILES_MAX", 3)
+    with pytest.raises(InputError, match=words):
+        read_bank_file(write_archive(tmp_path / "all.zip", files))
+
+
+def test_rejects_nested_and_truncated_archives(tmp_path):
+    inner = write_archive(tmp_path / "inner.zip", {"a.csv": SPARKASSE})
+    with pytest.raises(InputError, match="nested ZIP"):
+        read_bank_file(write_archive(tmp_path / "outer.zip", {"inner.zip": inner.read_bytes()}))
+    inner.write_bytes(inner.read_bytes()[:-30])
+    with pytest.raises(InputError, match="cannot be unpacked"):
+        read_bank_file(inner)
+
+
+def test_rejects_a_far_off_cell_before_allocating_the_sheet(tmp_path):
+    with xlsxwriter.Workbook(tmp_path / "far.xlsx") as book:
+        sheet = book.add_worksheet()
+        sheet.write("A1", "Datum")
+        sheet.write("ZZ9000", 1)
+    with pytest.raises(InputError, match="cell ZZ9000"):
+        read_bank_file(tmp_path / "far.xlsx")

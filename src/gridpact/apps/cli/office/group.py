@@ -144,7 +144,7 @@ def _price(option: str, text: str) -> int:
 
 def _fee(text: str) -> int:
     """Read the monthly fee in EUR as micro-EUR."""
-    from gridpact.community.banking.statements import cents_of
+    from gridpact.community.banking.readers.amounts import cents_of
     from gridpact.community.invoicing.tax_profile import get_shipped_profile
     from gridpact.community.tariffs.prices import MICRO_PER_CENT
 

@@ -157,7 +157,7 @@ DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for 
         (
             STATEMENTS,
             "Buchungsdatum;Text;Betrag\n01.12.2026;a;fünf\n",
-            "x.csv:2: 'fünf' ist kein Betrag; schreiben Sie 12,50 oder -12,50",
+            "x.csv:2: 'fünf' ist kein Betrag. Schreiben Sie ihn als 12,50 oder -12,50",
         ),
     ],
 )

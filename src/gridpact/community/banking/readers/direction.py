@@ -1,0 +1,153 @@
+"""The direction of each payment in a table, which must be certain or stated by a person."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from gridpact.community.banking.readers.amounts import parse_amount
+from gridpact.community.banking.readers.cells import Row
+from gridpact.community.banking.readers.columns import Layout
+from gridpact.community.banking.readers.options import ReadOptions, parse_iban, rejection
+from gridpact.community.banking.readers.vocabulary import (
+    CREDIT_MARKS,
+    DEBIT_MARKS,
+    EXECUTED,
+    normalize_word,
+)
+from gridpact.core.errors import InputError, shown
+from gridpact.core.text.translation import Message
+
+_CATEGORIES_MAX = 8
+"""A column with more different words than this is free text and cannot state a direction."""
+
+
+def sign_of_mark(cell: str) -> int:
+    """Return 1 for a credit mark, -1 for a debit mark and 0 for any other cell."""
+    word = normalize_word(cell) or cell
+    return (word in CREDIT_MARKS) - (word in DEBIT_MARKS)
+
+
+def sign_amounts(
+    layout: Layout, rows: Sequence[Row], amounts: Sequence[int], options: ReadOptions
+) -> list[int]:
+    """Return the cents of a single amount column so that positive means received.
+
+    Raises:
+        InputError: the direction is not certain, and the options do not state it.
+    """
+    column = layout.amount_columns[0]
+    # Rows that were not executed show just as well that the bank writes minus signs.
+    written = [parse_amount(row.cell(column)) for row in layout.body if row.has_date_and_amount]
+    is_signed = any(amount and amount.sign for amount in written)
+    candidates = [*layout.columns("direction"), *layout.other_columns]
+    marked = [signs for index in candidates if (signs := _read_marks(layout, rows, index))]
+    if not marked and not is_signed and options.debit_mark:
+        marked = [_apply_debit_mark(layout, rows, options.debit_mark)]
+    for index, (row, cents) in enumerate(zip(rows, amounts, strict=True)):
+        stated = {signs[index] for signs in marked}
+        if is_signed:
+            stated.add(1 if cents > 0 else -1)
+        if cents and len(stated) > 1:
+            doubt = Message("The row is marked both as money in and as money out.")
+            return _use_answer(amounts, options, _question(row, doubt))
+    if marked:
+        return [sign * abs(cents) for sign, cents in zip(marked[0], amounts, strict=True)]
+    if rows and "card" in layout.roles:
+        doubt = Message("Credit card statements often show spending as positive.")
+        return _use_answer(amounts, options, _question(rows[0], doubt))
+    if rows and not is_signed and (question := _question_unsigned(layout, rows, options)):
+        return _use_answer(amounts, options, question)
+    return list(amounts)
+
+
+def _read_marks(layout: Layout, rows: Sequence[Row], column: int) -> list[int]:
+    """Return the signs of a column that has a known mark in every row; otherwise nothing."""
+    cells = [row.cell(column) for row in rows]
+    signs = [sign_of_mark(cell) for cell in cells]
+    if not all(signs):
+        return []
+    # A constant "-" or "C" under an unknown name may be a placeholder or a category.
+    is_constant_letter = len(set(cells)) == 1 and len(cells[0]) == 1
+    is_unnamed_mark = not layout.title(column) and cells[:1] != ["-"]
+    if is_constant_letter and column not in layout.columns("direction") and not is_unnamed_mark:
+        return []
+    return signs
+
+
+def _apply_debit_mark(layout: Layout, rows: Sequence[Row], debit_mark: str) -> list[int]:
+    """Return the signs from the only column that contains the words a person has named."""
+    words = {word.strip().casefold() for word in debit_mark.split(",")} - {""}
+    # Payers choose their names and texts, so those must never decide a direction.
+    excluded = layout.columns("remittance", "name", "payer", "payee")
+    columns = [
+        column
+        for column in range(layout.width)
+        if column not in excluded and any(row.cell(column).casefold() in words for row in rows)
+    ]
+    used = {row.cell(column).casefold() for column in columns for row in rows}
+    if rows and (len(columns) != 1 or not words <= used):
+        message = Message(
+            "The value {mark} of --debit-mark must occur in exactly one column. Check the word.",
+            mark=shown(debit_mark),
+        )
+        raise rejection(rows[0].place, message)
+    return [-1 if row.cell(columns[0]).casefold() in words else 1 for row in rows]
+
+
+def _question_unsigned(
+    layout: Layout, rows: Sequence[Row], options: ReadOptions
+) -> InputError | None:
+    """Return a question if anything in a table without signs could state a direction."""
+    for column in (*layout.columns("direction"), *layout.other_columns):
+        values = sorted({row.cell(column) for row in rows} - {""})
+        is_category = 0 < len(values) <= _CATEGORIES_MAX and all(
+            re.fullmatch(r"\D{1,30}|-?\d", value) and normalize_word(value) not in EXECUTED
+            for value in values
+        )
+        if is_category or column in layout.columns("direction"):
+            message = Message(
+                "No amount has a sign, and column {column} with {values} may state the direction. "
+                "Which rows are money out? Add --debit-mark WORD for the rows with that word, "
+                "--direction in for none, or --direction out for all.",
+                column=shown(layout.title(column) or column + 1),
+                values=shown(", ".join(values)),
+            )
+            return rejection(rows[0].place, message)
+    amount = layout.amount_columns[0]
+    is_named = "unnamed_amount" not in layout.roles
+    neighbours = [column for column in (amount - 1, amount + 1) if column in layout.other_columns]
+    # An unknown amount column may be the debit half of a pair whose other half is empty.
+    may_be_debits = not is_named and (
+        layout.header is not None
+        or any(not any(row.cell(column) for row in rows) for column in neighbours)
+    )
+    # With both parties in every row, the direction depends on which one is the community.
+    payees = {row.cell(layout.column("payee")) for row in rows}
+    has_both_parties = "payer" in layout.roles and len(payees) > 1
+    own_columns = {
+        column
+        for row in rows
+        for column, cell in enumerate(row.cells)
+        if parse_iban(cell) and options.owns(cell)
+    }
+    if may_be_debits or has_both_parties or len(own_columns) > 1:
+        return _question(
+            rows[0], Message("No amount has a sign, and no column states a direction.")
+        )
+    return None
+
+
+def _question(row: Row, doubt: Message) -> InputError:
+    message = Message(
+        "{doubt} Are amounts without a minus sign money in or money out? "
+        "Add --direction in or --direction out, or download CAMT.053.",
+        doubt=doubt,
+    )
+    return rejection(row.place, message)
+
+
+def _use_answer(amounts: Sequence[int], options: ReadOptions, question: InputError) -> list[int]:
+    if not options.direction:
+        raise question
+    return [cents if options.direction == "in" else -cents for cents in amounts]

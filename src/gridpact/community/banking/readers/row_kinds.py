@@ -1,0 +1,165 @@
+"""Classification of a table's rows into transactions, balances and rows that move no money."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from dataclasses import dataclass, field
+
+from gridpact.community.banking.items import SkippedRow
+from gridpact.community.banking.readers import vocabulary
+from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
+from gridpact.community.banking.readers.cells import Row
+from gridpact.community.banking.readers.columns import Layout
+from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
+from gridpact.community.banking.readers.direction import sign_of_mark
+from gridpact.community.banking.readers.vocabulary import normalize_word
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.problems import PROBLEMS_SHOWN
+
+_LABELS = {
+    "opening": vocabulary.OPENING_BALANCE,
+    "closing": vocabulary.CLOSING_BALANCE,
+    "balance": vocabulary.BALANCE,
+    "total": vocabulary.TOTAL,
+}
+
+
+@dataclass(slots=True)
+class SortedRows:
+    """The rows of a table. Each row but the header is either a transaction or skipped."""
+
+    transactions: list[Row] = field(default_factory=list)
+    skipped: list[SkippedRow] = field(default_factory=list)
+    openings: list[Row] = field(default_factory=list)
+    """The skipped rows with an opening balance."""
+    closings: list[Row] = field(default_factory=list)
+    """The skipped rows with a closing balance."""
+
+
+def sort_rows(layout: Layout) -> SortedRows:
+    """Classify every row.
+
+    Raises:
+        InputError: rows may be transactions but cannot be read as such.
+    """
+    result, problems = SortedRows(), []
+    rows = [*layout.preamble, *layout.body]
+    dated = [i for i, row in enumerate(rows) if parse_booking_date(row.cell(layout.column("date")))]
+    first, last = len(layout.preamble), max(dated, default=0)
+    counts = Counter(cell for index in dated for cell in set(rows[index].cells))
+    parties = {row.cell(column) for row in layout.body for column in layout.columns("name", "iban")}
+    constants = {cell for cell, count in counts.items() if count == len(dated) > 2} - parties
+    for index, row in enumerate(rows):
+        label = _find_label(row, layout, constants)
+        if label == "opening":
+            result.openings.append(row)
+        elif label == "closing" or (label == "balance" and index == len(rows) - 1):
+            result.closings.append(row)
+        has_date = bool(parse_booking_date(row.cell(layout.column("date"))))
+        has_amount = any(parse_amount(row.cell(column)) for column in layout.amount_columns)
+        if index < first:
+            is_candidate = has_date and has_amount
+        else:
+            # Between transactions, any text in the date column is a damaged date.
+            is_inside = index < last and bool(row.cell(layout.column("date")))
+            is_inside = is_inside and (layout.header is not None or index > dated[0])
+            is_candidate = has_date or has_amount or is_inside or _has_date_and_money(row)
+        if label or not is_candidate:
+            result.skipped.append(SkippedRow(row.place, "no_transaction", row.text))
+        elif index < first or (layout.header and row.cells == layout.header.cells):
+            message = Message("The file has several tables. Save each one as a file of its own.")
+            problems.append(Problem(row.place, message))
+        elif _fits_columns(row, layout) and _is_not_executed(row, layout):
+            result.skipped.append(SkippedRow(row.place, "not_executed", row.text))
+        elif fault := _find_fault(row, layout):
+            problems.append(Problem(row.place, fault))
+        else:
+            result.transactions.append(row)
+    if problems:
+        raise InputError(problems[:PROBLEMS_SHOWN])
+    return result
+
+
+def is_blank(cell: str) -> bool:
+    """Return whether an amount cell is empty or holds a placeholder."""
+    return not cell.strip("-")
+
+
+def _has_date_and_money(row: Row) -> bool:
+    amounts = filter(None, map(parse_amount, row.cells))
+    return any(map(parse_date, row.cells)) and any(amount.decimal_mark for amount in amounts)
+
+
+def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
+    """Return the kind of a balance or total row, or an empty string for other rows."""
+    texts = [
+        cell
+        for cell in row.cells
+        if re.search(r"[^\W\d]", cell)
+        and not (parse_amount(cell) or parse_date(cell) or currencies_of(cell))
+        and not sign_of_mark(cell)
+    ]
+    # A payer can write "Saldo" too, but a payment also has a name or another text.
+    if len(texts) > 1:
+        texts = [text for text in texts if text not in constants]
+    if len(texts) != 1:
+        return ""
+    words = normalize_word(texts[0])
+    label = next((kind for kind, pattern in _LABELS.items() if pattern.fullmatch(words)), "")
+    is_complete = _fits_columns(row, layout) and not _find_fault(row, layout)
+    return "" if label == "total" and is_complete else label  # Total is also a company.
+
+
+def _fits_columns(row: Row, layout: Layout) -> bool:
+    """Return whether no delimiter can be missing or surplus in a way that shifts a value."""
+    if len(row.cells) > layout.width:
+        return False
+    if layout.header and any(row.cells[len(layout.header.cells) :]):
+        return False
+    needed = layout.columns("date", "amount", "credit", "debit", "balance", "direction", "status")
+    return len(row.cells) == layout.width or len(row.cells) > max(needed)
+
+
+def _is_not_executed(row: Row, layout: Layout) -> bool:
+    states = (row.cell(column) for column in layout.columns("status", "date"))
+    others = (row.cell(column) for column in layout.other_columns)
+    return any(normalize_word(cell) in vocabulary.NOT_EXECUTED for cell in states) or any(
+        normalize_word(cell) in vocabulary.PENDING for cell in others
+    )
+
+
+def _find_fault(row: Row, layout: Layout) -> Message | None:
+    """Return the reason why a row is not a valid transaction."""
+    if not _fits_columns(row, layout):
+        return Message(
+            "The row has {count} fields, which do not fit the table's columns. Correct the row.",
+            count=len(row.cells),
+        )
+    day = row.cell(layout.column("date"))
+    if not parse_booking_date(day):
+        return Message(
+            "{value} is not a date. Write it as 2026-06-01, or delete the row if it is not a "
+            "booked transaction.",
+            value=shown(day),
+        )
+    cells = [row.cell(column) for column in layout.amount_columns]
+    amounts = [cell for cell in cells if not is_blank(cell)]
+    fee = row.cell(layout.column("fee"))
+    for cell in [*amounts, *([] if is_blank(fee) else [fee])] if amounts else [""]:
+        if parse_amount(cell) is None:
+            return invalid_amount(cell)
+    status = row.cell(layout.column("status"))
+    if status and normalize_word(status) not in vocabulary.EXECUTED:
+        return Message(
+            "The status {value} is unknown. Change it to 'booked' if the bank has booked the row, "
+            "or else to 'pending'.",
+            value=shown(status),
+        )
+    return None
+
+
+def invalid_amount(cell: str) -> Message:
+    """Return the message for a cell that is not a whole number of cents."""
+    return Message("{value} is not an amount. Write it as 12.50 or -12.50.", value=shown(cell))

@@ -1,0 +1,211 @@
+"""Reader for SWIFT MT940 statements, with the German and Dutch structures of field 86."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+from typing import Any
+
+import mt940
+
+from gridpact.community.banking.items import BankRow, SkippedRow, Statement
+from gridpact.community.banking.readers.amounts import cents_of
+from gridpact.community.banking.readers.options import (
+    ReadOptions,
+    check_balances,
+    parse_iban,
+    reference_or_empty,
+    rejection,
+)
+from gridpact.core.errors import InputError, shown
+from gridpact.core.text.translation import Message
+
+_FIELD = re.compile(r":(\d\d)[A-Z]?:")
+_SLASH_CODES = re.compile(
+    r"/(TRTP|IBAN|BIC|NAME|REMI|EREF|MARF|CSID|PREF|RTRN|CNTP|ORDP|BENM|ADDR|PURP|ULT[CD]|ISDT)/"
+)
+_GERMAN_RETURNS = {"109", "159"}
+"""Transaction codes of a returned direct debit and a returned transfer."""
+_GERMAN_REASONS = {
+    "901": "AC01", "902": "AC04", "903": "AC06", "906": "AM04", "909": "MD01", "912": "MD06",
+    "913": "MD07",
+}  # fmt: skip
+"""ISO 20022 return reasons by the text key extension in subfield 34."""
+
+
+@dataclass(slots=True)
+class _Field:
+    """A tagged field with its continuation lines."""
+
+    place: str
+    tag: str
+    text: str
+    """The field as written, including its tag."""
+
+    @property
+    def value(self) -> str:
+        return self.text.split(":", 2)[2].strip()
+
+
+def is_mt940(text: str) -> bool:
+    """Return whether a text has the account and balance or entry fields of MT940."""
+    return all(re.search(f"(?m)^:{tag}:", text) for tag in ("25", "6[01][FM]?"))
+
+
+def read_mt940(text: str, name: str, options: ReadOptions) -> Statement:
+    """Read all statements of an MT940 file and verify each against its balances.
+
+    Raises:
+        InputError: a field is invalid or missing, the account is another one, or the entries
+            contradict the balances.
+    """
+    fields = _split_fields(text, name)
+    rows: list[BankRow] = []
+    opening: int | None = None
+    total_cents = 0
+    for index, field in enumerate(fields):
+        if field.tag == "25":
+            options.check_account(field.value.partition("\n")[0], field.place)
+        elif field.tag == "60" and opening is None:
+            opening, total_cents = _read_balance(field, options), 0
+        elif field.tag == "61" and opening is not None:
+            end = index + 1
+            while end < len(fields) and fields[end].tag == "86":
+                end += 1
+            rows.append(_read_entry(field, fields[index + 1 : end]))
+            total_cents += rows[-1].cents
+        elif field.tag == "62" and opening is not None:
+            check_balances(opening, total_cents, _read_balance(field, options), field.place)
+            opening = None
+        elif field.tag in {"60", "61", "62"}:
+            raise _incomplete(field)
+    if opening is not None:
+        raise _incomplete(fields[-1])
+    zero = (row for row in rows if not row.cents)
+    skipped = tuple(SkippedRow(row.place, "no_transaction", f"0.00 | {row.text}") for row in zero)
+    return Statement(name, tuple(row for row in rows if row.cents), skipped, balance_checked=True)
+
+
+def _split_fields(text: str, name: str) -> list[_Field]:
+    """Split a file into fields, because the library does not report line numbers."""
+    fields: list[_Field] = []
+    is_open = False
+    for number, line in enumerate(re.split(r"\r\n?|\n", text), start=1):
+        start = _FIELD.match(line)
+        # A wrapped time of day, such as ":12:30", starts like a field.
+        if start and start[1] in {"20", "21", "25", "28", "60", "61", "62", "64", "65", "86"}:
+            fields.append(_Field(f"{name}:{number}", start[1], line))
+            is_open = True
+        elif line.startswith((":NS:", "-}")) or line.strip() == "-":
+            is_open = False
+        elif is_open and line.strip():
+            fields[-1].text += f"\n{line}"
+    return fields
+
+
+def _parse(field: _Field, text: str) -> mt940.models.Transactions:
+    # The GLS variant of field 61 differs only in accepting references of any length.
+    parser = mt940.models.Transactions(
+        tags={61: mt940.tags.StatementGLS()}, options=mt940.Options.all()
+    )
+    try:
+        parser.parse(text)
+    except (RuntimeError, ValueError, ArithmeticError) as error:
+        raise _invalid(field) from error
+    return parser
+
+
+def _read_balance(field: _Field, options: ReadOptions) -> int:
+    (balance,) = _parse(field, f":60F:{field.value}").data.values()
+    options.check_currency(balance.amount.currency, field.place)
+    return _to_cents(balance.amount.amount, field)
+
+
+def _read_entry(field: _Field, details: list[_Field]) -> BankRow:
+    narrative = "\n".join(detail.value for detail in details)
+    data: dict[str, Any] = _parse(field, f"{field.text}\n:86:{narrative}")[0].data
+    if not data["id"]:  # The amount ended at an unexpected character, such as a decimal point.
+        raise _invalid(field)
+    cents = _to_cents(data["amount"].amount, field)
+    booked = data.get("entry_date") or data["date"]
+    narrative = narrative.replace("\n", "")
+    if "transaction_code" in data:
+        values = _german_details(data)
+        narrative = " | ".join(filter(None, (data.get("posting_text"), *values.values())))
+        narrative += f" | {data['additional_purpose']}" if data.get("additional_purpose") else ""
+    else:
+        values = _dutch_details(narrative)
+    texts = (narrative, data["customer_reference"], data["extra_details"])
+    # OAMT is the amount of a returned debit before the banks added their charges.
+    original = cents_of(data.get("original_amount") or "") or 0
+    return BankRow(
+        date(booked.year, booked.month, booked.day),
+        cents,
+        " | ".join(dict.fromkeys(filter(None, map(reference_or_empty, texts)))),
+        reason=values["reason"],
+        place=field.place,
+        iban=parse_iban(values["iban"]),
+        name=values["name"],
+        remittance=values["remittance"],
+        end_to_end_id=values["end_to_end_id"],
+        mandate_id=values["mandate_id"],
+        batch_id=values["batch_id"],
+        charge_cents=cents + original if 0 < original < -cents else 0,
+    )
+
+
+def _german_details(data: dict[str, Any]) -> dict[str, str]:
+    """Extract the values of a field 86 with numbered subfields, such as `166?00...?20...`."""
+    is_return = data["transaction_code"] in _GERMAN_RETURNS
+    values = {
+        "name": data.get("applicant_name"),
+        "iban": data.get("applicant_iban") or data.get("gvc_applicant_iban"),
+        "remittance": data.get("purpose"),
+        "end_to_end_id": data.get("end_to_end_reference"),
+        "mandate_id": data.get("additional_position_reference"),
+        "batch_id": data["customer_reference"] if "applicant_creditor_id" in data else "",
+        "reason": _GERMAN_REASONS.get(data.get("return_debit_notes") or "") if is_return else "",
+    }
+    return {key: reference_or_empty(value) for key, value in values.items()}
+
+
+def _dutch_details(narrative: str) -> dict[str, str]:
+    """Extract the values of a field 86 with codes, such as `/EREF/.../REMI/...`."""
+    before, *pieces = _SLASH_CODES.split(narrative)
+    # In free text the codes could be the payer's own words.
+    codes = {} if before.strip() else dict(zip(pieces[::2], pieces[1::2], strict=True))
+    iban, _, name, *_ = [*codes.get("CNTP", "").split("/"), "", ""]
+    values = {
+        "name": codes.get("NAME", name),
+        "iban": codes.get("IBAN", iban),
+        "remittance": re.sub("^(USTD//|STRD/(CUR|ISO)/)", "", codes.get("REMI", "")),
+        "end_to_end_id": codes.get("EREF", ""),
+        "mandate_id": codes.get("MARF", ""),
+        "batch_id": codes.get("PREF", ""),
+        "reason": codes.get("RTRN", "")[:4],
+    }
+    return {key: reference_or_empty(value.strip("/")) for key, value in values.items()}
+
+
+def _to_cents(amount: Decimal, field: _Field) -> int:
+    if amount * 100 % 1:
+        raise _invalid(field)
+    return int(amount * 100)
+
+
+def _invalid(field: _Field) -> InputError:
+    message = Message(
+        "The field {field} has the invalid value {value}. Download the file again.",
+        field=f":{field.tag}:",
+        value=shown(field.value),
+    )
+    return rejection(field.place, message)
+
+
+def _incomplete(field: _Field) -> InputError:
+    message = Message(
+        "The MT940 statement lacks its opening or closing balance. Download the file again."
+    )
+    return rejection(field.place, message)

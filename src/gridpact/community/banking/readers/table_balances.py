@@ -1,0 +1,82 @@
+"""Verification of a table's amounts against its opening, closing and running balances."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from gridpact.community.banking.readers.amounts import parse_amount
+from gridpact.community.banking.readers.cells import Row
+from gridpact.community.banking.readers.columns import Layout
+from gridpact.community.banking.readers.dates import parse_date
+from gridpact.community.banking.readers.direction import sign_of_mark
+from gridpact.community.banking.readers.options import check_balances, rejection
+from gridpact.community.banking.readers.row_kinds import SortedRows
+from gridpact.core.text.translation import Message
+
+
+def check_table(layout: Layout, rows: SortedRows, amounts: Sequence[int], mark: str) -> bool:
+    """Verify the signed amounts of the transactions; return False if there are no balances.
+
+    Raises:
+        InputError: the amounts contradict the balances.
+    """
+    checked = _check_running(layout, rows.transactions, amounts, mark)
+    openings, closings = (
+        {cents: row for row in labelled if (cents := _balance_of(row, mark)) is not None}
+        for labelled in (rows.openings, rows.closings)
+    )
+    # Several different balances belong to parts of the table whose limits are unknown.
+    if len(openings) != 1 or len(closings) != 1:
+        return checked
+    (opening,), (closing,) = openings, closings
+    check_balances(opening, sum(amounts), closing, closings[closing].place)
+    return True
+
+
+def _balance_of(row: Row, mark: str) -> int | None:
+    amounts = [
+        amount for cell in row.cells if not parse_date(cell) if (amount := parse_amount(cell))
+    ]
+    amounts = [amount for amount in amounts if amount.decimal_mark] or amounts
+    values = {amount.cents(mark) for amount in amounts}
+    values = values - {0} or values  # Unused debit and credit cells may hold zeros.
+    if len(values) != 1 or (cents := values.pop()) is None:
+        return None
+    is_overdrawn = any(sign_of_mark(cell) < 0 for cell in row.cells if cell != "-")
+    return -abs(cents) if is_overdrawn else cents
+
+
+def _check_running(layout: Layout, rows: Sequence[Row], amounts: Sequence[int], mark: str) -> bool:
+    cells = (parse_amount(row.cell(layout.column("balance"))) for row in rows)
+    balances = [amount.cents(mark) if amount else None for amount in cells]
+    if sum(balance is not None for balance in balances) < 2:
+        return False
+    steps = list(zip(rows, amounts, balances, strict=True))
+    breaks = min(_find_breaks(steps), _find_breaks(steps[::-1]), key=len)
+    if not breaks:
+        return True
+    if None not in balances:
+        # In any order of rows, each balance but the last is the starting point of another row.
+        before = Counter((balance or 0) - cents for _, cents, balance in steps)
+        if (Counter(balance or 0 for balance in balances) - before).total() <= 1:
+            return True
+    message = Message(
+        "The balance of this row does not follow from the previous balance and the amount. "
+        "Download the complete statement again, without filters."
+    )
+    raise rejection(breaks[0].place, message)
+
+
+def _find_breaks(steps: Sequence[tuple[Row, int, int | None]]) -> list[Row]:
+    """List the rows whose balance is not the previous balance plus the amounts since then."""
+    breaks = []
+    expected = None
+    for row, cents, balance in steps:
+        if expected is not None:
+            expected += cents
+        if balance is not None:
+            if expected not in {None, balance}:
+                breaks.append(row)
+            expected = balance
+    return breaks
