@@ -69,7 +69,7 @@ def _split(lines: list[str], delimiter: str, name: str) -> list[Row]:
         try:
             cells, count = next(reader), reader.line_num
         except csv.Error:
-            count = 0
+            cells, count = [], 0
         # A stray quote must not swallow the following rows, so such a line is split on its own.
         if not count or any(_is_row(line, delimiter) for line in lines[start + 1 : start + count]):
             line = lines[start].rstrip("\r\n")

@@ -175,8 +175,10 @@ def _dutch_details(narrative: str) -> dict[str, str]:
     """Extract the values of a field 86 with codes, such as `/EREF/.../REMI/...`."""
     before, *pieces = _SLASH_CODES.split(narrative)
     # In free text the codes could be the payer's own words.
-    codes = {} if before.strip() else dict(zip(pieces[::2], pieces[1::2], strict=True))
-    iban, _, name, *_ = [*codes.get("CNTP", "").split("/"), "", ""]
+    codes: dict[str, str] = (
+        {} if before.strip() else dict(zip(pieces[::2], pieces[1::2], strict=True))
+    )
+    iban, _, name = (codes.get("CNTP", "") + "//").split("/")[:3]
     values = {
         "name": codes.get("NAME", name),
         "iban": codes.get("IBAN", iban),

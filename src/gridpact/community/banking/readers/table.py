@@ -102,7 +102,7 @@ def _check_currency(layout: Layout, rows: Sequence[Row], options: ReadOptions) -
     named = layout.columns("currency")
     if len(named) > 1:  # The currency of an amount stands next to it.
         named = [min(named, key=lambda column: (abs(column - columns[0]), -column))]
-    units = {}
+    units: dict[str, str] = {}
     for row in rows:
         amounts = filter(None, (parse_amount(row.cell(column)) for column in columns))
         for unit in (
@@ -174,7 +174,7 @@ def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> lis
     answer = options.date_order
     if answer == GUESS_DATE_ORDER:
         answer = "mdy" if month_first(cells) else "dmy"
-    if answer in orders:
+    if answer and answer in orders:
         orders = [answer]
     for row, cell, reading in zip(rows, cells, readings, strict=True):
         if len({reading[order] for order in orders}) > 1:
