@@ -1,9 +1,10 @@
-"""Copies of a community's folder, whole and checked, while its commands may run."""
+"""Verified copies of a community's folder, made while its commands may run."""
 
 from __future__ import annotations
 
 import shutil
-from contextlib import suppress
+import sqlite3
+from contextlib import closing, suppress
 from datetime import datetime
 from time import sleep
 from typing import TYPE_CHECKING
@@ -11,10 +12,14 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
-from gridpact.community.json_lists import write_list
-from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.mail import SENT, Sent
+from gridpact.community.restore import mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
+from gridpact.core.text.translation import Message
 from gridpact.node.storage.backup import copy_database, copy_ledger
 from gridpact.node.storage.store import GENESIS
 
@@ -24,35 +29,33 @@ if TYPE_CHECKING:
 
 NAME = "%Y-%m-%dT%H%M%S"
 KEPT = (("%Y-%m-%d", 7), ("%G-%V", 4), ("%Y-%m", 12))
-"""Of so many last days, weeks and months the last backup stays."""
+"""Retention: the last backup is kept for this many of the latest days, weeks and months."""
 LAST = "last-backup.json"
 TRIES, PAUSE_S = 60, 10.0
 DATABASE = ".sqlite"
-"""Ending of what `gridpact serve` keeps beside the ledger: accounts, and readings of devices."""
+"""Suffix of the databases in the folder, such as the accounts of `gridpact serve`."""
 
 
 class Backup(msgspec.Struct, frozen=True):
-    """The latest backup, as the office sees it."""
+    """Time and path of the latest backup."""
 
     made: datetime
     place: str
 
 
 class _ChangedError(Exception):
-    """A command wrote something while it was copied."""
+    """A command changed the folder while it was copied."""
 
 
 def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
-    """Copy a community into a new folder in `target`; return it, and the ledger's last block.
+    """Copy a community into a new folder in `target`; return that folder and the ledger's height.
 
-    Commands write down what they do before it is in the ledger, and go on from there when they were
-    interrupted. So a copy of any moment goes on as well. Where a command writes meanwhile, the copy
-    is made again. What `gridpact serve` writes is copied as it is at one moment, as people use the
-    pages at any time.
+    The copy is repeated if a command changes the folder meanwhile. The databases of
+    `gridpact serve` change at any time, so each is copied as a snapshot.
 
     Raises:
-        InputError: no community there, or `target` is inside of it.
-        StoreError: the disk refused, the ledger is damaged, or a command wrote all the time.
+        InputError: `folder` is no community or is damaged, or `target` is inside it.
+        StoreError: the disk failed, a database is damaged, or the folder never stopped changing.
     """
     if not (folder / SETTINGS).is_file():
         raise InputError([Problem(str(folder), f"has no {SETTINGS}; name a community's folder")])
@@ -62,11 +65,13 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
     for _ in range(TRIES):
         try:
             with written_aside(place) as aside:
-                before = _marks(folder)
+                before = _stat_files(folder)
                 height = _copy(folder, aside)
-                if _marks(folder) != before:
+                if _stat_files(folder) != before:
                     raise _ChangedError
-            with suppress(StoreError):  # a full disk; the copy is whole all the same
+                _verify(aside, folder)
+                mark_as_backup(aside, now)
+            with suppress(StoreError):  # the backup is complete even if this disk is full
                 write_list(folder / LAST, [Backup(now, str(place))])
             return place, height
         except (_ChangedError, FileNotFoundError):
@@ -78,35 +83,35 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
 
 
 def thin_out(folder: Path, target: Path) -> list[Path]:
-    """Remove the backups of a community that are none of those to keep; return them."""
+    """Delete the backups of a community that the retention does not keep, and return them."""
     start = folder.resolve().name.replace("%", "%%")
     genesis = (folder / LEDGER / GENESIS).read_bytes()
-    found = {}
+    backups = {}
     for path in target.glob(f"*/{LEDGER}/{GENESIS}"):
         copy = path.parent.parent
         with suppress(ValueError):  # made by hand, or of a community with another name
             time = datetime.strptime(copy.name, f"{start}-{NAME}")  # noqa: DTZ007
             if path.read_bytes() == genesis:
-                found[time] = copy
-    gone = [found[each] for each in surplus(found)]
-    for path in gone:
+                backups[time] = copy
+    expired = [backups[time] for time in surplus(backups)]
+    for path in expired:
         shutil.rmtree(path)
-    return gone
+    return expired
 
 
 def surplus(times: Iterable[datetime]) -> list[datetime]:
-    """Return the times of backups that may go, the earliest first."""
+    """Return the times of backups that may be deleted, the earliest first."""
     times, kept = sorted(times), set[datetime]()
     for form, number in KEPT:
-        last = {each.strftime(form): each for each in times}
+        last = {time.strftime(form): time for time in times}
         kept.update(list(last.values())[-number:])
-    return [each for each in times if each not in kept]
+    return [time for time in times if time not in kept]
 
 
 def _copy(folder: Path, copy: Path) -> int:
     """Copy all files; return the height of the ledger."""
     height = copy_ledger(folder / LEDGER, copy / LEDGER)
-    for path in _files(folder):
+    for path in _list_files(folder):
         if path.parent != folder / LEDGER:
             place = copy / path.relative_to(folder)
             place.parent.mkdir(parents=True, exist_ok=True)
@@ -117,19 +122,54 @@ def _copy(folder: Path, copy: Path) -> int:
     return height
 
 
-def _marks(folder: Path) -> dict[Path, tuple[int, int, int]]:
-    """Return what changes with each file's content."""
-    files = ((path, path.stat()) for path in _files(folder))
+def _verify(copy: Path, folder: Path) -> None:
+    """Check the copy's databases and open it as a command would. Errors name the original."""
+    try:
+        for path in sorted(copy.rglob(f"*{DATABASE}")):
+            _check_database(path)
+        Office.open(copy)
+        for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
+            read_list(path, Sent)
+    except InputError as error:
+        text = Message("The folder is damaged. No backup was made, and none was deleted.")
+        problems = [
+            Problem(problem.where.replace(str(copy), str(folder)), problem.message_source)
+            for problem in error.problems
+        ]
+        raise InputError([Problem(str(folder), text), *problems]) from error
+
+
+def _check_database(path: Path) -> None:
+    try:
+        with closing(sqlite3.connect(path)) as db:
+            (result,) = db.execute("PRAGMA integrity_check(1)").fetchone()
+            if result == "ok" and (row := db.execute("PRAGMA foreign_key_check").fetchone()):
+                result = f"foreign key {row[0]} -> {row[2]}"
+    except sqlite3.DatabaseError as error:
+        result = str(error)
+    if result != "ok":
+        text = Message("SQLite's check failed: {reason}", reason=" ".join(result.split()))
+        raise InputError([Problem(str(path), text)])
+
+
+def _stat_files(folder: Path) -> dict[Path, tuple[int, int, int]]:
+    """Return the inode, size and modification time of each file."""
+    files = ((path, path.stat()) for path in _list_files(folder))
     return {
-        path: (one.st_ino, one.st_size, one.st_mtime_ns)
-        for path, one in files
-        if one.st_size and not path.name.endswith("-shm")  # readers make these
+        path: (stat.st_ino, stat.st_size, stat.st_mtime_ns)
+        for path, stat in files
+        if stat.st_size and not path.name.endswith("-shm")  # readers make these
     }
 
 
-def _files(folder: Path) -> Iterator[Path]:
+def _list_files(folder: Path) -> Iterator[Path]:
     """List all finished files that commands write. Hidden ones are locks, or not yet finished."""
     for path in folder.rglob("[!.]*"):
         is_servers = path.parent == folder and path.suffix.startswith(DATABASE)  # or its journal
-        if path.is_file() and (not is_servers or path.name.startswith(OFFICE_DATABASE)):
+        is_hidden = any(part.startswith(".") for part in path.relative_to(folder).parts)
+        if (
+            not is_hidden
+            and path.is_file()
+            and (not is_servers or path.name.startswith(OFFICE_DATABASE))
+        ):
             yield path

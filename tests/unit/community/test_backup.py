@@ -1,18 +1,25 @@
-"""Backups of a community: one goes on from where it was, and old ones go by a rule."""
+"""Backups: verification, the guard after a restore, and retention."""
 
 from __future__ import annotations
 
 import shutil
+import sqlite3
+from contextlib import closing
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from tests.unit.community.test_office import DAYS, TODAY, day_file, month, take
+from tests.support.community_folder import DAYS, TODAY, day_file, month, take
+from typer.testing import CliRunner
 
+from gridpact.apps.cli import app
 from gridpact.community import backup
 from gridpact.community.backup import back_up, surplus, thin_out
 from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.payments.batches import prepare
+from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
+from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError, StoreError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
@@ -20,19 +27,85 @@ from gridpact.node.signer.keyfile import unlock
 NOW = datetime(2026, 12, 24, 3, tzinfo=UTC)
 
 
-def test_a_copy_in_the_folders_place_audits_and_goes_on(office: Office, tmp_path: Path) -> None:
+def restore(office, copy):
+    shutil.rmtree(office.folder)
+    shutil.copytree(copy, office.folder)
+    return Office.open(office.folder)
+
+
+def test_a_restored_backup_issues_nothing_until_it_is_confirmed(office, tmp_path):
     month(office)
     key = unlock(office.folder / KEY)
     copy, height = back_up(office.folder, tmp_path / "usb", NOW)
-    pages = [page.name for page in close(office, "2026-11", key, TODAY)]
-    shutil.rmtree(office.folder)
-    shutil.copytree(copy, office.folder)
+    pages = close(office, "2026-11", key, TODAY)  # the original folder is not affected
+    office = restore(office, copy)
     report = audit_ledger(office.folder / LEDGER)
     assert (report.ok, report.height) == (True, height)
-    again = Office.open(office.folder)
-    assert [page.name for page in close(again, "2026-11", key, TODAY)] == pages
+    for issue in (
+        lambda: close(office, "2026-11", key, TODAY),
+        lambda: cancel(office, "2026-0001", key, TODAY),
+        lambda: prepare(office, NOW),
+    ):
+        with pytest.raises(InputError, match=r"backup from 24\sDecember 2026, 04:00"):
+            issue()
     first = date(2026, 12, 1)
-    assert take(again, day_file(tmp_path, first)) == [first]
+    assert take(office, day_file(tmp_path, first)) == [first]
+    confirm_restore(office)
+    assert close(office, "2026-11", key, TODAY) == pages
+
+
+def test_numbers_continue_after_the_last_one_that_was_really_issued(office, tmp_path):
+    month(office)
+    key = unlock(office.folder / KEY)
+    close(office, "2026-11", key, TODAY)
+    office = restore(office, back_up(office.folder, tmp_path / "usb", NOW)[0])
+    for wrong in ("2026-0001", "17"):
+        with pytest.raises(InputError, match="not a document number from 2026-0002 on"):
+            confirm_restore(office, wrong)
+    with pytest.raises(InputError, match="Last document: 2026-0002"):
+        cancel(office, "2026-0001", key, TODAY)
+    confirm_restore(office, "2026-0017")
+    assert cancel(office, "2026-0001", key, TODAY)[0].stem == "2026-0018"
+    assert close(office, "2026-11", key, TODAY)[-1].stem == "2026-0019"
+    assert audit_ledger(Office.open(office.folder).folder / LEDGER).ok
+
+
+def test_a_backup_copied_over_a_newer_folder_keeps_the_newer_documents(office, tmp_path):
+    month(office)
+    key = unlock(office.folder / KEY)
+    copy, _ = back_up(office.folder, tmp_path / "usb", NOW)
+    close(office, "2026-11", key, TODAY)
+    shutil.rmtree(office.folder / LEDGER)
+    shutil.copytree(copy, office.folder, dirs_exist_ok=True)
+    office = Office.open(office.folder)
+    confirm_restore(office)
+    with pytest.raises(InputError, match=r"2026-0001.pdf: .* would be issued again"):
+        close(office, "2026-11", key, TODAY)
+
+
+def break_foreign_key(path):
+    with closing(sqlite3.connect(path, isolation_level=None)) as db:
+        db.execute("INSERT INTO payment_references VALUES ('R', 'nobody')")
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        Path.unlink,
+        break_foreign_key,
+        lambda path: path.write_bytes(b""),
+        lambda path: path.write_bytes(path.read_bytes()[:-4096] + bytes(4096)),
+    ],
+)
+def test_a_damaged_folder_is_not_backed_up_and_no_backup_is_deleted(office, tmp_path, damage):
+    usb = tmp_path / "usb"
+    copies = {back_up(office.folder, usb, NOW + timedelta(hours=n))[0] for n in range(2)}
+    damage(office.folder / "office.sqlite")
+    result = CliRunner().invoke(
+        app, ["community", "backup", str(office.folder), str(usb), "--thin"]
+    )
+    assert f"{office.folder / 'office.sqlite'}: " in str(result.exception)
+    assert set(usb.iterdir()) == copies
 
 
 def test_a_copy_is_made_again_when_a_command_wrote_meanwhile(

@@ -43,7 +43,7 @@ from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.bookings import book, write_off
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
-from gridpact.community.periods.issue_log import PLAN, read_bills
+from gridpact.community.periods.issue_log import read_bills
 from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
@@ -145,30 +145,6 @@ def test_a_month_becomes_documents_whose_cents_are_the_ledgers(office: Office) -
     assert audit_ledger(office.folder / LEDGER).ok
 
 
-def test_closing_goes_on_where_it_was_interrupted(
-    office: Office, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The disk is full once what is to be issued was written down, then after the first page."""
-    month(office)
-    key = unlock(office.folder / KEY)
-
-    def fail(*_: object) -> None:
-        raise OSError("full")
-
-    for place in ("issue", "write_papers"):
-        monkeypatch.setattr(f"gridpact.community.periods.close.{place}", fail)
-        with pytest.raises(OSError, match="full"):
-            close(office, "2026-11", key, TODAY)
-        monkeypatch.undo()
-    before = (office.folder / "documents" / "2026-11" / PLAN).read_bytes()
-    later = TODAY + timedelta(days=5)
-    assert (
-        len(close(office, "2026-11", key, later)) == len(close(office, "2026-11", key, later)) == 2
-    )
-    assert (office.folder / "documents" / "2026-11" / PLAN).read_bytes() == before
-    assert office.value(count_key("community"), DocumentCount) == DocumentCount(2)
-
-
 def test_a_correction_after_the_invoice_is_on_the_next_one(office: Office) -> None:
     month(office)
     key = unlock(office.folder / KEY)
@@ -208,7 +184,7 @@ def test_only_readings_that_differ_come_too_late(office: Office) -> None:
 @pytest.mark.parametrize(
     ("period", "told"),
     [
-        ("2026-12", "ends on 2026-12-31"),
+        ("2026-12", r"ends on 31\sDecember 2026"),
         ("2026-11", "2026-11-01 to 2026-11-30 wait for readings of all members"),
         ("Nov", "2026-11"),
     ],
@@ -625,11 +601,11 @@ def test_nothing_is_imported_while_documents_wait_for_their_numbers(
 ) -> None:
     """A correction would change bills whose documents are written already."""
     month(office)
-    monkeypatch.setattr("gridpact.community.periods.close.issue", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.periods.issuing._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     path = day_file(office.folder.parent, FIRST, sun=0.5)
-    with pytest.raises(InputError, match="2026-11: closing it was interrupted"):
+    with pytest.raises(InputError, match="2026-11: Closing this period was interrupted"):
         import_of(office, [path], {}, estimates=False)
 
 

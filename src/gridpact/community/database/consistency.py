@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.database.connection import DATABASE, REVISION, read_database, write_database
+from gridpact.community.database.migration import check_issued_files
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
@@ -46,6 +47,8 @@ def check_against_ledger(folder: Path, store: LedgerStore, entries: Mapping[str,
     Raises:
         InputError: one of the two is outdated, or belongs to another community.
     """
+    if not any((folder / name).exists() for name in (DATABASE, REVISION)):
+        check_issued_files(folder, entries)
     with read_database(folder) as db:
         problems = [Problem(str(folder), text) for text in _compare(db, store, entries)]
     if problems:

@@ -25,6 +25,7 @@ CREATE TABLE bills (                -- one closed bill of the ledger, with up to
     first_number INTEGER NOT NULL,
     proof BLOB NOT NULL,
     moved_lines BLOB NOT NULL,
+    deferred_lines BLOB NOT NULL,
     UNIQUE (member_id, name)
 ) STRICT;
 
@@ -46,6 +47,10 @@ CREATE TABLE invoices (
     FOREIGN KEY (reference, member_id) REFERENCES payment_references (reference, member_id)
 ) STRICT;
 CREATE INDEX invoices_by_bill ON invoices (bill_id);
+
+CREATE TABLE reserved_serials (     -- the last number issued after a restored backup was made
+    serial INTEGER PRIMARY KEY      -- the number without its year
+) STRICT;
 """
 
 
@@ -60,7 +65,9 @@ class ClosedBill(msgspec.Struct, frozen=True):
     bill: str = ""
     """The bill's name on the ledger, unless it is the period: `2026-11.cancelled-2026-0001`."""
     moved: list[BillLine] = []
-    """Lines of later periods' bills that appear on these documents instead."""
+    """Lines of other bills that appear on these documents instead."""
+    deferred: list[BillLine] = []
+    """Lines of this bill that belong to another period since the period length was changed."""
 
     def issued_as(self, period: str) -> str:
         """Return the key of the ledger entry that holds the document numbers."""
@@ -87,6 +94,7 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Cl
             row["proof"],
             "" if row["name"] == row["period"] else row["name"],
             msgspec.json.decode(row["moved_lines"], type=list[BillLine]),
+            msgspec.json.decode(row["deferred_lines"], type=list[BillLine]),
         )
         bills.setdefault(row["period"], []).append(bill)
     return bills
@@ -105,12 +113,30 @@ def select_closed_periods(db: Connection) -> dict[str, date | None]:
     }
 
 
+def select_last_number(db: Connection) -> str:
+    """Return the number of the latest document, or an empty text."""
+    row = db.execute("SELECT number FROM invoices ORDER BY sequence DESC LIMIT 1").fetchone()
+    return str(row["number"]) if row else ""
+
+
+def select_last_serial(db: Connection) -> int:
+    """Return the highest document number that is issued or reserved, without its year."""
+    (reserved,) = db.execute("SELECT coalesce(max(serial), 0) FROM reserved_serials").fetchone()
+    return max(int(reserved), int(select_last_number(db).partition("-")[2] or 0))
+
+
+def reserve_serial(db: Connection, serial: int) -> None:
+    """Exclude all numbers up to this one from being issued, in place of an earlier statement."""
+    db.execute("DELETE FROM reserved_serials")
+    db.execute("INSERT INTO reserved_serials VALUES (?)", (serial,))
+
+
 def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
     """Store a bill with its numbered documents, and post them to the journal."""
-    member, moved = bill.member, msgspec.json.encode(bill.moved)
+    member, lines = bill.member, map(msgspec.json.encode, (bill.moved, bill.deferred))
     bill_id = db.execute(
-        "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?)",
-        (period, member, bill.bill or period, bill.first_number, bill.proof, moved),
+        "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)",
+        (period, member, bill.bill or period, bill.first_number, bill.proof, *lines),
     ).lastrowid
     for sequence, document in enumerate(bill.documents, bill.first_number):
         reference = document.reference

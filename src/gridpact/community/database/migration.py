@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -12,11 +14,17 @@ from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
 from gridpact.community.json_lists import read_list
 from gridpact.community.membership.types import Person
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.text.translation import Message
+from gridpact.markets.sharing.days.types import Issued
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from pathlib import Path
     from sqlite3 import Connection
+
+    from gridpact.ledger.kernel import Entry
 
 MEMBERS, PAYMENTS, BATCHES = "members.json", "payments/payments.json", "payments/batches.json"
 ARCHIVE = "before-migration"
@@ -31,17 +39,59 @@ def import_json_files(db: Connection, folder: Path) -> None:
     """
     save_members(db, read_list(folder / MEMBERS, Person))
     bills = [
-        (path.parent.name, papers)
+        (path.parent.name, bill)
         for path in folder.glob("documents/*/issued.json")
-        for papers in read_list(path, ClosedBill)
+        for bill in read_list(path, ClosedBill)
     ]
-    for period, papers in sorted(bills, key=lambda bill: bill[1].first_number):
-        insert_bill(db, period, papers)
+    for period, bill in sorted(bills, key=lambda pair: pair[1].first_number):
+        insert_bill(db, period, bill)
     items = open_items(document for _, bill in bills for document in bill.documents)
     for batch in _read_batches(folder):
         completed = (complete_item(item, items.get(item.reference)) for item in batch.items)
         insert_batch(db, replace(batch, items=tuple(completed)))
     save_payments(db, read_list(folder / PAYMENTS, Payment))
+
+
+def check_issued_files(folder: Path, entries: Mapping[str, Entry]) -> None:
+    """Check that each `issued.json` has the numbers that the ledger issued for its period.
+
+    Version 0.1 numbered a period a second time if its file was missing.
+
+    Raises:
+        InputError: a file is missing or has other numbers.
+    """
+    numbers: dict[str, dict[str, int]] = defaultdict(dict)
+    for key, entry in entries.items():
+        if isinstance(entry.value, Issued):
+            numbers[key.split("/")[2].partition(".")[0]][key] = entry.value.first_number
+    problems = []
+    if numbers and not (folder / MEMBERS).exists():
+        text = Message("The file is missing. Put it back from your archive or a backup.")
+        problems.append(Problem(str(folder / MEMBERS), text))
+    for period, expected in sorted(numbers.items()):
+        path = folder / "documents" / period / "issued.json"
+        stored = {bill.issued_as(period): bill.first_number for bill in read_list(path, ClosedBill)}
+        if expected.items() <= stored.items():
+            continue
+        if path.exists():
+            fault = Message(
+                "These are not the documents that the ledger issued for the period, whose numbers "
+                "begin with {number}. Move the folder {folder} away, and tell members who have "
+                "received a document from it that it is void.",
+                number=f"{min(expected.values()):04}",
+                folder=str(path.parent),
+            )
+        else:
+            fault = Message("The list of the period's issued documents is missing.")
+        command = ["gridpact", "community", "rebuild", str(folder), period, "--date", "DATE"]
+        remedy = Message(
+            "Put the original back from your archive or a backup. If it is lost, run `{command}` "
+            "with the date on the original documents.",
+            command=shlex.join(command),
+        )
+        problems += [Problem(str(path), fault), Problem(str(path), remedy)]
+    if problems:
+        raise InputError(problems)
 
 
 def archive_json_files(folder: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import re
 from collections.abc import Mapping
 from datetime import UTC, date, datetime
 from decimal import Decimal
@@ -26,6 +27,14 @@ if TYPE_CHECKING:
 HOME = Path(__file__).parent
 DAYS_MAX = 62
 """More days than this are shown as months."""
+
+
+class MissingFontError(InputError):
+    """No font can display `text`."""
+
+    def __init__(self, problem: Problem, text: str) -> None:
+        super().__init__([problem])
+        self.text = text
 
 
 def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None) -> bytes:
@@ -51,6 +60,7 @@ def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None
         write_xml(document),
         flavor="factur-x",
         level="en16931",
+        afrelationship="alternative",  # the XML is the same invoice, as ZUGFeRD requires
         check_xsd=False,  # `write_xml` has done it
         lang=document.language.replace("_", "-"),
         pdf_metadata={
@@ -79,8 +89,11 @@ def _draw(document: Document) -> bytes:
         )
     except typst.TypstError as error:
         name = f"document {document.number or 'preview'}"
-        message = f"{error.message}; change it, or install a font that has it"
-        raise InputError([Problem(name, message)]) from error
+        problem = Problem(name, f"{error.message}; change it, or install a font that has it")
+        if match := re.search(r'the text `"(.+?)"` could not be displayed', error.message):
+            text = re.sub(r"\\u\{(\w+)\}", lambda code: chr(int(code[1], 16)), match[1])
+            raise MissingFontError(problem, text) from error
+        raise InputError([problem]) from error
     return cast("bytes", pdf)
 
 

@@ -89,7 +89,7 @@ def _dates_and_lines(document: Document) -> Iterator[tuple[str, Message]]:
 
 
 def _party(role: str, party: Party) -> Iterator[tuple[str, Message]]:
-    from stdnum import iban
+    from stdnum import bic, iban
 
     for field in ("id", "name"):
         if not getattr(party, field).strip():
@@ -100,6 +100,14 @@ def _party(role: str, party: Party) -> Iterator[tuple[str, Message]]:
             Message(
                 "{country} is not a country code; use two capital letters, such as AT",
                 country=repr(party.country),
+            ),
+        )
+    if party.bic and not (party.bic.isalnum() and bic.is_valid(party.bic)):
+        yield (
+            f"{role}.bic",
+            Message(
+                "{bic} is not a BIC; write 8 or 11 letters and digits, or leave it empty",
+                bic=repr(party.bic),
             ),
         )
     if party.iban and not iban.is_valid(party.iban):

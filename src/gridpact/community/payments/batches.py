@@ -19,6 +19,7 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted
@@ -58,6 +59,7 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     Raises:
         InputError: the community's own data are wrong.
     """
+    require_confirmed_restore(office)
     finished, unwritten = _find_interrupted(office)
     known = _list_batches(office, without=unwritten)
     files = plan_files(office, known, now)

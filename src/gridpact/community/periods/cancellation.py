@@ -1,4 +1,4 @@
-"""Take back a document by another one, which has a number of its own."""
+"""Cancellation of a document by another one, which has its own number."""
 
 from __future__ import annotations
 
@@ -6,15 +6,11 @@ import dataclasses
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.periods.close import issue, write_papers
-from gridpact.community.periods.issue_log import (
-    DOCUMENTS,
-    document_count,
-    plans,
-    require_issued,
-    save_bills,
-)
+from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, plans, require_issued
+from gridpact.community.periods.issuing import issue_bills
+from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from datetime import date
@@ -25,39 +21,50 @@ if TYPE_CHECKING:
 
 
 def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[Path, str]:
-    """Cancel a document by another one, and finish a cancellation that was interrupted.
+    """Cancel a document, or complete its interrupted cancellation.
 
+    Args:
+        number: the document's number or payment reference.
     Returns:
-        its page, and the period of the document.
+        the PDF of the cancellation, and the document's period.
     Raises:
-        InputError: there is no such document, it is a cancellation, or a closing was interrupted.
+        InputError: there is no such document, it is a cancellation, or a close was interrupted.
     """
-    known = plans(office)
-    found = (
-        (period, papers, paper)
-        for period, issued in known.items()
-        for papers in issued
-        for paper in papers.documents
-        if number in (paper.number, paper.reference)
-    )
-    # A reference stands for the latest of its documents that is no cancellation.
-    period, old, document = max(
-        found, key=lambda hit: (not hit[2].cancels, hit[1].first_number), default=("", None, None)
-    )
-    if old is None or document is None:
-        raise InputError([Problem(number, "is no document; `documents` has a page for each")])
-    if document.cancels:
-        text = f"takes back {document.cancels}, and cannot be taken back"
+    require_confirmed_restore(office)
+    office.finish(key)
+    closed = plans(office)
+    matches = [
+        (period, bill, document)
+        for period, bills in closed.items()
+        for bill in bills
+        for document in bill.documents
+        if number in (document.number, document.reference)
+    ]
+    if not matches:
+        text = Message(
+            "There is no document with this number. Issued documents are in {folder}.",
+            folder=str(office.folder / DOCUMENTS),
+        )
         raise InputError([Problem(number, text)])
-    number = document.number
-    issued, name = known[period], f"{period}.cancelled-{number}"
-    if all(one.bill != name for one in issued):
+    # A reference stands for the latest of its documents that is not a cancellation.
+    period, old, document = max(matches, key=lambda hit: (not hit[2].cancels, hit[1].first_number))
+    if document.cancels:
+        text = Message(
+            "This is the cancellation of {number}, and cannot be cancelled itself.",
+            number=document.cancels,
+        )
+        raise InputError([Problem(number, text)])
+    name = f"{period}.cancelled-{document.number}"
+    bill = next((bill for bill in closed[period] if bill.bill == name), None)
+    new_bills = []
+    if bill is None:
         require_issued(office)
-        own = document_count(office) + 1
-        new = dataclasses.replace(
+        numbering = Numbering(office, today)
+        sequence = numbering.next_sequence
+        cancellation = dataclasses.replace(
             document,
-            number=f"{today.year}-{own:04}",
-            cancels=number,
+            number=numbering.take_number(),
+            cancels=document.number,
             replaces="",
             paid_cents=0,
             sent_cents=0,
@@ -65,9 +72,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             issued=today,
             due=today,
         )
-        issued.append(ClosedBill(old.member, own, [new], old.proof, name))
-        save_bills(office, period, issued)
-    issue(office, period, issued, key)
-    write_papers(office, period, issued)
-    own_number = next(one.documents[0].number for one in issued if one.bill == name)
-    return office.folder / DOCUMENTS / period / f"{own_number}.pdf", period
+        bill = ClosedBill(old.member, sequence, [cancellation], old.proof, name)
+        new_bills.append(bill)
+    issue_bills(office, period, new_bills, key)
+    return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period

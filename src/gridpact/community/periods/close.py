@@ -1,8 +1,4 @@
-"""End a billing period: number its documents on the ledger, and write them as pages.
-
-What is to be issued is written down first, with proofs under one record. A command that was killed
-goes on from there, so that nothing is issued twice and no number is left out.
-"""
+"""Closing of a billing period: the checks before it, and the drafts of its documents."""
 
 from __future__ import annotations
 
@@ -13,40 +9,31 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.references import make_reference
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, Task
+from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import documents_of, list_billed_fees
 from gridpact.community.periods.issue_log import (
-    DOCUMENTS,
-    document_count,
-    exclude_forgotten,
+    Numbering,
+    issued_documents,
     plans,
     read_bills,
     require_issued,
-    save_bills,
 )
-from gridpact.community.periods.replacements import lines_of, replacements
+from gridpact.community.periods.issuing import issue_bills
+from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.staleness import require_current
-from gridpact.core.codec import sha256
+from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import OWNER_ONLY, write_atomically
-from gridpact.core.model import Bill
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import (
-    Charge,
-    EndDay,
-    Issued,
-    IssuedDocument,
-    IssueDocuments,
-)
+from gridpact.markets.sharing.days.types import EndDay
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
 
@@ -54,7 +41,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.community.invoicing import Document
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
@@ -66,43 +52,83 @@ def close(
     key: SigningKey,
     today: date,
     progress: Callable[[int, int], None] | None = None,
+    *,
+    issue_date: date | None = None,
 ) -> list[Path]:
-    """Issue the documents of a period, or what is left of them; return their pages.
+    """Issue the documents of a period and return their PDFs.
 
-    Documents that were cancelled get one in their place.
+    For a closed period this completes an interrupted run, replaces cancelled documents and writes
+    missing files again.
+
+    Args:
+        issue_date: the date on the documents, if it is not today.
+    Raises:
+        InputError: as `drafts`, or a document cannot be rendered. Nothing was changed.
+    """
+    office.finish(key)
+    bills = drafts(office, period, today, issue_date)
+    paths = issue_bills(office, period, bills, key, progress)
+    end_days(office, key, issue_date or today)
+    return paths
+
+
+def drafts(
+    office: Office, period: str, today: date, issue_date: date | None = None
+) -> list[ClosedBill]:
+    """Return the bills that closing a period would add, without writing anything.
 
     Raises:
-        InputError: the period is not over or not settled, or another one was interrupted.
+        InputError: the period is not over or not settled, the date is impossible, closing another
+            period was interrupted, or the folder is an unconfirmed backup.
     """
-    papers = read_bills(office, period) + drafts(office, period, today)
-    save_bills(office, period, papers)
-    papers = exclude_forgotten(office, papers)
-    issue(office, period, papers, key)
-    end_days(office, key, today)
-    return write_papers(office, period, papers, progress)
-
-
-def drafts(office: Office, period: str, today: date) -> list[ClosedBill]:
-    """Return what closing a period would add to its documents; nothing is written.
-
-    Raises:
-        InputError: the period is not over or not settled, or another one was interrupted.
-    """
+    require_confirmed_restore(office)
+    issue_date = issue_date or today
+    if issue_date > today:
+        text = Message(
+            "{day} is in the future. Today is {today} in the community's time zone.",
+            day=issue_date,
+            today=today,
+        )
+        raise InputError([Problem("--date", text)])
     if not require_issued(office, period):
-        return []  # what was written down comes first
-    known = read_bills(office, period)
-    if not known:
-        _require_settled(office, period, today)
-    require_current(office, period)
+        return []  # the stored bills are completed first
+    is_closed = bool(read_bills(office, period))
+    if not is_closed:
+        _require_settled(office, period, issue_date)
     with office.ledger() as store:
-        write = replacements if known else _period_papers
-        return list(write(store, office, period, today))
+        draft = draft_replacements if is_closed else _draft_bills
+        bills = list(draft(store, office, period, issue_date))
+    if bills or not is_closed:  # stale days must not keep missing files from being written
+        require_current(office, period)
+    if any(bill.documents for bill in bills):
+        _require_chronological(office, issue_date, today)
+    return bills
+
+
+def _require_chronological(office: Office, issue_date: date, today: date) -> None:
+    # Version 0.1 accepted future dates. One such typo must not block all later documents.
+    later = [
+        (document.issued, document.number)
+        for _, _, document in issued_documents(office)
+        if issue_date < document.issued <= today
+    ]
+    if later:
+        latest, number = max(later)
+        text = Message(
+            "{day} is before the date of the previous document, {number} of {latest}. "
+            "Choose that date or a later one.",
+            day=issue_date,
+            number=number,
+            latest=latest,
+        )
+        raise InputError([Problem("--date", text)])
 
 
 def _require_settled(office: Office, period: str, today: date) -> None:
     _, last_day = office.settings.days_of(period)
     if last_day >= today:
-        raise InputError([Problem("period", f"{period} ends on {last_day}; close it after that")])
+        message = Message("The period ends on {day}. Close it after that.", day=last_day)
+        raise InputError([Problem(period, message)])
     people = read_people(office.folder)
     if open_days := days_to_settle(office, people, period):
         waiting = list(waiting_days(office, people, open_days))
@@ -120,68 +146,57 @@ def _require_settled(office: Office, period: str, today: date) -> None:
 
 def days_to_settle(office: Office, people: Sequence[Person], period: str) -> list[date]:
     """Return the days of a period on which members took part, and which are not settled."""
-    holdings = [held for one in people for held in one.member.holdings]
+    holdings = [holding for person in people for holding in person.member.holdings]
     return [
         day
         for day in days_between(*office.settings.days_of(period))
         if settled_day(office, day) is None
-        and any(held.first_day <= day <= held.last_day for held in holdings)
+        and any(holding.first_day <= day <= holding.last_day for holding in holdings)
     ]
 
 
-def _period_papers(
-    store: LedgerStore, office: Office, period: str, today: date
+def _draft_bills(
+    store: LedgerStore, office: Office, period: str, issue_date: date
 ) -> Iterator[ClosedBill]:
-    known, count = plans(office), document_count(office)
-    # A fee is due without energy too.
-    billed = [one for one in read_people(office.folder) if not one.is_forgotten]
-    proofs = prove_states(store, [bill_key(one.id, period) for one in billed])
+    closed, numbering = plans(office), Numbering(office, issue_date)
+    index, billed_fees = BillLines(store, office, closed), list_billed_fees(closed)
+    # Members without energy are included, because they may owe a fee.
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}
+    keys = [bill_key(member, name) for member in obsolete for name in (period, *obsolete[member])]
+    proofs = dict(zip(keys, map(msgspec.json.encode, prove_states(store, keys)), strict=True))
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
-    billed_fees = list_billed_fees(known)
     problems: list[Problem] = []
-    for person, proof in zip(billed, proofs, strict=True):
-        lines = lines_of(store, known, person.id, period)
+    for person in people:
+        member, own_key = person.id, bill_key(person.id, period)
+        own, deferred = index.split_bill(member, period, period)
+        moved = index.list_misplaced(member, period)
+        for name in obsolete[member]:
+            due, later = index.split_bill(member, name, period)
+            moved += due
+            proof = proofs[bill_key(member, name)]
+            yield ClosedBill(member, numbering.next_sequence, [], proof, name, deferred=later)
         try:
-            papers = documents_of(office, person, period, lines, today, billed_fees[person.id])
+            unnumbered = documents_of(
+                office, person, period, own + moved, issue_date, billed_fees[member]
+            )
         except InputError as error:
             problems += error.problems
             continue
-        # All that a bill has may be on documents of another period.
-        if papers or bill_key(person.id, period) in office.entries:
-            names = [f"{today.year}-{count + n:04}" for n in range(1, len(papers) + 1)]
-            numbered = [
+        sequence, documents = numbering.next_sequence, []
+        for document in unnumbered:
+            number = numbering.take_number()
+            documents.append(
                 dataclasses.replace(
-                    paper, number=name, reference=make_reference(name), check_code=code
+                    document, number=number, reference=make_reference(number), check_code=code
                 )
-                for name, paper in zip(names, papers, strict=True)
-            ]
-            yield ClosedBill(person.id, count + 1, numbered, msgspec.json.encode(proof))
-            count += len(papers)
+            )
+        # A bill is closed even without documents, as all its lines may be on another period's.
+        if documents or obsolete[member] or own_key in office.entries:
+            yield ClosedBill(member, sequence, documents, proofs[own_key], "", moved, deferred)
     if problems:
         raise InputError(list(dict.fromkeys(problems)))
-
-
-def issue(office: Office, period: str, papers: Sequence[ClosedBill], key: SigningKey) -> None:
-    """Give the documents their numbers on the ledger, as far as that has not been done."""
-    office.finish(key)
-    tasks = []
-    for one in papers:
-        if one.issued_as(period) in office.entries:
-            continue
-        bill_name = one.bill or period
-        bill = office.value(bill_key(one.member, bill_name), Bill)
-        documents = [
-            IssuedDocument(sha256(msgspec.json.encode(paper)), _total_nano(paper))
-            for paper in one.documents
-        ]
-        rest = sum(paper.total_nano for paper in documents) - (bill.total_nano if bill else 0)
-        charges = [Charge("fees, taxes and rounding", rest)] if rest else []
-        body = IssueDocuments(MARKET, one.member, bill_name, one.first_number, 0)
-        payload = Issued(one.first_number, charges, documents)
-        what = f"documents of {one.member}, {bill_name}"
-        tasks.append(Task(Kind.ISSUE_DOCUMENTS, body, payload, what))
-    office.write(tasks, key)
 
 
 def end_days(office: Office, key: SigningKey, today: date) -> None:
@@ -195,28 +210,3 @@ def end_days(office: Office, key: SigningKey, today: date) -> None:
         if office.settings.period(day) in issued
     ]
     office.write(tasks, key)
-
-
-def write_papers(
-    office: Office,
-    period: str,
-    papers: Sequence[ClosedBill],
-    progress: Callable[[int, int], None] | None = None,
-) -> list[Path]:
-    """Write the pages that are not there yet; return all of the period."""
-    found = []
-    for done, one in enumerate(papers, start=1):
-        for paper in one.documents:
-            path = office.folder / DOCUMENTS / period / f"{paper.number}.pdf"
-            if not path.exists():
-                write_atomically(path, write_pdf(paper, {"bill.proof.json": one.proof}), OWNER_ONLY)
-            found.append(path)
-        if progress is not None:
-            progress(done, len(papers))
-    return found
-
-
-def _total_nano(paper: Document) -> int:
-    """Return a document's total as the ledger has it, + for the member."""
-    sign = -1 if paper.kind == "invoice" else 1
-    return sign * paper.owed_cents * NANO_PER_CENT

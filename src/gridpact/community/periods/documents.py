@@ -9,6 +9,8 @@ from functools import cache, partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from stdnum import bic
+
 from gridpact.community.invoicing.types import Day, Document, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.ledger_days import energy_of, member_day
@@ -57,7 +59,9 @@ def documents_of(
     Raises:
         InputError: a detail that the law or the bank requires is missing.
     """
-    settings, member, profile = office.settings, person.member, office.settings.tax
+    settings, profile = office.settings, office.settings.tax
+    party = dataclasses.replace(person.member.party, bic=bic.compact(person.member.party.bic))
+    member = dataclasses.replace(person.member, party=party)
     first_day, last_day = settings.days_of(period)
     translator = Translator(settings.language, settings.country, settings.currency)
     writer = Writer(
@@ -204,4 +208,5 @@ def community_of(office: Office) -> Party:
     sender = office.settings.sender
     fields = {name: getattr(sender, name) for name in sender.__struct_fields__}
     fields["iban"] = "".join(sender.iban.split())  # as people write it in fours
+    fields["bic"] = bic.compact(sender.bic)
     return Party(id="1", name=office.settings.name, country=office.settings.country, **fields)

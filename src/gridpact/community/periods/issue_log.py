@@ -1,24 +1,21 @@
-"""The numbered documents of each billing period, stored before they go on the ledger.
-
-A command that was killed goes on from there, so that nothing is issued twice and no number is left
-out.
-"""
+"""Queries on the numbered documents in the office's database, and the next numbers to issue."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.connection import read_database, write_database
-from gridpact.community.database.invoices import ClosedBill, insert_bill, select_bills
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.invoices import ClosedBill, select_bills, select_last_serial
 from gridpact.community.invoicing.types import Document
-from gridpact.community.json_lists import write_list
 from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.markets.sharing.days.types import DocumentCount, count_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from datetime import date
 
     from gridpact.community.office import Office
 
@@ -26,19 +23,19 @@ DOCUMENTS, PLAN = "documents", "issued.json"
 
 
 def read_bills(office: Office, period: str) -> list[ClosedBill]:
-    """Return what was written down to be issued, nothing before that."""
+    """Return the closed bills of a period, which are none until it is closed."""
     with read_database(office.folder) as db:
         return select_bills(db, period).get(period, [])
 
 
 def plans(office: Office) -> dict[str, list[ClosedBill]]:
-    """Return all that was written down to be issued, by period."""
+    """Return all closed bills by period, including those that are not on the ledger yet."""
     with read_database(office.folder) as db:
         return select_bills(db)
 
 
 class MemberDocument(NamedTuple):
-    """A document with its billing period and its member's number on the ledger."""
+    """A document with its billing period and its member's id on the ledger."""
 
     period: str
     member: str
@@ -46,62 +43,66 @@ class MemberDocument(NamedTuple):
 
 
 def issued_documents(office: Office) -> list[MemberDocument]:
-    """Return all documents that were written down to be issued, by period."""
+    """Return all documents, ordered by period."""
     return [
-        MemberDocument(period, papers.member, document)
-        for period, issued in plans(office).items()
-        for papers in issued
-        for document in papers.documents
+        MemberDocument(period, bill.member, document)
+        for period, bills in plans(office).items()
+        for bill in bills
+        for document in bill.documents
     ]
 
 
 def list_unreplaced(
-    known: Mapping[str, Sequence[ClosedBill]], period: str
+    closed: Mapping[str, Sequence[ClosedBill]], period: str
 ) -> list[tuple[ClosedBill, Document]]:
-    """Return the cancelled documents of a period that have none in their place yet."""
-    bills = {one.bill for one in known[period]}
+    """Return the cancelled documents of a period that have no replacement yet."""
+    names = {bill.bill for bill in closed[period]}
     return [
-        (papers, old)
-        for papers in known[period]
-        for old in papers.documents
-        if f"{period}.cancelled-{old.number}" in bills
-        and f"{period}.replaced-{old.number}" not in bills
+        (bill, document)
+        for bill in closed[period]
+        for document in bill.documents
+        if f"{period}.cancelled-{document.number}" in names
+        and f"{period}.replaced-{document.number}" not in names
     ]
 
 
-def exclude_forgotten(office: Office, papers: Sequence[ClosedBill]) -> list[ClosedBill]:
-    """Leave out members who were forgotten: what the ledger lacks of them is gone on purpose."""
-    return [one for one in papers if closure_key(one.member) not in office.entries]
+def exclude_forgotten(office: Office, bills: Sequence[ClosedBill]) -> list[ClosedBill]:
+    """Exclude the bills of erased members, whose ledger entries were removed on purpose."""
+    return [bill for bill in bills if closure_key(bill.member) not in office.entries]
 
 
 def require_issued(office: Office, period: str = "") -> bool:
-    """Tell whether all documents of a period are on the ledger.
+    """Return whether all documents of a period are on the ledger.
 
     Raises:
         InputError: those of another period are not.
     """
-    for name, papers in plans(office).items():
-        if any(
-            one.issued_as(name) not in office.entries for one in exclude_forgotten(office, papers)
-        ):
+    for name, bills in plans(office).items():
+        keys = (bill.issued_as(name) for bill in exclude_forgotten(office, bills))
+        if any(key not in office.entries for key in keys):
             if name == period:
                 return False
-            text = f"run `{command_line('close', office.folder, name)}`"
-            raise InputError([Problem(name, f"closing it was interrupted; {text}")])
+            text = Message(
+                "Closing this period was interrupted. Close it again: `{command}`",
+                command=command_line("close", office.folder, name),
+            )
+            raise InputError([Problem(name, text)])
     return True
 
 
-def save_bills(office: Office, period: str, papers: Sequence[ClosedBill]) -> None:
-    """Save the documents of a period before they are issued, so that `issue` can be run again."""
-    with write_database(office.folder) as db:
-        known = select_bills(db, period).get(period, [])
-        for bill in papers[len(known) :]:
-            insert_bill(db, period, bill)
-    # Other programs read this file; gridpact itself reads only the database.
-    write_list(office.folder / DOCUMENTS / period / PLAN, papers)
+class Numbering:
+    """Source of the next document numbers; nothing is stored until the documents are issued."""
 
+    def __init__(self, office: Office, issue_date: date) -> None:
+        count = office.value(count_key(MARKET), DocumentCount)
+        self.next_sequence = (count.issued if count else 0) + 1
+        """Position of the next document on the ledger, which counts without gaps."""
+        with read_database(office.folder) as db:
+            # Printed numbers are ahead of the ledger's if some were skipped after a restore.
+            self._skipped = max(0, select_last_serial(db) + 1 - self.next_sequence)
+        self._year = issue_date.year
 
-def document_count(office: Office) -> int:
-    """Return the last number that was given."""
-    count = office.value(count_key(MARKET), DocumentCount)
-    return count.issued if count is not None else 0
+    def take_number(self) -> str:
+        """Return the next number, such as `2026-0017`."""
+        self.next_sequence += 1
+        return f"{self._year}-{self.next_sequence - 1 + self._skipped:04}"

@@ -1,12 +1,14 @@
-"""Documents on their way to members by e-mail, each once.
+"""Sending of documents to members by e-mail, each once.
 
-Before a message goes out its documents are noted. If the server then gives no answer, nobody knows
-whether it has the message: the documents wait until a person says that they go again.
+A message's documents are recorded before it is sent. If the server does not answer, it is unknown
+whether it accepted the message, so the documents are sent again only on request.
 """
 
 from __future__ import annotations
 
 import re
+from base64 import b64encode
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from email.headerregistry import Address
@@ -16,6 +18,7 @@ from email.utils import make_msgid
 from smtplib import (
     SMTP,
     SMTP_SSL,
+    SMTPAuthenticationError,
     SMTPDataError,
     SMTPException,
     SMTPResponseException,
@@ -31,8 +34,9 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
+from gridpact.community.periods.rendering import repair_bics
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Translator
+from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -45,106 +49,117 @@ if TYPE_CHECKING:
 
 SENT = "sent.json"
 ENCRYPTED_PORT = 465
-"""Connections to it are encrypted from the start; others are asked for it."""
+"""The port of implicit TLS; all others use STARTTLS."""
 TIMEOUT_S = 60
-HERE = {"localhost", "127.0.0.1", "::1"}
-GRANTED = {250, 251}
-"""Answers of a server that does what it was asked."""
+LOCAL_HOSTS = {"localhost", "127.0.0.1", "::1"}
+SUCCESS_CODES = {250, 251}
+"""SMTP replies that accept a command."""
+_AUTHENTICATED, _CONTINUE = 235, 334
 _ADDRESS = re.compile(r"([\w.!#$%&'*+/=?^`{|}~-]+)@([\w-]+(?:\.[\w-]+)+)", re.ASCII)
 
 
 class Sent(msgspec.Struct, frozen=True):
-    """What is known of a document that went out."""
+    """Delivery record of a document."""
 
     number: str
     time: str
     accepted: bool
-    """By the server or, on paper, by the member; else the server gave no answer."""
+    """Whether the server accepted it or the member has it on paper; False without an answer."""
 
 
 class Letter(NamedTuple):
-    """What one member gets."""
+    """The documents for one member."""
 
     name: str
     address: str
-    """Empty where the member table has none, or one that cannot be right."""
+    """E-mail address; empty if the member table has no valid one."""
     documents: list[Document]
     unanswered: list[str]
-    """Numbers of documents of which nobody knows whether they went out."""
+    """Numbers of documents that were sent without an answer from the server."""
 
     @property
     def numbers(self) -> str:
-        """Name the documents."""
-        return ", ".join(one.number for one in self.documents)
+        """The document numbers, separated by commas."""
+        return ", ".join(document.number for document in self.documents)
 
 
 def address_of(party: Party) -> str:
-    """Return an e-mail address, nothing where the member table has none that can be right."""
+    """Return a party's e-mail address, or an empty text if it is invalid."""
     address = party.email.strip()
     return address if _ADDRESS.fullmatch(address) else ""
 
 
 def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list[Letter]:
-    """Return what is still to be sent of a period; without an address, all that is to be printed.
+    """Return the letters of a period that are still to be sent or printed.
 
-    What was cancelled before it went out is left out, as is its cancellation.
+    A document that was cancelled before it was sent is skipped, and so is its cancellation.
 
     Args:
-        again: numbers of documents that go although they did before.
+        again: numbers of documents to send a second time.
     Raises:
-        InputError: the period has no documents, or not all of their pages.
+        InputError: the period has no documents, or PDFs are missing.
     """
     require_issued(office)
-    folder, papers = office.folder / DOCUMENTS / period, read_bills(office, period)
-    documents = [(each.member, one) for each in papers for one in each.documents]
-    if not all((folder / f"{one.number}.pdf").exists() for _, one in documents) or not documents:
-        text = f"run `{command_line('close', office.folder, period)}`"
-        raise InputError([Problem(period, f"has no documents, or not all of their pages; {text}")])
-    if unknown := sorted(set(again) - {one.number for _, one in documents}):
+    folder, bills = office.folder / DOCUMENTS / period, read_bills(office, period)
+    by_member: dict[str, list[Document]] = defaultdict(list)
+    for bill in bills:
+        by_member[bill.member] += bill.documents
+    documents = [document for bill in bills for document in bill.documents]
+    numbers = {document.number for document in documents}
+    if not numbers or not all((folder / f"{number}.pdf").exists() for number in numbers):
+        text = Message(
+            "The period is not closed, or PDFs are missing. Close it: `{command}`",
+            command=command_line("close", office.folder, period),
+        )
+        raise InputError([Problem(period, text)])
+    if unknown := sorted(set(again) - numbers):
         raise InputError([Problem("--again", f"{', '.join(unknown)}: no document of {period}")])
-    noted = {one.number: one for one in read_list(folder / SENT, Sent)}
-    gone = noted.keys() - set(again)
-    cancelled = {one.cancels for _, one in documents} - noted.keys() - {""}
-    found = []
+    records = {record.number: record for record in read_list(folder / SENT, Sent)}
+    sent = records.keys() - set(again)
+    cancelled = {document.cancels for document in documents} - records.keys() - {""}
+    skipped, letters = sent | cancelled, []
     for person in read_people(office.folder):
-        party = person.member.party
+        party, own = person.member.party, by_member[person.id]
         address = address_of(party)
-        own = [one for member, one in documents if member == person.id]
-        waiting = [
-            one
-            for one in own
-            if one.number not in gone | cancelled
-            # Whoever gets paper may have the cancelled one.
-            and not (address and one.cancels in cancelled)
+        pending = [
+            document
+            for document in own
+            if document.number not in skipped
+            # A member who gets paper may have the cancelled document already.
+            and not (address and document.cancels in cancelled)
         ]
-        lost = [one.number for one in own if one.number in gone and not noted[one.number].accepted]
-        if not person.is_forgotten and (waiting or lost):
-            found.append(Letter(party.name, address, waiting, lost))
-    return found
+        unanswered = [
+            document.number
+            for document in own
+            if document.number in sent and not records[document.number].accepted
+        ]
+        if not person.is_forgotten and (pending or unanswered):
+            letters.append(Letter(party.name, address, pending, unanswered))
+    return letters
 
 
 def by_hand(office: Office, letters: Sequence[Letter]) -> list[Letter]:
-    """Return letters that no e-mail can bring: without an address, or all without a server."""
+    """Return the letters to print: those without an address, or all if there is no mail server."""
     has_mail = bool(office.settings.mail.server)
-    return [one for one in letters if one.documents and not (has_mail and one.address)]
+    return [letter for letter in letters if letter.documents and not (has_mail and letter.address)]
 
 
 def hand_over(office: Office, period: str, letters: Sequence[Letter], now: datetime) -> None:
-    """Note that members have these documents, so that they are not to be sent any more."""
+    """Record that members received these letters on paper."""
     path = office.folder / DOCUMENTS / period / SENT
-    numbers = [one.number for letter in letters for one in letter.documents]
-    given = [Sent(one, f"{now:%Y-%m-%d %H:%M}", accepted=True) for one in numbers]
-    write_list(path, [*read_list(path, Sent), *given])
+    numbers = [document.number for letter in letters for document in letter.documents]
+    records = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted=True) for number in numbers]
+    write_list(path, [*read_list(path, Sent), *records])
 
 
 def send_letters(
     office: Office, period: str, letters: Sequence[Letter], password: str, now: datetime
 ) -> Iterator[tuple[Letter, str]]:
-    """Send letters; give each with what was wrong, nothing where the server took it.
+    """Send letters, and yield each with the server's error, which is empty on success.
 
     Raises:
-        InputError: the settings lack something, or the server cannot be reached, does not let the
-            community in or hangs up. What it has not got goes next time.
+        InputError: a setting is missing, or the connection or the login failed. The next call
+            sends the remaining letters.
     """
     mail, sender = office.settings.mail, _sender_of(office)
     folder = office.folder / DOCUMENTS / period
@@ -155,24 +170,24 @@ def send_letters(
             message["Date"], message["Message-ID"] = now, make_msgid(domain=sender[2])
             server.rset()
             code, answer = server.mail(sender[0])
-            if code not in GRANTED:  # it would say the same to each member
+            if code not in SUCCESS_CODES:  # it would reject every letter alike
                 raise SMTPResponseException(code, answer.decode(errors="replace"))
             code, answer = server.rcpt(letter.address)
-            if code in GRANTED:
-                own = [one.number for one in letter.documents]
-                others = [one for one in read_list(folder / SENT, Sent) if one.number not in own]
-                sent = [Sent(one, f"{now:%Y-%m-%d %H:%M}", accepted=False) for one in own]
+            if code in SUCCESS_CODES:
+                own = [document.number for document in letter.documents]
+                others = [sent for sent in read_list(folder / SENT, Sent) if sent.number not in own]
+                sent = [Sent(number, f"{now:%Y-%m-%d %H:%M}", accepted=False) for number in own]
                 write_list(folder / SENT, [*others, *sent])
                 try:
                     code, answer = server.data(message.as_bytes())
                 except SMTPDataError as error:
                     code, answer = error.smtp_code, str(error.smtp_error).encode()
-                sent = [msgspec.structs.replace(one, accepted=True) for one in sent]
-                write_list(folder / SENT, [*others, *sent] if code in GRANTED else others)
-            # Without the address, so that who refuses all says the same of each.
+                sent = [msgspec.structs.replace(record, accepted=True) for record in sent]
+                write_list(folder / SENT, [*others, *sent] if code in SUCCESS_CODES else others)
+            # The address is removed so that equal errors can be grouped.
             own_address = rf"<?{re.escape(letter.address)}>?\W*"
             text = re.sub(own_address, "", answer.decode(errors="replace"))
-            yield letter, "" if code in GRANTED else f"refused: {code} {text}"
+            yield letter, "" if code in SUCCESS_CODES else f"refused: {code} {text}"
 
 
 def send_text(
@@ -195,7 +210,7 @@ def send_text(
 
 
 def _sender_of(office: Office) -> re.Match[str]:
-    """Return the parts of the address that sends, if there is a server for it."""
+    """Return the sender's local part and domain, after checking the mail settings."""
     mail = office.settings.mail
     sender = _ADDRESS.fullmatch(mail.sender or office.settings.sender.email)
     if not mail.server or sender is None:
@@ -205,9 +220,9 @@ def _sender_of(office: Office) -> re.Match[str]:
 
 
 def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
-    """Write a message with its documents, and say for each what happens with the money."""
+    """Compose a message that attaches the documents and lists their amounts."""
     settings = office.settings
-    pages = [page_of(one) for one in letter.documents]
+    pages = [page_of(repair_bics(document)) for document in letter.documents]
     lines = "\n".join(f"{page['title']}: {page['due']}, {page['sum']}" for page in pages)
     translator = Translator(settings.language, settings.country, settings.currency)
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
@@ -221,16 +236,37 @@ def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
         community=settings.name,
     )
     message.set_content(body)
-    for one in letter.documents:
-        name = f"{one.number}.pdf"
+    for document in letter.documents:
+        name = f"{document.number}.pdf"
         data = (folder / name).read_bytes()
         message.add_attachment(data, maintype="application", subtype="pdf", filename=name)
     return message
 
 
+def _log_in(server: SMTP, user: str, password: str) -> None:
+    """Authenticate. smtplib encodes credentials as ASCII, but RFC 4616 specifies UTF-8."""
+    if (user + password).isascii():
+        server.login(user, password)
+        return
+
+    def encode(text: str) -> str:
+        return b64encode(text.encode(errors="surrogateescape")).decode()
+
+    server.ehlo_or_helo_if_needed()
+    if "PLAIN" in server.esmtp_features.get("auth", "").upper().split():
+        code, answer = server.docmd("AUTH PLAIN", encode(f"\0{user}\0{password}"))
+    else:
+        code, answer = server.docmd("AUTH LOGIN")
+        for text in (user, password):
+            if code == _CONTINUE:
+                code, answer = server.docmd(encode(text))
+    if code != _AUTHENTICATED:
+        raise SMTPAuthenticationError(code, answer)
+
+
 @contextmanager
 def _connected(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
-    """Connect to the server that sends e-mail: encrypted, unless it is this machine."""
+    """Connect to the mail server, with TLS unless it runs on this machine."""
     tls, encrypted = create_default_context(), mail.port == ENCRYPTED_PORT
     text = f"see [mail] in {SETTINGS} and the password, which --password-file names"
     try:
@@ -240,10 +276,10 @@ def _connected(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
             else SMTP(mail.server, mail.port, own_name, TIMEOUT_S)
         )
         with server:
-            if not encrypted and mail.server not in HERE:
+            if not encrypted and mail.server not in LOCAL_HOSTS:
                 server.starttls(context=tls)
             if mail.user:
-                server.login(mail.user, password)
+                _log_in(server, mail.user, password)
             server.ehlo_or_helo_if_needed()
             yield server
     except SMTPServerDisconnected:

@@ -1,4 +1,4 @@
-"""Documents in place of cancelled ones, and which lines of the ledger each document has."""
+"""Documents that replace cancelled ones."""
 
 from __future__ import annotations
 
@@ -9,85 +9,58 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
+from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import KINDS, documents_of, list_billed_fees
-from gridpact.community.periods.issue_log import document_count, list_unreplaced, plans
-from gridpact.core.codec import decode
-from gridpact.core.model import BillLine
-from gridpact.ledger.rules.keys import bill_key
-from gridpact.markets.sharing.days.types import issued_key, midnight_s
+from gridpact.community.periods.issue_log import Numbering, list_unreplaced, plans
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator
     from datetime import date
 
     from gridpact.community.office import Office
     from gridpact.node.storage.store import LedgerStore
 
 
-def lines_of(
-    store: LedgerStore, known: Mapping[str, Sequence[ClosedBill]], member: str, period: str
-) -> list[BillLine]:
-    """Return the lines that a member's documents of a period have.
-
-    They are those of its bill. A document in place of another one also has the corrections that
-    waited on later bills, which leave these.
-
-    Args:
-        known: what was issued so far, by period.
-    """
-    moved = {
-        name: [line for one in papers if one.member == member for line in one.moved]
-        for name, papers in known.items()
-    }
-    gone = [line for lines in moved.values() for line in lines]
-    own = [decode(BillLine, line.data) for line in store.documents(bill_key(member, period))]
-    return [*(line for line in own if line not in gone), *moved.get(period, ())]
-
-
-def replacements(
-    store: LedgerStore, office: Office, period: str, today: date
+def draft_replacements(
+    store: LedgerStore, office: Office, period: str, issue_date: date
 ) -> Iterator[ClosedBill]:
-    """Write what takes the place of cancelled documents of a period.
+    """Draft a replacement for each cancelled document of a period.
 
-    Each has the energy as it is known today, and today's address, taxes and fee. It is paid by the
-    reference of the old one, so what was paid counts.
+    It has the current energy, address, taxes and fees. It keeps the payment reference of the
+    cancelled document, so earlier payments count towards it.
     """
-    known, number = plans(office), document_count(office) + 1
-    persons = {one.id: one for one in read_people(office.folder) if not one.is_forgotten}
-    billed_fees = list_billed_fees(known)
-    first_s, last_s = (midnight_s(day.isoformat()) for day in office.settings.days_of(period))
-    for papers, old in list_unreplaced(known, period):
-        member, bill = papers.member, f"{period}.replaced-{old.number}"
-        if member not in persons:
+    closed, numbering = plans(office), Numbering(office, issue_date)
+    people = {person.id: person for person in read_people(office.folder) if not person.is_forgotten}
+    index, billed_fees = BillLines(store, office, closed), list_billed_fees(closed)
+    for bill, old in list_unreplaced(closed, period):
+        if (member := bill.member) not in people:
             continue
-        names = [key.split("/")[2] for key in office.entries if key.startswith(f"bill/{member}/")]
-        moved = [
-            line
-            for name in names
-            if issued_key(member, name) not in office.entries
-            for line in lines_of(store, known, member, name)
-            if first_s <= line.slot_start_s <= last_s and KINDS.get(line.kind) == old.kind
-        ]
-        lines = [*lines_of(store, known, member, period), *moved]
-        lines = [line for line in lines if KINDS.get(line.kind) == old.kind]
+        invoiced, moved = (
+            [line for line in lines if KINDS.get(line.kind) == old.kind]
+            for lines in (
+                index.list_invoiced(member, period),
+                index.list_corrections(member, period),
+            )
+        )
         sign = 1 if old.kind == "invoice" else -1
         paid_cents, sent_cents = paid_and_sent(office, old.reference)
-        new = [
+        sequence = numbering.next_sequence
+        documents = [
             dataclasses.replace(
-                one,
-                number=f"{today.year}-{number:04}",
+                draft,
+                number=numbering.take_number(),
                 replaces=old.number,
                 paid_cents=sign * paid_cents,
                 sent_cents=sign * sent_cents,
                 reference=old.reference,
                 check_code=old.check_code,
             )
-            for one in documents_of(
-                office, persons[member], period, lines, today, billed_fees[member]
+            for draft in documents_of(
+                office, people[member], period, invoiced + moved, issue_date, billed_fees[member]
             )
-            if one.kind == old.kind
+            if draft.kind == old.kind
         ]
-        for one in new:  # who was to get money may have to pay some back
-            check_document(one, office.settings.tax)
-        yield ClosedBill(member, number, new, papers.proof, bill, moved)
-        number += len(new)
+        for document in documents:  # a payout may have become a repayment, which needs an IBAN
+            check_document(document, office.settings.tax)
+        name = f"{period}.replaced-{old.number}"
+        yield ClosedBill(member, sequence, documents, bill.proof, name, moved)

@@ -215,9 +215,9 @@ def test_only_what_was_seen_is_closed(own, office, tmp_path):
 
 def test_what_cannot_be_closed_says_why(office):
     answer = office.get("/office/closing/2026-12/preview")
-    assert (answer.status_code, "ends on 2026-12-31" in words_of(answer)) == (422, True)
+    assert (answer.status_code, "The period ends on 31" in words_of(answer)) == (422, True)
     answer = ended(office, office.post("/office/closing/2026-12"))
-    assert "ends on 2026-12-31" in words_of(answer)
+    assert "The period ends on 31" in words_of(answer)
     assert "Billing" in words_of(office.get("/office/closing/2026-12"))
 
 

@@ -97,13 +97,14 @@ def test_the_journal_agrees_with_the_open_items(released):
 
 @pytest.mark.parametrize(
     ("name", "message"),
-    [("members.json", "lack members"), ("documents/2024-09/issued.json", "lack invoices")],
+    [
+        ("members.json", "members.json: The file is missing"),
+        ("documents/2024-09/issued.json", "documents is missing"),
+    ],
 )
 def test_a_released_folder_without_one_of_its_files_is_rejected(released, name, message):
     for path in (released / name, *released.glob("payments/*.json")):
         path.unlink()
-    if name == "members.json":
-        shutil.rmtree(released / "documents")
     with pytest.raises(InputError, match=message):
         Office.open(released)
 

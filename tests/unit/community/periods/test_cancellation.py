@@ -64,7 +64,10 @@ def test_a_cancelled_document_is_owed_by_nobody(office: Office) -> None:
     assert balance(office, "m1") == 0
     assert [one.open_cents for one in account_items(office)] == [0, -2400]
     before = dict(office.entries)
-    for number, told in (("2026-0003", "takes back 2026-0001"), ("2026-0009", "is no document")):
+    for number, told in (
+        ("2026-0003", "cancellation of 2026-0001"),
+        ("2026-0009", "is no document with"),
+    ):
         with pytest.raises(InputError, match=told):
             cancel(office, number, key, TODAY)
     assert (office.entries, office.issued_periods()) == (before, {"2026-11"})
@@ -82,7 +85,7 @@ def test_closing_again_bills_what_was_taken_back(
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
     cancel(office, "2026-0001", key, TODAY)
     join(office, f"Name;Zählpunkt;Richtung;Ort\nAda Moser;{ADA};Verbrauch;Graz\n{SUNS}")
-    monkeypatch.setattr("gridpact.community.periods.close.issue", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.periods.issuing._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", key, TODAY)
     monkeypatch.undo()

@@ -23,12 +23,13 @@ from tests.support.document_cases import INVOICE
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, save_bills
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
@@ -49,6 +50,7 @@ class MailServer(ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), Session)
         self.tls = tls
         self.taken: list[bytes] = []
+        self.auth, self.password = "250 AUTH PLAIN", PASSWORD
         self.relays = True
         """Whether it takes messages for other servers."""
         self.answers_left = 1000
@@ -79,7 +81,7 @@ class Session(StreamRequestHandler):
                 greeted = True
                 encrypted = isinstance(self.request, ssl.SSLSocket)
                 offer = self.server.tls is not None and not encrypted
-                self.say("250-here\r\n" + "250-STARTTLS\r\n" * offer + "250 AUTH PLAIN")
+                self.say("250-here\r\n" + "250-STARTTLS\r\n" * offer + self.server.auth)
             elif word == "STARTTLS" and self.server.tls is not None:
                 self.say("220 go on")
                 greeted = False
@@ -88,8 +90,14 @@ class Session(StreamRequestHandler):
                 )
                 self.request.do_handshake()
                 self.setup()
+            elif line == "AUTH LOGIN":
+                answers = []
+                for _ in range(2):
+                    self.say("334 go on")
+                    answers.append(base64.b64decode(self.rfile.readline()).decode())
+                self.say("235 welcome" if answers == [USER, self.server.password] else "535 wrong")
             elif word == "AUTH":
-                right = base64.b64encode(f"\0{USER}\0{PASSWORD}".encode()).decode()
+                right = base64.b64encode(f"\0{USER}\0{self.server.password}".encode()).decode()
                 self.say("235 welcome" if line.endswith(right) else "535 wrong")
             elif word == "MAIL" and "stranger" in line:
                 self.say("530 log in first")
@@ -130,6 +138,13 @@ def start() -> Iterator[Start]:
         server.server_close()
 
 
+def save_bills(office, bills):
+    (office.folder / DOCUMENTS / PERIOD).mkdir(parents=True, exist_ok=True)
+    with write_database(office.folder) as db:
+        for bill in bills:
+            insert_bill(db, PERIOD, bill)
+
+
 @pytest.fixture
 def issued(office: Office, monkeypatch: pytest.MonkeyPatch) -> Office:
     """Ada, Ben and Cem have an invoice each, Sun has no address."""
@@ -142,7 +157,7 @@ def issued(office: Office, monkeypatch: pytest.MonkeyPatch) -> Office:
         ClosedBill(f"m{n}", n, [replace(INVOICE, number=f"2026-000{n}", reference=f"R{n}")], b"")
         for n in (3, 4, 5, 6)
     ]
-    save_bills(office, PERIOD, papers)
+    save_bills(office, papers)
     for one in papers:
         page = office.folder / DOCUMENTS / PERIOD / f"{one.documents[0].number}.pdf"
         page.write_bytes(b"%PDF")
@@ -208,7 +223,7 @@ def test_what_was_cancelled_before_it_went_out_stays(issued: Office) -> None:
         new = replace(old.documents[0], number=f"2026-000{number}", cancels=cancels)
         papers.append(ClosedBill(old.member, number, [new], b"", f"{PERIOD}.cancelled-{cancels}"))
         (issued.folder / DOCUMENTS / PERIOD / f"{new.number}.pdf").write_bytes(b"%PDF")
-    save_bills(issued, PERIOD, papers)
+    save_bills(issued, papers[4:])
     assert [one.numbers for one in letters_of(issued, PERIOD)] == [
         "2026-0004",
         "2026-0005",
@@ -270,7 +285,7 @@ def test_other_machines_get_nothing_unless_it_is_encrypted(
     issued: Office, start: Start, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     """The server of the test is taken for another machine."""
-    monkeypatch.setattr(sending, "HERE", set())
+    monkeypatch.setattr(sending, "LOCAL_HOSTS", set())
     open_server, server = start(), start(tls_for(tmp_path))
     settle(issued, open_server, USER)
     with pytest.raises(InputError, match="STARTTLS"):
@@ -309,3 +324,14 @@ def test_the_command_says_who_gets_what(
         "Rechnung 2026-0001: Zu zahlen bis 17.\xa0Dezember 2026, 28,80\xa0€" in body.get_content()
     )
     assert str(message["to"]) == "Ada Moser <ada@a.example>"
+
+
+@pytest.mark.parametrize("mechanism", ["PLAIN", "LOGIN"])
+def test_a_password_with_an_umlaut_is_sent_as_utf8(start, mechanism):
+    server = start()
+    server.auth, server.password = f"250 AUTH {mechanism}", "für-den-Test§"
+    mail = Mail("127.0.0.1", server.server_address[1], USER)
+    with sending._connected(mail, server.password, "a.example") as connection:
+        assert connection.noop()[0] == 250
+    with pytest.raises(InputError, match="535 wrong"), sending._connected(mail, "ö", "a.example"):
+        pass

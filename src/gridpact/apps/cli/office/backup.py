@@ -1,4 +1,4 @@
-"""`community backup`: a copy of everything, with which a community goes on."""
+"""`community backup`, and the commands that recover a folder."""
 
 from __future__ import annotations
 
@@ -8,28 +8,72 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder
+from gridpact.apps.cli.office.commands import Folder, open_office
 
 
 def backup(
     folder: Folder,
-    target: Annotated[Path, typer.Argument(help="Where backups lie, a folder for each.")],
+    target: Annotated[Path, typer.Argument(help="Folder that holds the backups.")],
     thin: Annotated[
         bool,
-        typer.Option(
-            "--thin", help="Remove earlier ones but the last of 7 days, 4 weeks and 12 months."
-        ),
+        typer.Option("--thin", help="Keep only the last backups of 7 days, 4 weeks and 12 months."),
     ] = False,
 ) -> None:
-    """Copy the whole folder, also while commands and `gridpact serve` run, and check the copy.
+    """Copy the whole folder and verify the copy. Commands and `gridpact serve` may keep running.
 
-    To restore it, stop `gridpact serve` and put the copy in the folder's place.
+    To restore it, stop `gridpact serve` and put the copy in the folder's place. It issues no
+    documents or SEPA files until you run `confirm-restore`.
 
     Example: `gridpact community backup sonnfeld /media/usb`
     """
     from gridpact.community.backup import back_up, thin_out
 
     copy, height = back_up(folder, target, datetime.now().astimezone())
-    typer.echo(f"{copy}: whole, with a sound ledger of {height} blocks")
+    typer.echo(f"{copy}: verified, with a ledger of {height} blocks")
     for path in thin_out(folder, target) if thin else []:
         typer.echo(f"removed: {path}")
+
+
+def confirm_restore(
+    command: typer.Context,
+    folder: Folder,
+    last_number: Annotated[
+        str | None,
+        typer.Option(help="Highest document number issued after the backup was made."),
+    ] = None,
+) -> None:
+    """Confirm that you have checked a restored backup, so that it issues documents again.
+
+    Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
+    """
+    from gridpact.community import clock, restore
+    from gridpact.community.periods.issue_log import Numbering
+
+    office = open_office(folder, command)
+    restore.confirm_restore(office, last_number)
+    number = Numbering(office, clock.today(office.settings)).take_number()
+    typer.echo(f"confirmed; the next document is {number}")
+    if last_number:
+        typer.echo(
+            "Periods that were closed after the backup get new documents when you close them "
+            "again. Tell the members that these replace the earlier ones."
+        )
+
+
+def rebuild(
+    folder: Folder,
+    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    day: Annotated[
+        datetime,
+        typer.Option("--date", formats=["%Y-%m-%d"], help="Date on the original documents."),
+    ],
+) -> None:
+    """Rebuild a lost `issued.json` from the ledger, in a folder that version 0.1 wrote.
+
+    Example: `gridpact community rebuild sonnfeld 2026-11 --date 2026-12-03`
+    """
+    from gridpact.community.office import command_line
+    from gridpact.community.periods.rebuild import rebuild_period
+
+    path = rebuild_period(folder, period, day.date())
+    typer.echo(f"wrote {path}; `{command_line('close', folder, period)}` writes missing PDFs")

@@ -195,11 +195,13 @@ def close(
     period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
     day: Annotated[
         datetime | None,
-        typer.Option("--date", formats=["%Y-%m-%d"], help="Of the documents; today if left out."),
+        typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the documents. Default: today."),
     ] = None,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """End a billing period: number its documents and write them as PDF.
+    """Close a billing period: number its documents and write them as PDF.
+
+    Run it again to replace cancelled documents or to write missing files.
 
     Example: `gridpact community close sonnfeld 2026-11`
     """
@@ -209,11 +211,8 @@ def close(
     office = open_office(folder, command)
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
     with progress_bar("documents", quiet=False) as show:
-        key, issued = (
-            open_key(office, passphrase_file),
-            day.date() if day else clock.today(office.settings),
-        )
-        pages = close_period(office, period, key, issued, show)
+        key, today = open_key(office, passphrase_file), clock.today(office.settings)
+        pages = close_period(office, period, key, today, show, issue_date=day and day.date())
     where = f" in {pages[0].parent}" if pages else ""
     new = ", ".join(page.stem for page in pages if page.name not in before) or "none"
     typer.echo(f"{counted(len(pages), 'document')}{where}" + f"; new: {new}" * bool(before))
@@ -222,10 +221,10 @@ def close(
 def cancel(
     command: typer.Context,
     folder: Folder,
-    number: Annotated[str, typer.Argument(help="Of an invoice or a credit note.")],
+    number: Annotated[str, typer.Argument(help="Number of an invoice or a credit note.")],
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Take back a document by another one, and book its amount back.
+    """Cancel a document with a numbered cancellation, and reverse its amount.
 
     Example: `gridpact community cancel sonnfeld 2026-0017`
     """

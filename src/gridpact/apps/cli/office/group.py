@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
-from gridpact.apps.cli.office.backup import backup
+from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.commands import (
     FileForm,
     SharingKey,
@@ -50,6 +50,8 @@ community.command()(status)
 community.command()(forget)
 community.command()(invite)
 community.command()(backup)
+community.command()(confirm_restore)
+community.command()(rebuild)
 community.command()(key)
 
 

@@ -1,0 +1,102 @@
+"""Assignment of the ledger's bill lines to billing periods, so that each is invoiced exactly once.
+
+A line normally appears on the documents of the bill that holds it. It is *moved* to other documents
+if it corrects a replaced document, or if it was settled under another length of the billing period.
+It is *deferred* if its bill is closed before the period to which its day now belongs.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import UTC, date, datetime
+from typing import TYPE_CHECKING
+
+from gridpact.community.billing_calendar import parse_first_day
+from gridpact.core.codec import decode
+from gridpact.core.model import BillLine
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.markets.sharing.days.types import issued_key
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.office import Office
+    from gridpact.node.storage.store import LedgerStore
+
+
+class BillLines:
+    """Index of the members' bill lines.
+
+    Args:
+        closed: the bills that were closed so far, by period.
+    """
+
+    def __init__(
+        self, store: LedgerStore, office: Office, closed: Mapping[str, Sequence[ClosedBill]]
+    ) -> None:
+        self._store, self._calendar, self._closed = store, office.settings.calendar, set(closed)
+        self._moved_to: dict[tuple[str, str], list[BillLine]] = defaultdict(list)
+        self._moved: dict[str, set[BillLine]] = defaultdict(set)
+        self._deferred: dict[str, list[BillLine]] = defaultdict(list)
+        for period, bills in closed.items():
+            for bill in bills:
+                self._moved_to[bill.member, period] += bill.moved
+                self._moved[bill.member].update(bill.moved)
+                self._deferred[bill.member] += bill.deferred
+        self._open_bills: dict[str, list[str]] = defaultdict(list)
+        for key in sorted(key for key in office.entries if key.startswith("bill/")):
+            _, member, name = key.split("/")
+            if issued_key(member, name) not in office.entries:
+                self._open_bills[member].append(name)
+
+    def list_invoiced(self, member: str, period: str) -> list[BillLine]:
+        """Return the lines on a member's documents of a closed period."""
+        return self._read(member, period) + self._moved_to[member, period]
+
+    def list_corrections(self, member: str, period: str) -> list[BillLine]:
+        """Return the lines for days of a closed period that wait on the member's open bills."""
+        lines = (line for name in self._open_bills[member] for line in self._read(member, name))
+        return [line for line in lines if self._calendar.name_period(_day_of(line)) == period]
+
+    def list_obsolete_bills(self, member: str, period: str) -> list[str]:
+        """Return the open bills of a former period length that are closed along with a period."""
+        _, last_day = self._calendar.days_of(period)
+        return [
+            name
+            for name in self._open_bills[member]
+            if name not in self._calendar and (parse_first_day(name) or date.max) <= last_day
+        ]
+
+    def split_bill(
+        self, member: str, name: str, period: str
+    ) -> tuple[list[BillLine], list[BillLine]]:
+        """Split an open bill into the lines that are due in a period and those to defer."""
+        first_day, _ = self._calendar.days_of(period)
+        due, deferred = [], []
+        for line in self._read(member, name):
+            day = _day_of(line)
+            day_period = self._calendar.name_period(day)
+            is_correction = day_period in self._closed or (name == period and day < first_day)
+            (due if day_period == period or is_correction else deferred).append(line)
+        return due, deferred
+
+    def list_misplaced(self, member: str, period: str) -> list[BillLine]:
+        """Return the lines of an open period that were deferred or are on earlier open bills."""
+        first_day, _ = self._calendar.days_of(period)
+        lines = list(self._deferred[member])
+        # After a change from two months to one, the first month's bill holds the second's days.
+        for name in self._open_bills[member]:
+            if name in self._calendar and self._calendar.days_of(name)[0] < first_day:
+                lines += self._read(member, name)
+        return [line for line in lines if self._calendar.name_period(_day_of(line)) == period]
+
+    def _read(self, member: str, name: str) -> list[BillLine]:
+        """Return the lines of a bill that were neither moved nor deferred."""
+        elsewhere = self._moved[member].union(self._deferred[member])
+        rows = self._store.documents(bill_key(member, name))
+        return [line for row in rows if (line := decode(BillLine, row.data)) not in elsewhere]
+
+
+def _day_of(line: BillLine) -> date:
+    return datetime.fromtimestamp(line.slot_start_s, UTC).date()

@@ -1,0 +1,143 @@
+"""The PDFs of a period, rendered into a staging folder before any number is issued."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, replace
+from typing import TYPE_CHECKING, Any
+
+from stdnum import bic
+
+from gridpact.community.invoicing.pdf import MissingFontError, write_pdf
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import SETTINGS
+from gridpact.community.periods.documents import community_of
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing import Document, Party
+    from gridpact.community.office import Office
+
+STAGING = ".staging"
+
+
+@contextmanager
+def stage_pdfs(
+    office: Office,
+    period: str,
+    bills: Sequence[ClosedBill],
+    progress: Callable[[int, int], None] | None = None,
+) -> Iterator[None]:
+    """Render the missing PDFs, and move them to the period's folder if the block succeeds.
+
+    Raises:
+        InputError: documents cannot be rendered; it names each setting or member at fault.
+        StoreError: the disk failed.
+    """
+    staging, target = office.folder / DOCUMENTS / STAGING, office.folder / DOCUMENTS / period
+    shutil.rmtree(staging, ignore_errors=True)  # left by a killed command
+    make_folder(staging)
+    try:
+        parties = {person.id: person.member.party for person in read_people(office.folder)}
+        problems: list[Problem] = []
+        for done, bill in enumerate(bills, start=1):
+            for document in bill.documents:
+                if not (target / (name := f"{document.number}.pdf")).exists():
+                    try:
+                        pdf = _render(office, document, bill.proof, parties[bill.member])
+                    except InputError as error:
+                        problems += error.problems
+                    else:
+                        write_atomically(staging / name, pdf, OWNER_ONLY)
+            if progress is not None:
+                progress(done, len(bills))
+        if problems:
+            raise InputError(list(dict.fromkeys(problems)))
+        yield
+        _move_files(staging, target)
+    finally:
+        shutil.rmtree(staging, ignore_errors=True)
+        with suppress(OSError):  # it stays unless it is empty
+            staging.parent.rmdir()
+
+
+def repair_bics(document: Document) -> Document:
+    """Compact or omit the malformed BICs with which version 0.1 could issue a document."""
+    seller, buyer = (
+        replace(party, bic=bic.compact(party.bic) if bic.is_valid(party.bic) else "")
+        for party in (document.seller, document.buyer)
+    )
+    return replace(document, seller=seller, buyer=buyer)
+
+
+def _render(office: Office, document: Document, proof: bytes, member: Party) -> bytes:
+    """Render a document, with the current text in place of any that no font can display.
+
+    Version 0.1 issued such documents without a PDF. Their stored form never changes, because the
+    ledger holds its hash. A new document has the current text already, and so is rejected.
+    """
+    document = repair_bics(document)
+    while True:
+        try:
+            return write_pdf(document, {"bill.proof.json": proof})
+        except MissingFontError as error:
+            updated = _update_text(office, document, member, error.text)
+            if updated == document:
+                raise InputError([_blame_text(document, error.text)]) from error
+            document = updated
+
+
+def _update_text(office: Office, document: Document, member: Party, text: str) -> Document:
+    current = (community_of(office), member)
+    seller, buyer = current if document.kind == "invoice" else current[::-1]
+    return replace(
+        document,
+        seller=replace(document.seller, **_pick_fields(document.seller, seller, text)),
+        buyer=replace(document.buyer, **_pick_fields(document.buyer, buyer, text)),
+        notes=tuple(
+            note for note in document.notes if text not in note or note in office.settings.notes
+        ),
+    )
+
+
+def _pick_fields(stored: Party, current: Party, text: str) -> Mapping[str, Any]:
+    """Return the current values of the fields in which the stored party has a text."""
+    return {field: getattr(current, field) for field in _find_fields(stored, text)}
+
+
+def _find_fields(party: Party, text: str) -> list[str]:
+    return [field for field, value in asdict(party).items() if text in str(value)]
+
+
+def _blame_text(document: Document, text: str) -> Problem:
+    """Name the setting or the member with a text that no font can display."""
+    if fields := _find_fields(document.community, text):
+        where = f"{SETTINGS}, {'name' if fields[0] == 'name' else f'[sender] {fields[0]}'}"
+    elif any(text in note for note in document.notes):
+        where = f"{SETTINGS}, notes"
+    else:
+        where = ", ".join([document.member.name, *_find_fields(document.member, text)])
+    message = Message(
+        "No installed font can display {text}. Change the text, or install a font that has it.",
+        text=repr(text),
+    )
+    return Problem(where, message)
+
+
+def _move_files(source: Path, target: Path) -> None:
+    try:
+        if paths := list(source.iterdir()):
+            target.mkdir(exist_ok=True)
+            for path in paths:
+                path.replace(target / path.name)
+            sync_folder(target)
+    except OSError as error:
+        raise StoreError(f"{target}: {error.strerror}; run the command again") from error

@@ -1,0 +1,170 @@
+"""Closing a period: nothing changes before all PDFs exist, and damaged folders recover."""
+
+import shutil
+from dataclasses import replace
+from datetime import UTC, date, datetime, timedelta
+
+import pytest
+from msgspec import structs
+from pypdf import PdfReader
+from tests.support.community_folder import ADA, SUN, TODAY, join, month
+
+from gridpact.community import clock
+from gridpact.community.office import KEY, SETTINGS, Office
+from gridpact.community.periods import issuing, rendering
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.close import close, drafts
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.mail import _message, letters_of
+from gridpact.community.settings import example, read_settings
+from gridpact.core.errors import InputError
+from gridpact.node.signer.keyfile import unlock
+
+PERIOD = "2026-11"
+NO_FONT = "\U0010fffd"
+"""A private-use character, which no installed font has."""
+
+
+@pytest.fixture
+def office(office):
+    month(office)
+    return office
+
+
+def run_close(office, **options):
+    return close(office, PERIOD, unlock(office.folder / KEY), TODAY, **options)
+
+
+def read_files(folder):
+    paths = (path for path in folder.rglob("*") if not path.name.endswith(("-shm", "-wal")))
+    return {path: path.is_file() and path.read_bytes() for path in paths}
+
+
+def edit_settings(office, old, new):
+    path = office.folder / SETTINGS
+    path.write_text(path.read_text("utf-8").replace(old, new), "utf-8")
+    return Office.open(office.folder)
+
+
+def set_town(office, town):
+    rows = f"Ada Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;{town}\n"
+    join(office, f"Name;Zählpunkt;Richtung;Ort\n{rows}")
+
+
+def read_text(path):
+    return PdfReader(path).pages[0].extract_text()
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "where"),
+    [
+        ("[sender]  ", '[sender]\nbic = "ABC"', r"\[sender\] bic: 'ABC' is not a BIC"),
+        ("Hauptplatz", NO_FONT, r"\[sender\] street: No installed font"),
+        ("notes = []", f'notes = ["{NO_FONT}"]', "notes: No installed font"),
+    ],
+)
+def test_a_wrong_setting_is_named_and_changes_nothing(office, old, new, where):
+    office = edit_settings(office, old, new)
+    before = read_files(office.folder)
+    with pytest.raises(InputError, match=f"{SETTINGS}, {where}"):
+        run_close(office)
+    assert read_files(office.folder) == before
+
+
+def test_a_member_without_a_font_is_named_and_changes_nothing(office):
+    set_town(office, NO_FONT)
+    before = read_files(office.folder)
+    with pytest.raises(InputError, match="Sun GmbH, town: No installed font"):
+        run_close(office)
+    assert read_files(office.folder) == before
+    set_town(office, "Graz")
+    assert [path.stem for path in run_close(office)] == ["2026-0001", "2026-0002"]
+
+
+def test_a_bic_with_spaces_is_compacted(office):
+    office = edit_settings(office, "[sender]  ", '[sender]\nbic = "abcd AT WW"')
+    files = PdfReader(run_close(office)[0]).trailer["/Root"]["/AF"]
+    assert issued_documents(office)[0].document.seller.bic == "ABCDATWW"
+    assert "/Alternative" in [file.get_object()["/AFRelationship"] for file in files]
+
+
+def test_a_failed_cancellation_uses_no_number(office, monkeypatch):
+    run_close(office)
+    before = read_files(office.folder)
+    monkeypatch.setattr(rendering, "write_pdf", lambda *_: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
+    assert read_files(office.folder) == before
+
+
+@pytest.mark.parametrize(
+    "step", ["issuing._make_task", "issuing.write_list", "rendering._move_files"]
+)
+def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypatch, step):
+    with monkeypatch.context() as patch:
+        patch.setattr(f"gridpact.community.periods.{step}", lambda *_: 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            run_close(office, issue_date=date(2026, 12, 1))
+    office = Office.open(office.folder)
+    assert [path.exists() for path in run_close(office)] == [True, True]
+    assert [row.document.issued.day for row in issued_documents(office)] == [1, 1]
+
+
+def test_missing_files_are_written_again_and_each_pdf_is_rendered_once(office, monkeypatch):
+    rendered, write_pdf = [], rendering.write_pdf
+    monkeypatch.setattr(
+        rendering, "write_pdf", lambda *args: rendered.append(1) or write_pdf(*args)
+    )
+    paths = run_close(office)
+    assert (run_close(office), len(rendered)) == (paths, 2)
+    listing = paths[0].with_name("issued.json")
+    before = listing.read_bytes(), list(map(read_text, paths))
+    shutil.rmtree(listing.parent)
+    assert run_close(Office.open(office.folder)) == paths
+    assert (listing.read_bytes(), list(map(read_text, paths))) == before
+
+
+def test_documents_that_were_issued_without_a_pdf_recover(office, monkeypatch):
+    """Version 0.1 numbered documents with a malformed BIC or a text that no font has."""
+    set_town(office, NO_FONT)
+    first, second = drafts(office, PERIOD, TODAY)
+    (invoice,) = first.documents
+    invoice = replace(invoice, seller=replace(invoice.seller, bic="ABCD AT WW"))
+    bills = [structs.replace(first, documents=[invoice]), second]
+    with monkeypatch.context() as patch:
+        patch.setattr(rendering, "_render", lambda *_: b"")
+        paths = issuing.issue_bills(office, PERIOD, bills, unlock(office.folder / KEY))
+    shutil.rmtree(paths[0].parent)
+    with pytest.raises(InputError, match="Sun GmbH, town"):
+        run_close(office)
+    set_town(office, "Graz")
+    assert run_close(office) == paths
+    assert "Graz" in read_text(paths[1])
+    letter = letters_of(office, PERIOD)[0]._replace(address="ada@a.example")
+    assert "2026-0001" in _message(office, paths[0].parent, letter)["Subject"]
+    assert cancel(office, "2026-0002", unlock(office.folder / KEY), TODAY)[0].exists()
+
+
+def test_dates_in_the_future_or_before_the_previous_document_are_rejected(office):
+    with pytest.raises(InputError, match=r"--date: 4\sDecember 2026 is in the future"):
+        run_close(office, issue_date=TODAY + timedelta(1))
+    assert not issued_documents(office)
+    run_close(office, issue_date=date(2026, 12, 1))
+    cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
+    with pytest.raises(InputError, match="before the date of the previous document, 2026-0003"):
+        run_close(office, issue_date=date(2026, 12, 2))
+    assert len(issued_documents(office)) == 3
+
+
+def test_an_earlier_future_date_does_not_block_later_documents(office):
+    key = unlock(office.folder / KEY)
+    close(office, PERIOD, key, date(2062, 12, 3))
+    cancel(office, "2062-0001", key, TODAY)
+    assert run_close(office)[-1].stem == "2026-0004"
+
+
+def test_today_is_the_date_in_the_time_zone_of_the_community(tmp_path):
+    path, now_s = tmp_path / SETTINGS, datetime(2026, 6, 30, 22, 30, tzinfo=UTC).timestamp()
+    for zone, expected in (("Europe/Vienna", date(2026, 7, 1)), ("UTC", date(2026, 6, 30))):
+        path.write_text(example("Sonnfeld", zone, "en"), "utf-8")
+        assert clock.today(read_settings(path), now_s) == expected
