@@ -11,7 +11,16 @@ import sqlite3
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING
 
-from gridpact.community.database import bank, batches, invoices, journal, mandates, members
+from gridpact.community.database import (
+    bank,
+    batches,
+    invoices,
+    journal,
+    mandates,
+    members,
+    other_entries,
+    reminders,
+)
 from gridpact.community.database.migration import archive_json_files, import_json_files
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -98,7 +107,7 @@ def _connect(address: str) -> sqlite3.Connection:
 def _build_in_memory(folder: Path) -> sqlite3.Connection:
     db = _connect(":memory:")
     try:
-        tables = (members, mandates, invoices, batches, bank, journal)
+        tables = (members, mandates, invoices, batches, bank, journal, other_entries, reminders)
         db.executescript(_SCHEMA + "".join(module.SCHEMA for module in tables))
         import_json_files(db, folder)
     except BaseException:

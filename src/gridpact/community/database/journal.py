@@ -6,11 +6,11 @@ are never changed: a mistake is corrected by a row in the opposite direction.
 
 from __future__ import annotations
 
+from datetime import date
 from enum import StrEnum
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from datetime import date
     from sqlite3 import Connection
 
 
@@ -18,6 +18,8 @@ class Account(StrEnum):
     """The chart of accounts."""
 
     BANK = "bank"
+    CASH = "cash"
+    """Money that does not pass through the bank account."""
     MEMBERS = "members"
     """Receivables and payables, kept by payment reference. A debit balance is owed by members."""
     ENERGY_SALES = "energy_sales"
@@ -31,6 +33,36 @@ class Account(StrEnum):
     OTHER_COSTS = "other_costs"
     SUSPENSE = "suspense"
     """Money on the bank account that nobody has assigned yet."""
+    NEUTRAL = "neutral"
+    """Transfers, loans and VAT payments, which are neither income nor costs."""
+    RETAINED_RESULT = "retained_result"
+    """The result of earlier years. It is computed for the trial balance and never posted."""
+
+
+class CashEntryId(NamedTuple):
+    """The id of a cash entry, as opposed to that of a bank entry."""
+
+    id: int
+
+
+class JournalRow(NamedTuple):
+    """A posting."""
+
+    id: int
+    day: date
+    debit: Account
+    credit: Account
+    cents: int
+    voucher: str
+    """A document's number, `E12` for a bank entry or `C3` for a cash entry."""
+    reference: str
+    member: str
+    """Empty, like the reference, unless one of the accounts is `MEMBERS`."""
+    text: str
+
+    def change_of(self, account: Account) -> int:
+        """Return the cents by which this row changes an account; a debit is positive."""
+        return self.cents * ((self.debit == account) - (self.credit == account))
 
 
 _ACCOUNTS = ", ".join(f"'{account}'" for account in Account)
@@ -45,11 +77,13 @@ CREATE TABLE journal (
     invoice TEXT REFERENCES invoices,
     entry_id INTEGER REFERENCES bank_entries,
     text TEXT NOT NULL,
+    cash_entry_id INTEGER REFERENCES cash_entries,
     CHECK (debit != credit),
     CHECK (('members' IN (debit, credit)) = (reference IS NOT NULL))
 ) STRICT;
 CREATE INDEX journal_by_reference ON journal (reference);
 CREATE INDEX journal_by_entry ON journal (entry_id);
+CREATE INDEX journal_by_cash_entry ON journal (cash_entry_id);
 
 CREATE TRIGGER journal_rows_are_not_updated BEFORE UPDATE ON journal
 BEGIN SELECT RAISE(ABORT, 'the journal is append-only'); END;
@@ -66,21 +100,37 @@ def post(
     cents: int,
     *,
     reference: str | None = None,
-    source: str | int | None = None,
+    source: str | int | CashEntryId | None = None,
     text: str = "",
 ) -> None:
     """Append a row. A negative amount swaps the accounts, and zero posts nothing.
 
     Args:
         reference: the payment reference, if one of the accounts is `MEMBERS`.
-        source: the voucher, which is an invoice's number or a bank entry's id.
+        source: the voucher, which is an invoice's number, a bank entry's id or a cash entry's.
         text: a note without personal data, since the journal is never erased.
     """
     if cents < 0:
         debit, credit = credit, debit
-    invoice, entry_id = (source, None) if isinstance(source, str) else (None, source)
+    invoice = source if isinstance(source, str) else None
+    entry_id = source if isinstance(source, int) else None
+    cash_id = source.id if isinstance(source, CashEntryId) else None
     if cents:
         db.execute(
-            "INSERT INTO journal VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?)",
-            (str(day), debit, credit, abs(cents), reference, invoice, entry_id, text),
+            "INSERT INTO journal VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            (str(day), debit, credit, abs(cents), reference, invoice, entry_id, text, cash_id),
         )
+
+
+def select_journal(db: Connection) -> list[JournalRow]:
+    """Return all rows in order of day, then of posting."""
+    rows = db.execute(
+        "SELECT id, day, debit, credit, cents,"
+        " coalesce(invoice, 'E' || entry_id, 'C' || cash_entry_id, ''),"
+        " coalesce(reference, ''), coalesce(member_id, ''), text"
+        " FROM journal LEFT JOIN payment_references USING (reference) ORDER BY day, id"
+    )
+    return [
+        JournalRow(row_id, date.fromisoformat(day), Account(debit), Account(credit), *rest)
+        for row_id, day, debit, credit, *rest in rows
+    ]

@@ -125,9 +125,9 @@ def page_of(document: Document) -> dict[str, Any]:
         "language": document.language.partition("_")[0],
         "title": labels.format_title(document, translator),
         "community": community.name,
-        "community_lines": [*_address(community)[1:], *contact, *numbers.values()],
-        "sender": ", ".join(_address(community)),
-        "member_lines": _address(member, community.country),
+        "community_lines": [*format_address(community)[1:], *contact, *numbers.values()],
+        "sender": ", ".join(format_address(community)),
+        "member_lines": format_address(member, community.country),
         "facts": _facts(document, translator),
         "preview": "" if document.number else translator.gettext("Amounts may still change."),
         "due": " · ".join([*prepaid, translator.render(labels.name_amount_due(document, payment))]),
@@ -157,7 +157,7 @@ def _payment_of(document: Document) -> labels.Payment:
     return "collect" if document.mandate else "pay"
 
 
-def _address(party: Party, sent_from: str = "") -> list[str]:
+def format_address(party: Party, sent_from: str = "") -> list[str]:
     """Return the lines of an address; post to another country needs its letters."""
     abroad = f"{party.country}-" if sent_from not in {"", party.country} else ""
     place = f"{abroad}{party.post_code} {party.town}".strip()
@@ -265,7 +265,7 @@ def _payment(
             iban.format(community.iban),
             translator.gettext("Reference: {reference}", reference=document.reference),
         ]
-        code = _payment_code(community, abs(document.due_cents), document.reference)
+        code = draw_payment_code(community, abs(document.due_cents), document.reference)
     elif payment == "collect" and document.mandate:
         title = translator.gettext("Direct debit")
         notice = translator.gettext(
@@ -295,7 +295,7 @@ def _masked(iban: str) -> str:
     return f"{iban[:4]}{NO_BREAK}…{NO_BREAK}{iban[-4:]}"
 
 
-def _payment_code(payee: Party, amount_cents: int, reference: str) -> str:
+def draw_payment_code(payee: Party, amount_cents: int, reference: str) -> str:
     """Draw the code that banks' apps read (EPC069-12)."""
     from segno.helpers import make_epc_qr
 

@@ -39,7 +39,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Callable, Collection, Sequence
     from datetime import datetime
     from pathlib import Path
 
@@ -191,9 +191,17 @@ def send_letters(
 
 
 def send_text(
-    office: Office, member: Party, subject: str, text: str, password: str, now: datetime
+    office: Office,
+    member: Party,
+    subject: str,
+    text: str,
+    password: str,
+    now: datetime,
+    *,
+    attachment: Path | None = None,
+    on_connected: Callable[[], None] = lambda: None,
 ) -> None:
-    """Send a message without documents.
+    """Send one message, optionally with a PDF; `on_connected` runs just before it is sent.
 
     Raises:
         InputError: as `send_letters`, or the server refused it.
@@ -205,7 +213,12 @@ def send_text(
     message["Subject"], message["Date"] = subject, now
     message["Message-ID"] = make_msgid(domain=sender[2])
     message.set_content(text)
+    if attachment:
+        message.add_attachment(
+            attachment.read_bytes(), "application", "pdf", filename=attachment.name
+        )
     with _connected(office.settings.mail, password, sender[2]) as server:
+        on_connected()
         server.send_message(message)
 
 

@@ -38,6 +38,7 @@ Passphrase = Annotated[
     ),
 ]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Only say what would happen.")]
+Json = Annotated[bool, typer.Option("--json", help="Print one JSON object on stdout.")]
 SharingKey = Annotated[
     str, typer.Option(help="How energy is shared: dynamic, static, static-then-dynamic.")
 ]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
+from gridpact.apps.cli.office.books import account, books, invoices
 from gridpact.apps.cli.office.commands import (
     FileForm,
     SharingKey,
@@ -19,9 +20,11 @@ from gridpact.apps.cli.office.commands import (
     members,
     status,
 )
+from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.pay import pay
+from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.send import send
 from gridpact.apps.cli.output import print_json, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
@@ -47,6 +50,11 @@ community.command()(cancel)
 community.command()(send)
 community.command()(pay)
 community.command()(status)
+community.command()(invoices)
+community.command()(remind)
+community.command()(account)
+community.command()(books)
+community.add_typer(entry)
 community.command()(forget)
 community.command()(invite)
 community.command()(backup)

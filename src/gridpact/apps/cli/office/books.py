@@ -1,0 +1,138 @@
+"""The commands `books`, `account` and `invoices`, which read the books."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.apps.cli.output import print_json
+from gridpact.community import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.community.books.pdf import Transfer
+    from gridpact.community.books.records import Records
+    from gridpact.community.books.tables import Table
+    from gridpact.core.text.translation import Message
+
+Year = Annotated[int, typer.Argument(min=1970, max=9999, help="Calendar year, such as 2026.")]
+YearFilter = Annotated[int | None, typer.Option(help="List only this calendar year.")]
+
+
+def books(
+    folder: Folder,
+    year: Year,
+    out: Annotated[
+        Path | None,
+        typer.Option(help="Also write the journal, lists and all statements into this folder."),
+    ] = None,
+    as_json: Json = False,
+) -> None:
+    """Show a year's result, VAT totals and trial balance, or write all its books.
+
+    Example: `gridpact community books sonnfeld 2026 --out books-2026`
+    """
+    from dataclasses import asdict
+
+    from gridpact.community.books.export import export_year
+    from gridpact.community.books.records import read_records
+    from gridpact.community.books.reports import describe_result
+    from gridpact.community.books.result import compute_result
+    from gridpact.community.books.statements import compute_producer_statements
+
+    office = open_office(folder)
+    records = read_records(office)
+    result = compute_result(records, year)
+    files = export_year(office, records, year, out, clock.today(office.settings)) if out else []
+    if as_json:
+        producers = compute_producer_statements(records, year)
+        print_records(records, **asdict(result), producers=producers, files=files)
+        return
+    print_parts(records, describe_result(result, office.settings.currency))
+    if out:
+        typer.echo(f"\nWrote {len(files)} files to {out}. Start with {out / files[0]}.")
+
+
+def account(
+    folder: Folder,
+    member: Annotated[str, typer.Argument(help="Name, member number or id.")],
+    year: Year,
+    pdf: Annotated[Path | None, typer.Option(help="Also write the statement to this file.")] = None,
+    as_json: Json = False,
+) -> None:
+    """Show a member's account statement: opening balance, documents, payments, closing balance.
+
+    Example: `gridpact community account sonnfeld "Ada Moser" 2026`
+    """
+    from dataclasses import asdict
+
+    from gridpact.community.books.letters import compose_account_statement
+    from gridpact.community.books.pdf import write_pdf
+    from gridpact.community.books.records import read_records
+    from gridpact.community.books.statements import compute_account_statements
+    from gridpact.core.files import OWNER_ONLY, write_atomically
+
+    office = open_office(folder)
+    records = read_records(office)
+    statement = compute_account_statements(records, year)[records.find_member(member)]
+    letter = compose_account_statement(records, statement, clock.today(office.settings))
+    if pdf:
+        write_atomically(pdf, write_pdf(office, letter), OWNER_ONLY)
+    if as_json:
+        print_records(records, **asdict(statement))
+    else:
+        typer.echo(f"{letter.title}: {statement.name} ({statement.member})\n")
+        print_parts(records, letter.parts)
+
+
+def invoices(
+    folder: Folder,
+    year: YearFilter = None,
+    only_open: Annotated[bool, typer.Option("--open", help="List only open amounts.")] = False,
+    as_json: Json = False,
+) -> None:
+    """List invoices, credit notes and cancellations with their payment state.
+
+    Positive amounts are owed by the member, negative amounts by the community.
+
+    Example: `gridpact community invoices sonnfeld --open`
+    """
+    from gridpact.community.books.invoice_list import list_invoices
+    from gridpact.community.books.records import read_records
+    from gridpact.community.books.reports import tabulate_invoices
+
+    office = open_office(folder)
+    records = read_records(office)
+    rows = [
+        row
+        for row in list_invoices(office, records, clock.today(office.settings))
+        if year in (None, row.day.year) and (row.open_cents or not only_open)
+    ]
+    if as_json:
+        print_records(records, invoices=rows)
+    else:
+        print_parts(records, [tabulate_invoices(rows, is_brief=True)])
+
+
+def print_records(records: Records, **values: object) -> None:
+    """Print dataclasses and dates as one JSON object, with the currency of its amounts."""
+    import msgspec
+
+    print_json({"currency": records.settings.currency, **msgspec.to_builtins(values)})
+
+
+def print_parts(records: Records, parts: Iterable[Table | Message | Transfer]) -> None:
+    """Print tables and sentences in English, the language of all commands."""
+    from gridpact.community.books.tables import Table, format_table
+    from gridpact.core.text.translation import Translator
+
+    for index, part in enumerate(parts):
+        if isinstance(part, Table):
+            text = format_table(part, Translator("en"), records.settings.currency)
+            typer.echo(f"\n{text}" if index else text)
+        else:
+            typer.echo(str(part))

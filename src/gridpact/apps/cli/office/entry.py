@@ -1,0 +1,146 @@
+"""`community entry`: income and costs that have no invoice."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+from decimal import Decimal
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.books import YearFilter, print_parts, print_records
+from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.community import clock
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.community.books.entries import Category
+    from gridpact.community.office import Office
+
+entry = typer.Typer(
+    name="entry", no_args_is_help=True, help="Income and costs that have no invoice."
+)
+Voucher = Annotated[str, typer.Argument(help="As `entry list` shows it, such as E12 or C3.")]
+CategoryName = Annotated[str, typer.Argument(help="A name of your choice, such as Insurance.")]
+Vat = Annotated[str, typer.Option(metavar="PERCENT", help="VAT rate that the amount includes.")]
+Neutral = Annotated[
+    bool,
+    typer.Option("--neutral", help="Neither income nor cost: a transfer, loan or VAT payment."),
+]
+
+
+@entry.command(name="list")
+def list_(folder: Folder, year: YearFilter = None, as_json: Json = False) -> None:
+    """List cash entries, and bank entries that are unassigned or pay no invoice.
+
+    Example: `gridpact community entry list sonnfeld --year 2026`
+    """
+    _print_entries(open_office(folder), as_json, year=year)
+
+
+@entry.command()
+def add(
+    command: typer.Context,
+    folder: Folder,
+    category: CategoryName,
+    income: Annotated[str, typer.Option(metavar="AMOUNT", help="Amount received.")] = "",
+    cost: Annotated[str, typer.Option(metavar="AMOUNT", help="Amount spent.")] = "",
+    text: Annotated[str, typer.Option(help="Description, such as a receipt's number.")] = "",
+    day: Annotated[
+        datetime | None, typer.Option("--date", formats=["%Y-%m-%d"], help="Default: today.")
+    ] = None,
+    vat: Vat = "0",
+    neutral: Neutral = False,
+    as_json: Json = False,
+) -> None:
+    """Record income or a cost that does not appear on the bank statement.
+
+    Example: `gridpact community entry add sonnfeld Postage --cost 12.50 --text "Stamps"`
+    """
+    from gridpact.community.books.entries import add_cash_entry
+
+    if bool(income) == bool(cost):
+        raise InputError([Problem("amount", "Give either --income or --cost.")])
+    option, amount, sign = ("--income", income, 1) if income else ("--cost", cost, -1)
+    # Three decimals are rejected, because 1.250 can also mean 1250.
+    if not (cents := _parse_decimal(amount, digits=9, decimals=2)):
+        message = f"{amount!r} is not a positive amount. Write it like 1250 or 12.50."
+        raise InputError([Problem(option, message)])
+    office = open_office(folder, command)
+    booked = day.date() if day else clock.today(office.settings)
+    if booked > clock.today(office.settings):
+        raise InputError([Problem("--date", f"{booked} is in the future. Correct the date.")])
+    kind = _parse_category(category, vat, neutral)
+    _print_entries(office, as_json, add_cash_entry(office, booked, sign * cents, text, kind))
+
+
+@entry.command()
+def categorize(
+    command: typer.Context,
+    folder: Folder,
+    voucher: Voucher,
+    category: CategoryName,
+    vat: Vat = "0",
+    neutral: Neutral = False,
+    as_json: Json = False,
+) -> None:
+    """Set or replace the category and VAT rate of a bank or cash entry.
+
+    Example: `gridpact community entry categorize sonnfeld E12 Grants`
+    """
+    from gridpact.community.books.entries import categorize_entry
+
+    office = open_office(folder, command)
+    categorize_entry(office, voucher, _parse_category(category, vat, neutral))
+    _print_entries(office, as_json, voucher)
+
+
+@entry.command()
+def reverse(
+    command: typer.Context, folder: Folder, voucher: Voucher, as_json: Json = False
+) -> None:
+    """Reverse a cash entry by posting its opposite on the same day.
+
+    Example: `gridpact community entry reverse sonnfeld C3`
+    """
+    from gridpact.community.books.entries import reverse_entry
+
+    office = open_office(folder, command)
+    reverse_entry(office, voucher)
+    _print_entries(office, as_json, voucher)
+
+
+def _parse_decimal(text: str, digits: int, decimals: int) -> int | None:
+    """Return a number in units of its last decimal, or None if it has another form."""
+    if not re.fullmatch(rf"[0-9]{{1,{digits}}}([.,][0-9]{{1,{decimals}}})?", text):
+        return None
+    return int(Decimal(text.replace(",", ".")).scaleb(decimals))
+
+
+def _parse_category(name: str, vat: str, is_neutral: bool) -> Category:
+    from gridpact.community.books.entries import Category
+
+    permille = _parse_decimal(vat, digits=2, decimals=1)
+    if permille is None:
+        raise InputError([Problem("--vat", f"{vat!r} is not a rate. Write it like 20 or 8.1.")])
+    return Category(name, permille, is_neutral)
+
+
+def _print_entries(
+    office: Office, as_json: bool, voucher: str | None = None, year: int | None = None
+) -> None:
+    from gridpact.community.books.entries import list_entries
+    from gridpact.community.books.records import read_records
+    from gridpact.community.books.reports import tabulate_entries
+
+    records = read_records(office)
+    rows = [
+        row
+        for row in list_entries(records)
+        if voucher in (None, row.voucher) and year in (None, row.day.year)
+    ]
+    if as_json:
+        print_records(records, entries=rows)
+    else:
+        print_parts(records, [tabulate_entries(rows)])

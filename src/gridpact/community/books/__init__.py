@@ -1,0 +1,1 @@
+"""The year's books: statements, reminders, VAT and the result, computed from the journal."""

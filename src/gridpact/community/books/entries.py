@@ -1,0 +1,155 @@
+"""Enter, categorize, reverse and list income and costs that have no invoice."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from datetime import date
+from typing import TYPE_CHECKING, Literal
+
+from gridpact.community.books.records import charges_vat
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.journal import Account
+from gridpact.community.database.other_entries import (
+    insert_cash_entry,
+    reverse_cash_entry,
+    save_category,
+    select_balances,
+    select_entries,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from sqlite3 import Connection
+
+    from gridpact.community.books.records import Records
+    from gridpact.community.database.other_entries import Entry
+    from gridpact.community.office import Office
+
+EntryState = Literal["income", "cost", "neutral", "unassigned", "reversed"]
+_STATES: dict[Account, EntryState] = {
+    Account.SUSPENSE: "unassigned",
+    Account.NEUTRAL: "neutral",
+    Account.OTHER_INCOME: "income",
+    Account.OTHER_COSTS: "cost",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Category:
+    """How an entry counts in the books."""
+
+    name: str
+    vat_permille: int = 0
+    is_neutral: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class EntryRow:
+    """A bank or cash entry that pays no invoice. A positive amount was received."""
+
+    voucher: str
+    day: date
+    cents: int
+    state: EntryState
+    category: str
+    vat_permille: int
+    text: str
+
+
+def list_entries(records: Records) -> list[EntryRow]:
+    """Return the entries without an invoice, in order of day."""
+    balances: dict[tuple[str, Account], int] = defaultdict(int)
+    for row in records.journal:
+        balances[row.voucher, row.debit] += row.cents
+        balances[row.voucher, row.credit] -= row.cents
+    rows = []
+    for voucher, entry in records.entries.items():
+        states = [state for account, state in _STATES.items() if balances[voucher, account]]
+        if states or entry.is_reversed:
+            state = states[0] if states else "reversed"
+            details = entry.category, entry.vat_permille, entry.text
+            rows.append(EntryRow(voucher, entry.day, entry.cents, state, *details))
+    return rows
+
+
+def add_cash_entry(office: Office, day: date, cents: int, text: str, category: Category) -> str:
+    """Record money that did not pass through the bank account, and return its voucher.
+
+    Raises:
+        InputError: the category is invalid, or an identical entry exists.
+    """
+    _check_category(office, category)
+    with write_database(office.folder) as db:
+        for entry in select_entries(db).values():
+            if (entry.day, entry.cents, entry.text, entry.is_reversed) == (day, cents, text, False):
+                message = Message(
+                    "This entry has the same day, amount and text. "
+                    "To record a second one, give it another text."
+                )
+                raise InputError([Problem(entry.voucher, message)])
+        voucher = insert_cash_entry(db, day, cents, text)
+        _save(db, _find_entry(db, voucher), category)
+    return voucher
+
+
+def categorize_entry(office: Office, voucher: str, category: Category) -> None:
+    """Set or change the category of a bank or cash entry.
+
+    Raises:
+        InputError: the entry is unknown, reversed or a member's payment.
+    """
+    _check_category(office, category)
+    with write_database(office.folder) as db:
+        entry = _find_entry(db, voucher)
+        balances = select_balances(db, entry)
+        if not any(balances[account] for account in _STATES):
+            text = Message(
+                "This entry is booked to an invoice or was reversed, so it has no category."
+            )
+            raise InputError([Problem(voucher, text)])
+        _save(db, entry, category)
+
+
+def reverse_entry(office: Office, voucher: str) -> None:
+    """Reverse a cash entry.
+
+    Raises:
+        InputError: the entry is unknown, already reversed or a bank entry.
+    """
+    with write_database(office.folder) as db:
+        entry = _find_entry(db, voucher)
+        if entry.is_reversed:
+            raise InputError([Problem(voucher, Message("This entry is already reversed."))])
+        if entry.keys[0] is not None:
+            text = Message(
+                "Only cash entries can be reversed. "
+                "Change the booking of a bank entry with `gridpact community pay`."
+            )
+            raise InputError([Problem(voucher, text)])
+        reverse_cash_entry(db, entry)
+
+
+def _find_entry(db: Connection, voucher: str) -> Entry:
+    if entry := select_entries(db).get(voucher):
+        return entry
+    text = Message("Entry not found. `gridpact community entry list` shows the vouchers.")
+    raise InputError([Problem(voucher, text)])
+
+
+def _save(db: Connection, entry: Entry, category: Category) -> None:
+    name = " ".join(category.name.split())
+    save_category(db, entry, name, category.vat_permille, is_neutral=category.is_neutral)
+
+
+def _check_category(office: Office, category: Category) -> None:
+    if not category.name.strip():
+        raise InputError([Problem("category", Message("Give a category, such as Insurance."))])
+    if category.vat_permille and category.is_neutral:
+        text = Message("A neutral entry has no VAT. Leave out this option.")
+    elif category.vat_permille and not charges_vat(office.settings):
+        text = Message("The community charges no VAT and cannot deduct any. Leave out this option.")
+    else:
+        return
+    raise InputError([Problem("--vat", text)])

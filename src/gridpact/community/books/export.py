@@ -1,0 +1,95 @@
+"""Write the books of a year into one folder."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from gridpact.community.books import reports
+from gridpact.community.books.entries import list_entries
+from gridpact.community.books.invoice_list import list_invoices
+from gridpact.community.books.letters import compose_account_statement, compose_producer_statement
+from gridpact.community.books.pdf import Letter, write_pdf
+from gridpact.community.books.result import compute_result
+from gridpact.community.books.statements import (
+    compute_account_statements,
+    compute_producer_statements,
+)
+from gridpact.community.books.tables import Table, write_csv, write_workbook
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, written_aside
+from gridpact.core.text.translation import Message, Translator
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import date
+    from pathlib import Path
+
+    from gridpact.community.books.records import Records
+    from gridpact.community.office import Office
+
+_OWN_PATH = re.compile(
+    r"(result\.pdf|books\.xlsx|journal\.csv|invoices\.csv|accounts|producers"
+    r"|(accounts|producers)/\d+-m\d+[\w-]*\.pdf)"
+)
+
+
+def export_year(office: Office, records: Records, year: int, out: Path, today: date) -> list[str]:
+    """Replace `out` with the year's books, and return the names of the files.
+
+    Raises:
+        InputError: `out` contains anything but earlier books, or a PDF cannot be rendered.
+    """
+    paths = (path.relative_to(out).as_posix() for path in out.rglob("*"))
+    if out.is_file() or not all(map(_OWN_PATH.fullmatch, paths)):
+        text = Message("This folder contains other files, which would be lost. Choose a new one.")
+        raise InputError([Problem(str(out), text)])
+    names = []
+    # Resolved, because the temporary folder is named after the target, and "." has no name.
+    with written_aside(out.resolve()) as aside:
+        for name, content in _render_files(office, records, year, today):
+            make_folder((aside / name).parent)
+            write_atomically(aside / name, content, OWNER_ONLY)
+            names.append(name)
+    return names
+
+
+def _render_files(
+    office: Office, records: Records, year: int, today: date
+) -> Iterator[tuple[str, bytes]]:
+    settings = office.settings
+    translator = Translator(settings.language, settings.country)
+    summary = reports.describe_result(compute_result(records, year), settings.currency)
+    title = Message("Annual accounts {year}", year=str(year))
+    yield "result.pdf", write_pdf(office, Letter(title, today, None, summary))
+
+    accounts = [
+        statement
+        for statement in compute_account_statements(records, year).values()
+        if statement.lines or statement.opening_cents
+    ]
+    journal = reports.tabulate_journal(records, year)
+    invoices = reports.tabulate_invoices(
+        [row for row in list_invoices(office, records, today) if row.day.year == year]
+    )
+    sheets = [
+        journal,
+        invoices,
+        reports.tabulate_entries([row for row in list_entries(records) if row.day.year == year]),
+        reports.tabulate_member_balances(accounts),
+        *(part for part in summary if isinstance(part, Table)),
+    ]
+    yield "books.xlsx", write_workbook(sheets, translator)
+    yield "journal.csv", write_csv(journal, translator)
+    yield "invoices.csv", write_csv(invoices, translator)
+
+    for account in accounts:
+        pdf = write_pdf(office, compose_account_statement(records, account, today))
+        yield f"accounts/{_name_file(year, account.member, account.name)}", pdf
+    for producer in compute_producer_statements(records, year):
+        pdf = write_pdf(office, compose_producer_statement(records, producer, today))
+        yield f"producers/{_name_file(year, producer.member, producer.name)}", pdf
+
+
+def _name_file(year: int, member: str, name: str) -> str:
+    return "-".join([str(year), member, *re.findall(r"\w+", name[:40])]) + ".pdf"

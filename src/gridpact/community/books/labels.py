@@ -1,0 +1,64 @@
+"""Translatable names of accounts, states and kinds."""
+
+from __future__ import annotations
+
+from gridpact.community.database.journal import Account
+from gridpact.core.text.translation import Message
+
+ACCOUNTS = {
+    Account.BANK: Message("Bank account"),
+    Account.CASH: Message("Cash"),
+    Account.MEMBERS: Message("Members' accounts"),
+    Account.ENERGY_SALES: Message("Energy sold"),
+    Account.ENERGY_PURCHASES: Message("Energy bought"),
+    Account.FEES: Message("Fees"),
+    Account.OUTPUT_VAT: Message("Output VAT"),
+    Account.INPUT_VAT: Message("Input VAT"),
+    Account.BANK_CHARGES: Message("Bank charges"),
+    Account.WRITE_OFFS: Message("Write-offs"),
+    Account.OTHER_INCOME: Message("Other income"),
+    Account.OTHER_COSTS: Message("Other costs"),
+    Account.SUSPENSE: Message("Suspense account"),
+    Account.NEUTRAL: Message("Neutral entries"),
+    Account.RETAINED_RESULT: Message("Result of earlier years"),
+}
+KINDS = {
+    "invoice": Message("Invoice"),
+    "credit_note": Message("Credit note"),
+    "cancellation": Message("Cancellation", context="document"),
+    "payment": Message("Your payment"),
+    "payout": Message("Paid to you"),
+    "return": Message("Returned by the bank"),
+    "write_off": Message("Write-off"),
+}
+STATES = {
+    "paid": Message("paid"),
+    "written_off": Message("rest written off"),
+    "open": Message("open"),
+    "overdue": Message("overdue"),
+    "under_way": Message("with the bank"),
+    "overpaid": Message("overpaid"),
+    "cancelled": Message("cancelled"),
+    "awaiting_replacement": Message("awaiting replacement"),
+    "income": Message("income"),
+    "cost": Message("cost"),
+    "neutral": Message("neutral"),
+    "unassigned": Message("unassigned"),
+    "reversed": Message("reversed"),
+}
+VAT_SIDES = {"sales": Message("Sales"), "purchases": Message("Purchases")}
+VAT_CATEGORIES = {
+    "S": Message("taxable (S)"),
+    "E": Message("exempt (E)"),
+    "AE": Message("reverse charge (AE)"),
+    "O": Message("outside the scope of VAT (O)"),
+}
+
+AMOUNT, DATE, STATE, TEXT = Message("Amount"), Message("Date"), Message("State"), Message("Text")
+CATEGORY, DESCRIPTION = Message("Category"), Message("Description")
+DOCUMENT, MEMBER, VOUCHER = Message("Document"), Message("Member"), Message("Voucher")
+NET, VAT, TOTAL, RATE = Message("Net"), Message("VAT"), Message("Total"), Message("VAT rate")
+OPENING, CLOSING = Message("Opening balance"), Message("Closing balance")
+DEBIT, CREDIT = Message("Debit"), Message("Credit")
+DUE, OPEN = Message("Due"), Message("Open", context="unpaid amount")
+PERIOD, REFERENCE = Message("Period"), Message("Reference")

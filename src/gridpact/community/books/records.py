@@ -1,0 +1,84 @@
+"""One consistent snapshot of the journal with its vouchers, from which all reports are computed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.invoices import select_bills
+from gridpact.community.database.journal import select_journal
+from gridpact.community.database.members import select_members
+from gridpact.community.database.other_entries import select_entries
+from gridpact.community.periods.issue_log import MemberDocument
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.database.journal import JournalRow
+    from gridpact.community.database.other_entries import Entry
+    from gridpact.community.invoicing.types import Document, Party
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+
+
+@dataclass(frozen=True, slots=True)
+class Records:
+    """The office's records at one moment."""
+
+    settings: Settings
+    journal: list[JournalRow]
+    """In order of day, then of posting."""
+    documents: dict[str, MemberDocument]
+    """By number, in the order of issue."""
+    entries: dict[str, Entry]
+    """Bank and cash entries, by voucher."""
+    parties: dict[str, Party]
+    """Members by id. An erased member has the name and address of its last document."""
+
+    def documents_of_year(self, year: int) -> list[MemberDocument]:
+        """Return the documents that are dated in a year."""
+        return [item for item in self.documents.values() if item.document.issued.year == year]
+
+    def find_member(self, name: str) -> str:
+        """Return the id of the member with this id, member number or name.
+
+        Raises:
+            InputError: no member matches, or several do.
+        """
+        matches = [key for key, party in self.parties.items() if name in (party.id, party.name)]
+        if name in self.parties:
+            return name
+        if len(matches) == 1:
+            return matches[0]
+        text = Message("No member has this name or number. See the member table.")
+        if matches:
+            text = Message(
+                "Several members match. Give one of these ids: {ids}.", ids=", ".join(matches)
+            )
+        raise InputError([Problem(name, text)])
+
+
+def read_records(office: Office) -> Records:
+    """Read the snapshot in one transaction."""
+    with read_database(office.folder) as db:
+        bills = [(period, bill) for period, group in select_bills(db).items() for bill in group]
+        people, journal, entries = select_members(db), select_journal(db), select_entries(db)
+    documents = {
+        document.number: MemberDocument(period, bill.member, document)
+        for period, bill in sorted(bills, key=lambda item: item[1].first_number)
+        for document in bill.documents
+    }
+    parties = {member: document.member for _, member, document in documents.values()}
+    parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
+    return Records(office.settings, journal, documents, entries, parties)
+
+
+def sign_of(document: Document) -> int:
+    """Return -1 for a cancellation, which prints the amounts that it reverses, and 1 otherwise."""
+    return -1 if document.cancels else 1
+
+
+def charges_vat(settings: Settings) -> bool:
+    """Return whether the community's current status makes it charge and deduct VAT."""
+    return settings.general_profile.get_status(settings.vat).category == "S"

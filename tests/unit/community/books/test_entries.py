@@ -1,0 +1,46 @@
+"""Other income and costs reach the result once, and unassigned money stays visible."""
+
+import pytest
+
+
+def summarize(community):
+    report = community.json("books", 2025)
+    other = {row["category"]: row["cents"] for row in report["rows"] if "other" in row["account"]}
+    assert sum(row["closing_cents"] for row in report["balances"]) == 0
+    return other, report["result_cents"] - 4764, report["vat_payable_cents"] - 953
+
+
+def test_a_cash_entry_is_added_recategorized_and_reversed(community):
+    community.run("entry add", "Postage", "--cost", "12,50", "--vat", "20")
+    assert summarize(community) == ({"Postage": -1042}, -1042, -208)
+    assert "same day" in community.call("entry add", "Postage", "--cost", "12.5").err
+    community.run("entry categorize", "C1", "Office", "--vat", "10")
+    assert summarize(community) == ({"Office": -1136}, -1136, -114)
+    community.run("entry categorize", "C1", "Loan", "--neutral")
+    assert summarize(community) == ({}, 0, 0)
+    community.run("entry categorize", "C1", "Office", "--vat", "10")
+    assert community.json("entry reverse", "C1")["entries"][0]["state"] == "reversed"
+    assert summarize(community) == ({}, 0, 0)
+    assert "already reversed" in community.call("entry reverse", "C1").err
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("entry add", "Rent", "--cost", "1.250"), "not a positive amount"),
+        (("entry add", "Rent", "--cost", "0"), "not a positive amount"),
+        (("entry add", "Rent", "--cost", "1", "--income", "1"), "either"),
+        (("entry add", "Rent", "--cost", "1", "--date", "2025-02-02"), "future"),
+        (("entry add", " ", "--cost", "1"), "Give a category"),
+        (("entry add", "Rent", "--cost", "1", "--vat", "20", "--neutral"), "no VAT"),
+        (("entry categorize", "E1", "Rent"), "booked to an invoice"),
+        (("entry categorize", "E99", "Rent"), "not found"),
+        (("entry reverse", "E1"), "Only cash"),
+    ],
+)
+def test_a_rejected_entry_changes_nothing(community, arguments, message):
+    before = (community.folder / "office.sqlite").read_bytes()
+    outcome = community.call(*arguments)
+    assert (outcome.code, outcome.out) == (2, "")
+    assert message in outcome.err
+    assert (community.folder / "office.sqlite").read_bytes() == before
