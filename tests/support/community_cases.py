@@ -39,10 +39,13 @@ from gridpact.markets.sharing.days.types import (
     PointDay,
     PointEnergy,
     PointPrice,
+    PriceWindow,
     ReportDay,
     SetMemberKey,
     SetMembership,
     SettleDay,
+    SettleTimedDay,
+    TimedPrices,
     midnight_s,
 )
 from gridpact.markets.sharing.rules import (
@@ -141,6 +144,16 @@ PRICE = PointPrice("ann.point", 0, ALWAYS_S, 180_000)
 TERMS = Membership([Participation("ann.point", 0, ALWAYS_S, 100, 1)], [], [PRICE])
 SEEN = DayEnergy(2, [PointEnergy("ann.point", [1, 2], [], [], [], [1])])
 PAPERS = Issued(1, [Charge("fee", -5)], [IssuedDocument(CONTENT, -5)])
+
+
+def timed_day(*windows: PriceWindow) -> SettleTimedDay:
+    """Settle at 0.20 and 0.15 outside the windows."""
+    return SettleTimedDay(
+        MARKET, DAY, PERIOD, 200_000, 150_000, 0, 7, TimedPrices(86_400, list(windows))
+    )
+
+
+EVENING = PriceWindow("evening", 43_200, 86_400, 100_000, 50_000)
 COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.MEMBERSHIP: (SetMembership(MARKET, "ann", 7), TERMS),
     Kind.DAY_ENERGY: (ReportDay(MARKET, "ann", DAY, 2), SEEN),
@@ -148,6 +161,7 @@ COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.ISSUE_DOCUMENTS: (IssueDocuments(MARKET, "ann", PERIOD, 1, 7), PAPERS),
     Kind.END_DAY: (EndDay(MARKET, DAY, 7), None),
     Kind.MEMBER_KEY: (SetMemberKey(MARKET, "ann", KEY, 1, 7), None),
+    Kind.SETTLE_TIMED_DAY: (timed_day(EVENING), None),
 }
 
 LINE = BillLine(
@@ -161,6 +175,7 @@ COMMUNITY_VALUES = (
     PAPERS,
     DocumentCount(1),
     MemberKey(KEY, 1),
+    TimedPrices(86_400, [EVENING]),
 )
 
 
@@ -221,6 +236,13 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
     ),
     Kind.END_DAY: _rows(Kind.END_DAY),
     Kind.MEMBER_KEY: _rows(Kind.MEMBER_KEY),
+    Kind.SETTLE_TIMED_DAY: _rows(
+        Kind.SETTLE_TIMED_DAY,
+        ("an empty window, producers get more", timed_day(PriceWindow("a", 5, 5, 1, 2)), None),
+        ("windows overlap", timed_day(PriceWindow("a", 0, 43_201, 2, 1), EVENING), None),
+        ("a window after the day", timed_day(PriceWindow("a", 0, 86_401, 2, 1)), None),
+        ("producers get more", timed_day(PriceWindow("a", 0, 5, 1, 2)), None),
+    ),
 }
 
 

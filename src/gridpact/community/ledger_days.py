@@ -9,9 +9,11 @@ from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
     MemberDay,
+    TimedPrices,
     day_key,
     energy_key,
     member_day_key,
+    timed_prices_key,
 )
 
 if TYPE_CHECKING:
@@ -23,6 +25,11 @@ if TYPE_CHECKING:
 def settled_day(office: Office, day: date) -> CommunityDay | None:
     """Return sums and prices of a day that is settled."""
     return office.value(day_key(MARKET, day.isoformat()), CommunityDay)
+
+
+def settled_windows(office: Office, day: date) -> TimedPrices | None:
+    """Return the prices by time of day at which a day was settled."""
+    return office.value(timed_prices_key(MARKET, day.isoformat()), TimedPrices)
 
 
 def energy_of(office: Office, member: str, day: date) -> DayEnergy | None:

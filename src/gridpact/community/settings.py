@@ -24,6 +24,7 @@ from gridpact.community.tariffs.prices import (
     Steps,
     steps_of,
 )
+from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
 from gridpact.community.tariffs.validation import check_tariffs
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
@@ -93,6 +94,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """CO2 of a kWh from the grid, for comparison; None if the office gave no figure."""
     tariffs: dict[str, Cents | Steps] = {}
     """Prices of shared energy by the tariff that the member table names."""
+    time_of_day: Annotated[dict[TimePriceKey, TimePrice], Meta(max_length=TIME_PRICES_MAX)] = {}
     fees: dict[str, Fee] = {}
     tax_profile: TaxProfile | None = None
     """The community's own profile, read from the file that the settings name."""

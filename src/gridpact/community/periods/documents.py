@@ -30,6 +30,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator
 from gridpact.energy.tables.calendar import days_between
+from gridpact.markets.sharing.days.pricing import get_window_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -74,12 +75,13 @@ def documents_of(
         sepa=profile.sepa,
     )
     period_days = list(days_between(first_day, last_day))
+    labels = {name: price.label for name, price in settings.time_of_day.items()}
     documents = []
     for line_kind, kind in KINDS.items():
         status = settings.vat if kind == "invoice" else member.vat
         get_vat = cache(partial(profile.get_vat, status, language=settings.language))
         own_lines = [line for line in lines if line.kind == line_kind]
-        rows = _sum_energy(own_lines, kind, translator, period_days, get_vat)
+        rows = _sum_energy(own_lines, kind, translator, period_days, get_vat, labels)
         notes = list(settings.notes)
         if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
             reason = translator.gettext(
@@ -160,22 +162,31 @@ def _sum_energy(
     translator: Translator,
     period_days: Sequence[date],
     get_vat: Callable[[date], Vat],
+    labels: Mapping[str, str],
 ) -> list[Row]:
-    """Add up lines of the same price and VAT; each corrected day of another period gets a row."""
+    """Add up lines of the same price and VAT; each corrected day of another period gets a row.
+
+    Args:
+        labels: the names of the prices by time of day, by their keys.
+    """
     if not lines:  # A member that sells nothing needs no VAT rule.
         return []
     spans: dict[date, tuple[date, date]] = {}
     for _, group in groupby(period_days, get_vat):
         days = list(group)
         spans |= dict.fromkeys(days, (days[0], days[-1]))
-    sums: dict[tuple[date, date, int], int] = defaultdict(int)
+    sums: dict[tuple[date, date, int, str], int] = defaultdict(int)
     for line in lines:
         day = _get_day(line)
         price_micro = line.price_sum_micro_per_kwh // 2
-        sums[*spans.get(day, (day, day)), price_micro] += _get_energy_wh(line)
+        sums[*spans.get(day, (day, day)), price_micro, get_window_name(line)] += _get_energy_wh(
+            line
+        )
     rows = []
-    for (first, last, price_micro), energy_wh in sorted(sums.items(), reverse=True):
+    for (first, last, price_micro, window), energy_wh in sorted(sums.items(), reverse=True):
         text = translator.render(ENERGY_LINES[kind])
+        if window:
+            text += f", {labels.get(window, window)}"
         if first not in spans:
             text = translator.gettext("Correction: {description}", description=text)
         if energy_wh:

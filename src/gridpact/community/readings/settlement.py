@@ -5,20 +5,21 @@ from __future__ import annotations
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.ledger_days import energy_of, settled_day
+from gridpact.community.ledger_days import energy_of, settled_day, settled_windows
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.holders import assign_readings, plan_moves
+from gridpact.community.tariffs.time_of_day import plan_windows
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import SettleDay
+from gridpact.markets.sharing.days.types import SettleDay, SettleTimedDay
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
-    from gridpact.markets.sharing.days.types import CommunityDay, DayEnergy
+    from gridpact.markets.sharing.days.types import CommunityDay, DayEnergy, TimedPrices
 
 
 class Settling(NamedTuple):
@@ -42,7 +43,10 @@ def repriced_days(office: Office) -> list[date]:
         day
         for day in office.open_days()
         if (known := settled_day(office, day))
-        and _choose_prices(office, day, known, unbilled) != _get_settled_prices(known)
+        and (
+            _choose_prices(office, day, known, unbilled) != _get_settled_prices(known)
+            or _choose_windows(office, day, known, unbilled) != settled_windows(office, day)
+        )
     ]
 
 
@@ -93,8 +97,11 @@ def settling(
             continue
         period = office.settings.period(max(day, unbilled))  # closed bills take no more lines
         prices = _choose_prices(office, day, known, unbilled)
-        body = SettleDay(MARKET, day.isoformat(), period, *prices, int(stated), 0)
-        tasks.append(Task(Kind.SETTLE_DAY, body, None, f"settlement of {day}"))
+        fields = (MARKET, day.isoformat(), period, *prices, int(stated), 0)
+        kind, body = Kind.SETTLE_DAY, SettleDay(*fields)
+        if timed := _choose_windows(office, day, known, unbilled):
+            kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed)
+        tasks.append(Task(kind, body, None, f"settlement of {day}"))
     return Settling(tasks, waiting)
 
 
@@ -112,6 +119,15 @@ def _choose_prices(
     if known is not None and day < max(unbilled, prices.first_day):
         return _get_settled_prices(known)
     return prices.on(day)
+
+
+def _choose_windows(
+    office: Office, day: date, known: CommunityDay | None, unbilled: date
+) -> TimedPrices | None:
+    """Return the day's prices by time of day; an invoiced day keeps those that it was billed at."""
+    if known is not None and day < unbilled:
+        return settled_windows(office, day)
+    return plan_windows(office.settings.time_of_day, day, office.settings.zone)
 
 
 def _get_settled_prices(day: CommunityDay) -> tuple[int, int]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.tariffs.prices import cents_text, steps_of
+from gridpact.community.tariffs.prices import cents_text, get_price, steps_of
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
 
@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.settings import Settings
+    from gridpact.community.tariffs.time_of_day import TimePrice
 
 ENERGY_PRICES = ("shared", "delivered", "retail", "feed_in", "network_fee")
 
@@ -31,9 +32,35 @@ def check_tariffs(settings: Settings) -> Iterator[tuple[str, Message]]:
         if fee.per == "once" and len(fee.amount) > 1:
             message = Message("a fee that is due once has one date; add another fee for the next")
             yield f"fees.{name}", message
+    for name, time_price in settings.time_of_day.items():
+        yield from _check_time_price(f"time_of_day.{name}", time_price, max_price)
     days = {day for price in (prices.shared, prices.delivered) for day, _ in steps_of(price)}
     for day in sorted(days):
         yield from _check_margin("" if day == FIRST_DATE else f"{day}", *prices.on(day))
+
+
+def _check_time_price(key: str, price: TimePrice, limit: float) -> Iterator[tuple[str, Message]]:
+    yield from _check_limit(key, price.shared, limit)
+    start, end = price.hours.split("-")
+    if start == end:
+        yield (
+            key,
+            Message("the hours begin and end at {time}; a whole day is 00:00-24:00", time=start),
+        )
+    if price.last_day < min(price.shared):
+        yield (
+            key,
+            Message(
+                "{last} is before the first day, {first}",
+                last=price.last_day,
+                first=min(price.shared),
+            ),
+        )
+    days = {day for steps in (price.shared, price.delivered) for day, _ in steps_of(steps)}
+    for day in sorted({max(day, min(price.shared)) for day in days}):
+        yield from _check_margin(
+            f"{key}, {day}", get_price(price.shared, day), get_price(price.delivered, day)
+        )
 
 
 def _check_limit(

@@ -122,6 +122,7 @@ class Kind(IntEnum):
     ISSUE_DOCUMENTS = 133
     END_DAY = 134
     MEMBER_KEY = 135
+    SETTLE_TIMED_DAY = 136
 
 
 class RegisterParticipant(Wire, frozen=True):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import io
-from datetime import date
+from datetime import UTC, date, datetime
 from pathlib import Path
 
 import msgspec
@@ -20,6 +20,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
+from gridpact.community.payments.batches import prepare
 from gridpact.community.periods.documents import documents_of
 from gridpact.community.settings import PROFILE_FILE
 from gridpact.core.errors import InputError
@@ -74,6 +75,7 @@ def test_a_swiss_community_closes_a_month_in_francs_without_sepa(swiss):
     verified = CliRunner().invoke(app, ["verify", str(path), "--root", document.check_code])
     assert "= 31.13 CHF" in verified.output
     assert verified.exit_code == 0
+    assert prepare(swiss, datetime(2026, 12, 4, tzinfo=UTC))[0] == {}
 
 
 def test_an_invoice_needs_no_iban_outside_sepa(swiss):

@@ -124,6 +124,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.DAY_ENERGY: {Role.METERING_OPERATOR},
     Kind.SETTLE_DAY: {Role.OPERATOR},
     Kind.ISSUE_DOCUMENTS: {Role.OPERATOR},
+    Kind.SETTLE_TIMED_DAY: {Role.OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
 }

@@ -16,6 +16,7 @@ from gridpact.markets.sharing.days.types import (
     MemberDay,
     MemberKey,
     Membership,
+    TimedPrices,
 )
 
 DAY_KINDS: dict[int, KindRule] = {
@@ -29,6 +30,9 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, participation.report_day, since=5),
     Kind.SETTLE_DAY: KindRule(
         Role.OPERATOR, settlement.settle_day, effect=settlement.apply_day, rank=97, since=5
+    ),
+    Kind.SETTLE_TIMED_DAY: KindRule(
+        Role.OPERATOR, settlement.settle_timed_day, effect=settlement.apply_day, rank=89, since=6
     ),
     Kind.ISSUE_DOCUMENTS: KindRule(
         Role.OPERATOR, invoices.issue_documents, effect=invoices.apply_documents, rank=98, since=5
@@ -51,6 +55,7 @@ DAY_LEAVES = (
     Leaf("energy", DayEnergy, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day", CommunityDay, Privacy.PUBLIC),
+    Leaf("timed-prices", TimedPrices, Privacy.PUBLIC),
     Leaf("issued", Issued, Privacy.OWNED, of_kind),
     Leaf("documents", DocumentCount, Privacy.PUBLIC),
 )

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import msgspec
 
 from gridpact.core.codec import WireType
-from gridpact.core.model import BillLine, LineKind, SlotTariff, Verdict
-from gridpact.core.units import money_nano
+from gridpact.core.model import BillLine, SlotTariff, Verdict
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.days.participation import is_community, terms_of
+from gridpact.markets.sharing.days.pricing import price_lines
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
@@ -27,11 +26,14 @@ from gridpact.markets.sharing.days.types import (
     PointDay,
     PointEnergy,
     SettleDay,
+    SettleTimedDay,
+    TimedPrices,
     day_key,
     issued_key,
     member_day_key,
     membership_key,
     midnight_s,
+    timed_prices_key,
 )
 from gridpact.markets.sharing.rules import SharingRules
 
@@ -49,6 +51,8 @@ class Split(NamedTuple):
     given_wh: list[int]
     shared_wh: list[int]
     """What members got of each other."""
+    intervals: dict[str, Registers]
+    """The energies of `points` before they are summed."""
 
 
 class Registers(NamedTuple):
@@ -70,6 +74,24 @@ def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
     if body.paid_micro_per_kwh > body.price_micro_per_kwh:
         return Verdict.PRICE_OUT_OF_BAND
     return Verdict.ACCEPTED
+
+
+def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
+    """Ask for the settlement of a day with prices by time of day.
+
+    Refusals: UNKNOWN_MARKET, RANGE_WRONG when a window is empty, overlaps the next or ends after
+    the day, PRICE_OUT_OF_BAND when producers would at any time get more than members pay.
+    """
+    if not is_community(call.rules, body.market):
+        return Verdict.UNKNOWN_MARKET
+    windows = body.timed.windows
+    limits_s = [*(window.start_s for window in windows[1:]), body.timed.length_s]
+    for window, limit_s in zip(windows, limits_s, strict=True):
+        if not window.start_s < window.end_s <= limit_s:
+            return Verdict.RANGE_WRONG
+    if any(window.paid_micro_per_kwh > window.price_micro_per_kwh for window in windows):
+        return Verdict.PRICE_OUT_OF_BAND
+    return settle_day(call, body, None)
 
 
 def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
@@ -102,7 +124,11 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         times = before[owner].settled + 1 if owner in before else 1
         prices = _prices(draft, owner, body)
         version = held.version if held is not None else 0
-        after[owner] = MemberDay(times, version, _lines(body, points, prices), points)
+        shared = [
+            (name, split.intervals[name].allocated_wh, split.intervals[name].sold_wh)
+            for name in (point.point for point in points)
+        ]
+        after[owner] = MemberDay(times, version, price_lines(body, shared, prices), points)
     settled = CommunityDay(
         split.taken_wh,
         split.given_wh,
@@ -112,7 +138,10 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         body.stated,
         ended=0,
     )
-    if settled == known and all(
+    timed_key = timed_prices_key(body.market, body.day)
+    timed = body.timed if isinstance(body, SettleTimedDay) else None
+    timed_before = draft.get(timed_key, TimedPrices)
+    if (settled, timed) == (known, timed_before) and all(
         owner in before and msgspec.structs.replace(before[owner], settled=day.settled) == day
         for owner, day in after.items()
     ):
@@ -132,6 +161,10 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     for owner, day in after.items():
         draft.put(member_day_key(owner, body.market, body.day), day)
     draft.put(day_key(body.market, body.day), settled)
+    if timed is not None:
+        draft.put(timed_key, timed)
+    elif timed_before is not None:
+        draft.delete(timed_key)
     return Verdict.ACCEPTED
 
 
@@ -170,9 +203,15 @@ def split_day(
     if isinstance(points, Verdict):
         return points
     taken, given, allocated, _ = zip(*points.values(), strict=True) if points else ((),) * 4
+    taken_wh, given_wh, shared_wh = (
+        [sum(wh) for wh in zip(*rows, strict=True)] for rows in (taken, given, allocated)
+    )
     return Split(
         {point: PointDay(point, *map(sum, columns)) for point, columns in points.items()},
-        *([sum(wh) for wh in zip(*each, strict=True)] for each in (taken, given, allocated)),
+        taken_wh,
+        given_wh,
+        shared_wh,
+        points,
     )
 
 
@@ -249,32 +288,6 @@ def _prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
         for one in reversed(held.prices if held is not None else ())
         if one.since_s <= at_s < one.until_s
     }
-
-
-def _lines(
-    body: SettleDay, points: Sequence[PointDay], prices: Mapping[str, int]
-) -> list[BillLine]:
-    """Return what a member pays and gets for a day, a line for each price."""
-    reference = f"{body.market}.{body.day}.shared"
-    sums: dict[tuple[LineKind, int], int] = defaultdict(int)
-    for one in points:
-        bought = LineKind.PURCHASE, prices.get(one.point, body.price_micro_per_kwh)
-        sold = LineKind.SALE, prices.get(one.point, body.paid_micro_per_kwh)
-        sums[bought] += one.allocated_wh
-        sums[sold] += one.sold_wh
-    return [
-        BillLine(
-            midnight_s(body.day),
-            kind,
-            0,
-            reference,
-            energy_wh,
-            2 * price,
-            money_nano(price, energy_wh if kind == LineKind.SALE else -energy_wh),
-        )
-        for (kind, price), energy_wh in sorted(sums.items())
-        if energy_wh
-    ]
 
 
 def end_day(call: Call, body: EndDay, _: None) -> Verdict:

@@ -25,6 +25,8 @@ from gridpact.markets.sharing.rules import Participation, Share
 DAY_S = 86_400
 INTERVALS_MAX = 1500
 """Of a day of 25 hours, each a minute long."""
+WINDOWS_MAX = 32
+"""Price windows of a day; this many fit a community's envelopes."""
 Day = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
 """Wh in each interval of a day, or none."""
@@ -125,6 +127,33 @@ class SettleDay(Wire, frozen=True):
     stated: Flag
     """1: the grid operator's split counts instead of the market's key."""
     submitted_ms: Natural
+
+
+class PriceWindow(Wire, frozen=True):
+    """Prices for the intervals of a day that begin in a half-open span of time."""
+
+    name: Name
+    """Ends the reference of the bill lines at these prices."""
+    start_s: Quantity
+    """Seconds that have elapsed since the day began, whatever the clocks show."""
+    end_s: Quantity
+    price_micro_per_kwh: Quantity
+    paid_micro_per_kwh: Quantity
+
+
+class TimedPrices(Wire, frozen=True):
+    """The times of a day at which other prices apply. The ledger knows no time zone."""
+
+    length_s: PositiveQuantity
+    """Length of the day: 23 or 25 hours when the clocks change. Its intervals divide it evenly."""
+    windows: Annotated[list[PriceWindow], Meta(min_length=1, max_length=WINDOWS_MAX)]
+    """In order of time, without overlap."""
+
+
+class SettleTimedDay(SettleDay, frozen=True):
+    """Settles a day with prices by time of day; the day's own prices apply outside the windows."""
+
+    timed: TimedPrices
 
 
 class PointDay(Wire, frozen=True):
@@ -237,6 +266,11 @@ def member_day_key(owner: str, market: str, day: str) -> str:
 def day_key(market: str, day: str) -> str:
     """Name the key of what everybody may know of a settled day."""
     return f"day/{market}/{day}"
+
+
+def timed_prices_key(market: str, day: str) -> str:
+    """Name the key of a settled day's prices by time of day; absent if it has none."""
+    return f"timed-prices/{market}/{day}"
 
 
 def issued_key(owner: str, period: str) -> str:

@@ -206,7 +206,7 @@ def test_names_that_stay_english_are_explained(office, tmp_path) -> None:
     [
         ("shared = 12", "shared = 12,5", "ist ab Spalte 12 nicht lesbar; schreiben Sie 12.5 mit"),
         ("shared = 12", 'shared = "12"', "prices.shared muss eine Zahl sein, nicht Text in Anf"),
-        ("shared = 12", "shared = 201", "prices.shared darf höchstens 200.0 sein; bitte berichti"),
+        ("shared = 12", "shared = 201", "prices.shared: 201 ist zu hoch; die Grenze ist 200"),
         ("shared = 12", "shared = -1", "prices.shared muss mindestens 0.0 sein; bitte berichtig"),
         ("shared = 12", "", "shared fehlt im Abschnitt prices; bitte berichtigen"),
         ("iban =", "ibann =", "ibann gibt es im Abschnitt sender nicht; bitte berichtigen"),
@@ -223,7 +223,7 @@ def test_settings_are_refused_in_german(folder, tmp_path, before, after, said) -
     with pytest.raises(InputError) as refused:
         read_settings(path)
     found = reason(GERMAN, refused.value.problems[0])
-    assert found.startswith(f"{SETTINGS}: ")
+    assert found.startswith(SETTINGS)
     assert said in found
 
 

@@ -1,0 +1,83 @@
+"""Prices by time of day in `community.toml`, and their windows on a given day."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, time, timedelta
+from itertools import groupby
+from typing import TYPE_CHECKING, Annotated, Literal, get_args
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.community.tariffs.prices import Price, Steps, get_price
+from gridpact.markets.sharing.days.types import PriceWindow, TimedPrices
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from datetime import tzinfo
+
+STEP_S = 900
+"""Windows begin and end on quarter hours."""
+TIME_PRICES_MAX = 8
+"""Together they cause at most 32 windows on a day, even when an hour is repeated."""
+_CLOCK = r"([01][0-9]|2[0-3]):(00|15|30|45)"
+Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
+TimePriceKey = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9-]{0,31}\Z")]
+
+
+class TimePrice(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
+    """A table `[time_of_day.KEY]`: prices that replace the common ones at certain hours."""
+
+    hours: Annotated[str, Meta(pattern=rf"^{_CLOCK}-({_CLOCK}|24:00)\Z")]
+    """Local time, such as `10:00-16:00`; `22:00-06:00` is the beginning and end of each day."""
+    shared: Annotated[Steps, Meta(min_length=1)]
+    """The table applies from the first date."""
+    delivered: Price
+    text: Annotated[str, Meta(max_length=60)] = ""
+    """Name on invoices; by default the hours."""
+    weekdays: Annotated[tuple[Weekday, ...], Meta(min_length=1)] = get_args(Weekday)
+    months: Annotated[tuple[Annotated[int, Meta(ge=1, le=12)], ...], Meta(min_length=1)] = tuple(
+        range(1, 13)
+    )
+    last_day: date = date.max
+
+    @property
+    def label(self) -> str:
+        """The name on invoices."""
+        return self.text or self.hours.replace("-", "\N{EN DASH}")
+
+    def applies_on(self, day: date) -> bool:
+        """Tell whether the prices apply at some time of a day."""
+        return (
+            min(self.shared) <= day <= self.last_day
+            and day.month in self.months
+            and get_args(Weekday)[day.weekday()] in self.weekdays
+        )
+
+    def includes(self, clock: str) -> bool:
+        """Tell whether a local time such as `09:45` is within the hours."""
+        start, end = self.hours.split("-")
+        return start <= clock < end if start < end else not end <= clock < start
+
+
+def plan_windows(prices: Mapping[str, TimePrice], day: date, zone: tzinfo) -> TimedPrices | None:
+    """Return a day's price windows for the ledger, or None; the first table that applies wins."""
+    active = {name: price for name, price in prices.items() if price.applies_on(day)}
+    if not active:
+        return None
+    start_s, end_s = (
+        int(datetime.combine(day + timedelta(days=n), time.min, zone).timestamp()) for n in (0, 1)
+    )
+
+    def find_name(at_s: int) -> str:
+        # Walking in elapsed time visits a repeated hour twice and a skipped hour never.
+        clock = f"{datetime.fromtimestamp(start_s + at_s, zone):%H:%M}"
+        return next((name for name, price in active.items() if price.includes(clock)), "")
+
+    windows = []
+    for name, group in groupby(range(0, end_s - start_s, STEP_S), find_name):
+        if name:
+            starts_s, price = list(group), active[name]
+            shared, delivered = get_price(price.shared, day), get_price(price.delivered, day)
+            windows.append(PriceWindow(name, starts_s[0], starts_s[-1] + STEP_S, shared, delivered))
+    return TimedPrices(end_s - start_s, windows) if windows else None
