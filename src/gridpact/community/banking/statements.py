@@ -13,7 +13,7 @@ from gridpact.community.banking.readers.camt import read_camt
 from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
 from gridpact.community.banking.readers.options import CHOICES, ReadOptions, rejection
 from gridpact.community.banking.readers.swift import is_mt940, read_mt940
-from gridpact.community.banking.readers.table import GUESS_DATE_ORDER, read_table
+from gridpact.community.banking.readers.table import read_table
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.reader import decoded, encoding_of, unreadable
@@ -47,7 +47,9 @@ def read_statements(
                 choices=", ".join(choices),
             )
             raise rejection(f"--{option.replace('_', '-')}", message)
-    return _read_path(path, ReadOptions(currency=currency, own_iban=own_iban, **answers))
+    return _read_path(
+        path, ReadOptions(currency=currency, own_iban=own_iban, use_defaults=False, **answers)
+    )
 
 
 def read_bank_file(path: Path) -> list[BankRow]:
@@ -59,7 +61,7 @@ def read_bank_file(path: Path) -> list[BankRow]:
     Raises:
         InputError: the file is not a statement, or rows cannot be read with certainty.
     """
-    statements = _read_path(path, ReadOptions(date_order=GUESS_DATE_ORDER))
+    statements = _read_path(path, ReadOptions(use_defaults=True))
     return [row for statement in statements for row in statement.rows]
 
 

@@ -122,10 +122,12 @@ def _find_header(rows: list[Row]) -> int | None:
     if not widths:
         return 0 if rows else None
     width = widths.most_common(1)[0][0]
-    for index, row in enumerate(head[:-1]):
+    first = next(
+        i for i, row in enumerate(head) if row.has_date_and_amount and len(row.cells) == width
+    )
+    for index, row in reversed(list(enumerate(head[:first]))):
         is_full = sum(map(bool, row.cells)) >= max(2, width // 2)
-        is_above = any(later.has_date_and_amount for later in head[index + 1 : index + 3])
-        if is_full and is_above and _has_only_words(row) and abs(len(row.cells) - width) <= 1:
+        if is_full and _has_only_words(row) and abs(len(row.cells) - width) <= 1:
             return index
     return None
 

@@ -20,6 +20,8 @@ from gridpact.core.text.translation import Message
 
 _CATEGORIES_MAX = 8
 """A column with more different words than this is free text and cannot state a direction."""
+_BARE_ROWS_MAX = 3
+"""Banks write no sign before money in, so a few unsigned rows are no reason for doubt."""
 
 
 def sign_of_mark(cell: str) -> int:
@@ -39,7 +41,8 @@ def sign_amounts(
     column = layout.amount_columns[0]
     # Rows that were not executed show just as well that the bank writes minus signs.
     written = [parse_amount(row.cell(column)) for row in layout.body if row.has_date_and_amount]
-    is_signed = any(amount and amount.sign for amount in written)
+    stated_signs = {amount.sign for amount in written if amount}
+    is_signed = -1 in stated_signs or stated_signs == {1}
     candidates = [*layout.columns("direction"), *layout.other_columns]
     marked = [signs for index in candidates if (signs := _read_marks(layout, rows, index))]
     if not marked and not is_signed and options.debit_mark:
@@ -53,6 +56,12 @@ def sign_amounts(
             return _use_answer(amounts, options, _question(row, doubt))
     if marked:
         return [sign * abs(cents) for sign, cents in zip(marked[0], amounts, strict=True)]
+    if rows and stated_signs == {0, 1}:
+        # Credit card statements mark only the repayments, and leave spending without a sign.
+        doubt = Message("Only some amounts are marked as money in.")
+        answered = _use_answer(amounts, options, _question(rows[0], doubt))
+        signs = (amount.sign if (amount := parse_amount(row.cell(column))) else 0 for row in rows)
+        return [abs(cents) if sign else cents for sign, cents in zip(signs, answered, strict=True)]
     if rows and "card" in layout.roles:
         doubt = Message("Credit card statements often show spending as positive.")
         return _use_answer(amounts, options, _question(rows[0], doubt))
@@ -131,7 +140,11 @@ def _question_unsigned(
         for column, cell in enumerate(row.cells)
         if parse_iban(cell) and options.owns(cell)
     }
-    if may_be_debits or has_both_parties or len(own_columns) > 1:
+    # Dates, texts and positive amounts alone are also the form of a credit card statement.
+    is_bare = len(rows) > _BARE_ROWS_MAX and not (
+        options.use_defaults or layout.columns("remittance", "iban", "account", "payer", "balance")
+    )
+    if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
         return _question(
             rows[0], Message("No amount has a sign, and no column states a direction.")
         )
@@ -140,7 +153,7 @@ def _question_unsigned(
 
 def _question(row: Row, doubt: Message) -> InputError:
     message = Message(
-        "{doubt} Are amounts without a minus sign money in or money out? "
+        "{doubt} Are amounts without a sign money in or money out? "
         "Add --direction in or --direction out, or download CAMT.053.",
         doubt=doubt,
     )

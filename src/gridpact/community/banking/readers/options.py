@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from decimal import Decimal
 
 from stdnum import iban
 
@@ -31,7 +30,7 @@ class ReadOptions:
     account: str | None = None
     """IBAN or number of another account of the community, such as a former one."""
     direction: str | None = None
-    """Whether amounts without a minus sign are money `in` or money `out`."""
+    """Whether amounts without a sign are money `in` or money `out`."""
     debit_mark: str | None = None
     """The word with which a table marks outgoing payments; commas separate several."""
     date_order: str | None = None
@@ -40,6 +39,8 @@ class ReadOptions:
     """`comma` or `point`, for amounts such as 1.250."""
     fees: str | None = None
     """Whether a table's fee column is `included` in the amount or `separate` from it."""
+    use_defaults: bool = False
+    """Whether to assume the usual date order and signs, for callers that cannot ask."""
 
     def owns(self, account: str) -> bool:
         """Return whether an IBAN or a national account number is one of the community's."""
@@ -88,9 +89,9 @@ def check_balances(opening_cents: int, total_cents: int, closing_cents: int, pla
         message = Message(
             "The opening balance {opening} plus the entries of {total} does not equal the closing "
             "balance {closing}. Download the complete statement again, without filters.",
-            opening=Decimal(opening_cents).scaleb(-2),
-            total=Decimal(total_cents).scaleb(-2),
-            closing=Decimal(closing_cents).scaleb(-2),
+            opening=f"{opening_cents / 100:.2f}",
+            total=f"{total_cents / 100:.2f}",
+            closing=f"{closing_cents / 100:.2f}",
         )
         raise rejection(place, message)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import date
@@ -34,8 +35,6 @@ from gridpact.core.errors import InputError, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.timestamps import looks_like_a_time, month_first
 
-GUESS_DATE_ORDER = "guess"
-"""The date order of `read_bank_file`, which has no way to ask: by consecutive days, else `dmy`."""
 _DECIMAL_MARKS = {"comma": ",", "point": "."}
 _IBAN = re.compile(r"\b[A-Z]{2}\d\d(?: ?[A-Z\d]{4}){2,7}(?: ?\d{1,3})?\b")
 _EURO_AMOUNT = re.compile(
@@ -139,20 +138,22 @@ def _check_account(layout: Layout, rows: Sequence[Row], options: ReadOptions) ->
     }
     columns = sorted(column for column, cells in ibans.items() if any(cells))
     own = [column for column in columns if column in layout.columns("account")]
-    if not own and columns:
-        # An unknown column with one IBAN throughout is the own account. So is the first of two.
+    counts = Counter(iban for column in columns for iban in ibans[column] if iban)
+    is_stated = any(map(options.owns, counts))
+    if counts and not own and not is_stated:
         first = columns[0]
-        is_constant = len(set(ibans[first])) == 1
         is_unknown = first in layout.other_columns and (first == 0 or len(rows) > 2)
-        is_stated = any(
-            options.owns(iban) for cells in ibans.values() for iban in set(cells) if iban
-        )
-        if is_constant and (is_unknown or len(columns) > 1) and not is_stated:
-            own = [first]
+        if len(set(ibans[first])) == 1 and (is_unknown or len(columns) > 1):
+            own = [first]  # One IBAN throughout is the statement's own account.
+        elif any(sum(map(bool, set(cells))) > 1 for cells in zip(*ibans.values(), strict=True)):
+            # Rows name both parties, and the community is neither of them.
+            options.check_account(counts.most_common(1)[0][0], rows[0].place)
     for column in own:
         for row, iban in zip(rows, ibans[column], strict=True):
             options.check_account(iban, row.place)
-    return [column for column in columns if column not in own]
+    # An unknown column holds the counterparty only if the own account is elsewhere.
+    certain = columns if own or is_stated else layout.columns("iban")
+    return [column for column in certain if column not in own]
 
 
 def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> list[date]:
@@ -172,7 +173,7 @@ def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> lis
         for column in layout.columns("date", "other_dates"):
             orders = [order for order in orders if order in parse_date(row.cell(column))] or orders
     answer = options.date_order
-    if answer == GUESS_DATE_ORDER:
+    if options.use_defaults:
         answer = "mdy" if month_first(cells) else "dmy"
     if answer and answer in orders:
         orders = [answer]

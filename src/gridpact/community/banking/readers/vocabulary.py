@@ -29,7 +29,7 @@ COLUMNS = {
     "amount": _words("""
         betrag, umsatz, zahlungsbetrag, amount, payment amount, transaction amount, bedrag,
         transactiebedrag, montant, importo, importe, belopp, beløb, beløp, määrä, kwota, částka,
-        brutto, gross"""),
+        buchungsbetrag, brutto, gross"""),
     "credit": _words("""
         haben, gutschrift, eingang, einnahme, einnahmen, credit, credits, credit amount, paid in,
         money in, deposit, deposits, bij, entrate, accrediti, avere, abono, haber"""),
@@ -44,7 +44,7 @@ COLUMNS = {
     "original": _words("lastschrift ursprungsbetrag"),
     "currency": _words("""
         währung, whg, currency, payment currency, ccy, munt, muntsoort, devise, divisa, moneda,
-        valuuta, waluta, měna"""),
+        buchungswährung, valutacode, valuuta, waluta, měna"""),
     "direction": _words("""
         s/h, soll/haben, soll-haben-kennzeichen, haben/soll, af bij, bij af, debet/credit,
         credit/debet, creditdebet, debit/credit, credit/debit, d/c, c/d, d/k, dr/cr, cr/dr,
@@ -52,7 +52,7 @@ COLUMNS = {
     "status": _words("status, state, buchungsstatus, transaction status, statut, stato, estado"),
     "account": _words("""
         auftragskonto, iban auftragskonto, eigene iban, eigenes konto, rekening, rekeningnummer,
-        iban/bban, account, account number, own account"""),
+        iban auftraggeberkonto, iban/bban, account, account number, own account"""),
     "iban": _words("""
         partner iban, iban zahlungsbeteiligter, kontonummer/iban, tegenrekening,
         tegenrekeningnummer, tegenrekening iban/bban, counterparty iban, beneficiary iban,
@@ -60,8 +60,8 @@ COLUMNS = {
     "name": _words("""
         partnername, partner name, name zahlungsbeteiligter, begünstigter/zahlungspflichtiger,
         empfänger/zahlungspflichtiger, auftraggeber/empfänger, begünstigter/auftraggeber,
-        naam tegenpartij, naam/omschrijving, counterparty, counter party, counterparty name, name,
-        naam"""),
+        naam tegenpartij, naam/omschrijving, counterparty name, name, naam, counterparty,
+        counter party"""),
     "payer": _words("zahlungspflichtige*r, zahlungspflichtiger, auftraggeber, payer, payer name"),
     "payee": _words("zahlungsempfänger*in, zahlungsempfänger, empfänger, payee, payee name"),
     "remittance": _words("""

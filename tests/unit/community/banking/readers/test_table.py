@@ -64,6 +64,13 @@ def test_reads_directions_and_dates_in_many_notations(text):
             {"direction": "in"},
             [1200, 1800],
         ),
+        ("Date,Amount|2026-07-15,18|2026-07-16,+12", {"direction": "out"}, [-1800, 1200]),
+        ("Date,Amount" + "|2026-07-15,18" * 4, {"direction": "out"}, [-1800] * 4),
+        (
+            f"Datum;Von;An;Betrag|15.07.26;{ADA};{OTHER};12|16.07.26;{OTHER};;-18",
+            {"account": OTHER},
+            [1200, -1800],
+        ),
         ("Date;Amount|2026-07-15;1.250", {"decimal_mark": "comma"}, [125_000]),
         ("Date;Amount|2026-07-15;1.250", {"decimal_mark": "point"}, [125]),
         ("Date,Amount,Fee|2026-07-15,-18.00,0.50", {"fees": "separate"}, [-1850]),
@@ -152,6 +159,10 @@ def test_accepts_the_currency_of_the_community():
 )
 def test_reports_charges_separately(text):
     assert [(row.cents, row.charge_cents) for row in read(text).rows] == [(1200, 0), (-1850, -50)]
+
+
+def test_an_iban_in_an_unknown_column_is_not_taken_for_the_counterparty():
+    assert read(f"Datum;Betrag;Bezug|15.07.26;-1,00;{OTHER}").rows[0].iban == ""
 
 
 def test_reads_the_counterparty_and_references():
