@@ -97,7 +97,7 @@ def bill(office: Office, member: str, period: str = "2026-11") -> Bill:
 def statement(folder: Path, *rows: tuple[str, str]) -> Path:
     """A table as banks write it."""
     path = folder / "umsatz.csv"
-    lines = [f"10.12.2026;{text};{amount};EUR" for text, amount in rows]
+    lines = [f"10.12.2026;{text};+{amount};EUR".replace(";+-", ";-") for text, amount in rows]
     path.write_text("\n".join(["Buchungsdatum;Text;Betrag;Währung", *lines]) + "\n", "utf-8")
     return path
 
