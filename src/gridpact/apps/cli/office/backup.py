@@ -8,16 +8,19 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.apps.cli.office.json_output import JsonOutput
 
 
 def backup(
+    command: typer.Context,
     folder: Folder,
     target: Annotated[Path, typer.Argument(help="Folder that holds the backups.")],
     thin: Annotated[
         bool,
         typer.Option("--thin", help="Keep only the last backups of 7 days, 4 weeks and 12 months."),
     ] = False,
+    as_json: Json = False,
 ) -> None:
     """Copy the whole folder and verify the copy. Commands and `gridpact serve` may keep running.
 
@@ -28,10 +31,13 @@ def backup(
     """
     from gridpact.community.backup import back_up, thin_out
 
+    output = JsonOutput(command, as_json)
     copy, height = back_up(folder, target, datetime.now().astimezone())
     typer.echo(f"{copy}: verified, with a ledger of {height} blocks")
-    for path in thin_out(folder, target) if thin else []:
+    removed = list(thin_out(folder, target)) if thin else []
+    for path in removed:
         typer.echo(f"removed: {path}")
+    output.print(backup=copy, ledger_height=height, removed=removed)
 
 
 def confirm_restore(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
@@ -105,6 +106,7 @@ def members(
     table: Annotated[Path, typer.Argument(help="Member table, a row for each metering point.")],
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
+    as_json: Json = False,
 ) -> None:
     """Read a member table: register new members, and change the terms of others.
 
@@ -113,6 +115,7 @@ def members(
     from gridpact.community.membership.registration import apply_update, update_of
     from gridpact.core.text.amounts import counted
 
+    output = JsonOutput(command, as_json)
     office = open_office(folder, command)
     update = update_of(office, table)
     for word, names in (("joins", update.joined), ("changes", update.changed)):
@@ -125,8 +128,15 @@ def members(
         typer.echo(f"new common price for {days}" if update.tasks else "nothing has changed")
     if dry_run:
         typer.echo(DRY_RUN)
-        return
-    apply_update(office, update, open_key(office, passphrase_file))
+    else:
+        apply_update(office, update, open_key(office, passphrase_file))
+    output.print(
+        dry_run=dry_run,
+        joined=update.joined,
+        changed=update.changed,
+        warnings=[str(remark) for remark in update.remarks],
+        corrections=update.corrections,
+    )
 
 
 def import_(
@@ -140,6 +150,7 @@ def import_(
     settings: FileForm = None,
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
+    as_json: Json = False,
 ) -> None:
     """Read meter files or the grid operator's reports, and settle the days that are complete.
 
@@ -156,6 +167,7 @@ def import_(
     )
     from gridpact.core.text.amounts import counted, energy_text
 
+    output = JsonOutput(command, as_json)
     office = open_office(folder, command)
     found = import_of(office, files, profile_keys(settings or []), estimates=estimate)
     require_past(found, clock.today(office.settings), files)
@@ -188,6 +200,18 @@ def import_(
     typer.echo(f"{days} with new readings{span}; {len(found.settled)} settled")
     if dry_run:
         typer.echo(DRY_RUN)
+    output.print(
+        dry_run=dry_run,
+        days=found.days,
+        settled=found.settled,
+        consumption_wh=found.taken_wh,
+        feed_in_wh=found.fed_in_wh,
+        differences=len(found.differences),
+        warnings=found.left_out,
+        corrections=found.corrections,
+        estimates=found.estimates,
+        waiting=found.waits,
+    )
 
 
 def close(
@@ -199,6 +223,7 @@ def close(
         typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the documents. Default: today."),
     ] = None,
     passphrase_file: Passphrase = None,
+    as_json: Json = False,
 ) -> None:
     """Close a billing period: number its documents and write them as PDF.
 
@@ -209,14 +234,18 @@ def close(
     from gridpact.community.periods.close import close as close_period
     from gridpact.core.text.amounts import counted
 
+    output = JsonOutput(command, as_json)
     office = open_office(folder, command)
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
     with progress_bar("documents", quiet=False) as show:
         key, today = open_key(office, passphrase_file), clock.today(office.settings)
         pages = close_period(office, period, key, today, show, issue_date=day and day.date())
     where = f" in {pages[0].parent}" if pages else ""
-    new = ", ".join(page.stem for page in pages if page.name not in before) or "none"
-    typer.echo(f"{counted(len(pages), 'document')}{where}" + f"; new: {new}" * bool(before))
+    new = [page.stem for page in pages if page.name not in before]
+    listed = f"; new: {', '.join(new) or 'none'}" if before else ""
+    typer.echo(f"{counted(len(pages), 'document')}{where}{listed}")
+    numbers = {page.stem for page in pages}
+    output.print_documents(office, numbers, period=period, files=pages, new=new)
 
 
 def cancel(
@@ -224,6 +253,7 @@ def cancel(
     folder: Folder,
     number: Annotated[str, typer.Argument(help="Number of an invoice or a credit note.")],
     passphrase_file: Passphrase = None,
+    as_json: Json = False,
 ) -> None:
     """Cancel a document with a numbered cancellation, and reverse its amount.
 
@@ -233,6 +263,7 @@ def cancel(
     from gridpact.community.payments.balances import dues
     from gridpact.community.periods.cancellation import cancel as cancel_document
 
+    output = JsonOutput(command, as_json)
     office = open_office(folder, command)
     page, period = cancel_document(
         office, number, open_key(office, passphrase_file), clock.today(office.settings)
@@ -247,9 +278,14 @@ def cancel(
             typer.echo("  else `pay` settles the difference once the bank has booked it")
     again = command_line("close", folder, period)
     typer.echo(f"when what was wrong is corrected, `{again}` writes a new one")
+    output.print_documents(office, {number, page.stem}, period=period, file=page)
 
 
-def status(folder: Folder) -> None:
+def status(
+    command: typer.Context,
+    folder: Folder,
+    as_json: Json = False,
+) -> None:
     """List missing readings, metering points that are not active yet, and unpaid documents.
 
     Example: `gridpact community status sonnfeld`
@@ -260,6 +296,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
     from gridpact.core.text.amounts import counted
 
+    output = JsonOutput(command, as_json)
     office = open_office(folder)
     days = office.open_days()
     people = read_people(folder)
@@ -269,12 +306,22 @@ def status(folder: Folder) -> None:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))
-    for line in (*waiting, *not_yet_active(members)):
+    warnings = [*waiting, *not_yet_active(members)]
+    for line in warnings:
         typer.echo(f"! {line}")
     if own := [one.member.name for one in members if holds_own_key(office, one)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for line in open_lines(office, clock.today(office.settings)):
         typer.echo(line)
+    output.print_documents(
+        office,
+        None,
+        name=office.settings.name,
+        members=len(members),
+        last_settled_day=days[-1] if days else None,
+        closed_periods=sorted(office.issued_periods()),
+        warnings=warnings,
+    )
 
 
 def forget(

@@ -1,0 +1,50 @@
+"""`--json` for the commands that also print messages while they work."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import redirect_stdout
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from gridpact.apps.cli.output import print_json
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    import typer
+
+    from gridpact.community.office import Office
+
+
+class JsonOutput:
+    """With `--json`, sends a command's messages to stderr and keeps stdout for its one object."""
+
+    def __init__(self, command: typer.Context, as_json: bool) -> None:
+        self._stdout = sys.stdout if as_json else None
+        if as_json:
+            command.with_resource(redirect_stdout(sys.stderr))
+
+    def print(self, **values: object) -> None:
+        """Print the object, if it was asked for."""
+        if self._stdout:
+            with redirect_stdout(self._stdout):
+                print_json(msgspec.to_builtins(values, enc_hook=str))
+
+    def print_documents(
+        self, office: Office, numbers: Collection[str] | None, **values: object
+    ) -> None:
+        """Print the object with the given documents, or with the open ones if `numbers` is None."""
+        from gridpact.community import clock
+        from gridpact.community.books.invoice_list import list_invoices
+        from gridpact.community.books.records import read_records
+
+        if self._stdout:
+            rows = list_invoices(office, read_records(office), clock.today(office.settings))
+            invoices = [
+                row
+                for row in rows
+                if (row.open_cents if numbers is None else row.number in numbers)
+            ]
+            self.print(currency=office.settings.currency, **values, invoices=invoices)
