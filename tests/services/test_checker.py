@@ -15,9 +15,11 @@ from threading import Thread
 import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
+from pypdf import PdfReader
 from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
-from tests.support.document_forgeries import FORGERIES, Sent
+from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.unit.apps.cli.small_run import call
+from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
 
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.checker.page import _script
@@ -288,3 +290,20 @@ def test_pages_without_the_browsers_hashes_have_their_own(issued: Issued, browse
     page.select_option("#language", "de")
     assert "Der Beweis in der Datei ist falsch" in page.inner_text("#result")
     context.close()
+
+
+def test_both_checkers_prove_days_from_bills_of_a_former_period_length(page, tmp_path):
+    office = set_billing(make_office(tmp_path, '"month"'), '"quarter"')
+    run_close(office, "2026-q3")
+    path = office.folder / DOCUMENTS / "2026-q3" / "2027-0001.pdf"
+    files = {name: data[0] for name, data in PdfReader(path).attachments.items()}
+    *_, last = read_bills(office, "2026-q3")
+    code, july, august = last.documents[0].check_code, "1.source-bill.json", "2.source-bill.json"
+    for changes, reason in (
+        ({}, ""),
+        ({august: files[july]}, "other-energy"),
+        ({august: last.source_proofs[1]}, "forged"),
+    ):
+        path.write_bytes(page_with(files | changes))
+        assert checked(page, path.read_bytes(), code)[0] == reason
+        assert call("verify", path, "--root", code).code == bool(reason)

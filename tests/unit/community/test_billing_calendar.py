@@ -4,6 +4,7 @@ from datetime import date, timedelta
 
 import pytest
 from tests.support.community_folder import ADA, SUN, day_file, join, new_office, take
+from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.billing_calendar import BillingCalendar
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
@@ -79,6 +80,10 @@ def test_days_settled_under_the_old_length_are_invoiced_once(tmp_path, old, new,
     run_close(office, last.period)
     office = Office.open(office.folder)
     assert sum_invoiced_wh(office) == expected
+    for period, _, document in issued_documents(office):
+        path = office.folder / "documents" / period / f"{document.number}.pdf"
+        result = call("verify", path, "--root", document.check_code)
+        assert (result.code, "not in this proof" in result.out) == (0, False)
     assert office.issued_periods() == set(expected_kwh)
     assert office.value(account_key("m1"), Account).available_nano == -24 * 120_000_000
     assert audit_ledger(office.folder / LEDGER).ok

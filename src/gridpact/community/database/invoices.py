@@ -26,6 +26,7 @@ CREATE TABLE bills (                -- one closed bill of the ledger, with up to
     proof BLOB NOT NULL,
     moved_lines BLOB NOT NULL,
     deferred_lines BLOB NOT NULL,
+    source_proofs BLOB NOT NULL,
     UNIQUE (member_id, name)
 ) STRICT;
 
@@ -68,6 +69,8 @@ class ClosedBill(msgspec.Struct, frozen=True):
     """Lines of other bills that appear on these documents instead."""
     deferred: list[BillLine] = []
     """Lines of this bill that belong to another period since the period length was changed."""
+    source_proofs: list[bytes] = []
+    """Proofs of the bills of a former period length from which lines were moved here."""
 
     def issued_as(self, period: str) -> str:
         """Return the key of the ledger entry that holds the document numbers."""
@@ -95,6 +98,7 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Cl
             "" if row["name"] == row["period"] else row["name"],
             msgspec.json.decode(row["moved_lines"], type=list[BillLine]),
             msgspec.json.decode(row["deferred_lines"], type=list[BillLine]),
+            msgspec.json.decode(row["source_proofs"], type=list[bytes]),
         )
         bills.setdefault(row["period"], []).append(bill)
     return bills
@@ -133,10 +137,11 @@ def reserve_serial(db: Connection, serial: int) -> None:
 
 def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
     """Store a bill with its numbered documents, and post them to the journal."""
-    member, lines = bill.member, map(msgspec.json.encode, (bill.moved, bill.deferred))
+    member = bill.member
+    lists = map(msgspec.json.encode, (bill.moved, bill.deferred, bill.source_proofs))
     bill_id = db.execute(
-        "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)",
-        (period, member, bill.bill or period, bill.first_number, bill.proof, *lines),
+        "INSERT INTO bills VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?)",
+        (period, member, bill.bill or period, bill.first_number, bill.proof, *lists),
     ).lastrowid
     for sequence, document in enumerate(bill.documents, bill.first_number):
         reference = document.reference

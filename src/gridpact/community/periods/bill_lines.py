@@ -38,12 +38,13 @@ class BillLines:
         self._store, self._calendar, self._closed = store, office.settings.calendar, set(closed)
         self._moved_to: dict[tuple[str, str], list[BillLine]] = defaultdict(list)
         self._moved: dict[str, set[BillLine]] = defaultdict(set)
-        self._deferred: dict[str, list[BillLine]] = defaultdict(list)
+        self._deferred: dict[str, dict[str, list[BillLine]]] = defaultdict(dict)
         for period, bills in closed.items():
             for bill in bills:
                 self._moved_to[bill.member, period] += bill.moved
                 self._moved[bill.member].update(bill.moved)
-                self._deferred[bill.member] += bill.deferred
+                if bill.deferred:
+                    self._deferred[bill.member][bill.bill or period] = bill.deferred
         self._open_bills: dict[str, list[str]] = defaultdict(list)
         for key in sorted(key for key in office.entries if key.startswith("bill/")):
             _, member, name = key.split("/")
@@ -81,19 +82,23 @@ class BillLines:
             (due if day_period == period or is_correction else deferred).append(line)
         return due, deferred
 
-    def list_misplaced(self, member: str, period: str) -> list[BillLine]:
-        """Return the lines of an open period that were deferred or are on earlier open bills."""
-        first_day, _ = self._calendar.days_of(period)
-        lines = list(self._deferred[member])
+    def find_misplaced(self, member: str, period: str) -> dict[str, list[BillLine]]:
+        """Return an open period's lines that were deferred or are on earlier bills, by bill."""
+        first_day, last_day = self._calendar.days_of(period)
+        bills = dict(self._deferred[member])
         # After a change from two months to one, the first month's bill holds the second's days.
         for name in self._open_bills[member]:
             if name in self._calendar and self._calendar.days_of(name)[0] < first_day:
-                lines += self._read(member, name)
-        return [line for line in lines if self._calendar.name_period(_day_of(line)) == period]
+                bills[name] = self._read(member, name)
+        return {
+            name: due
+            for name, lines in bills.items()
+            if (due := [line for line in lines if first_day <= _day_of(line) <= last_day])
+        }
 
     def _read(self, member: str, name: str) -> list[BillLine]:
         """Return the lines of a bill that were neither moved nor deferred."""
-        elsewhere = self._moved[member].union(self._deferred[member])
+        elsewhere = self._moved[member].union(self._deferred[member].get(name, ()))
         rows = self._store.documents(bill_key(member, name))
         return [line for row in rows if (line := decode(BillLine, row.data)) not in elsewhere]
 

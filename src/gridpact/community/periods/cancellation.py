@@ -72,7 +72,9 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             issued=today,
             due=today,
         )
-        bill = ClosedBill(old.member, sequence, [cancellation], old.proof, name)
+        bill = ClosedBill(
+            old.member, sequence, [cancellation], old.proof, name, source_proofs=old.source_proofs
+        )
         new_bills.append(bill)
     issue_bills(office, period, new_bills, key)
     return office.folder / DOCUMENTS / period / f"{bill.documents[0].number}.pdf", period

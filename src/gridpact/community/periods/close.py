@@ -163,7 +163,12 @@ def _draft_bills(
     # Members without energy are included, because they may owe a fee.
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}
-    keys = [bill_key(member, name) for member in obsolete for name in (period, *obsolete[member])]
+    misplaced = {person.id: index.find_misplaced(person.id, period) for person in people}
+    keys = [
+        bill_key(member, name)
+        for member in obsolete
+        for name in (period, *obsolete[member], *misplaced[member])
+    ]
     proofs = dict(zip(keys, map(msgspec.json.encode, prove_states(store, keys)), strict=True))
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
@@ -171,12 +176,12 @@ def _draft_bills(
     for person in people:
         member, own_key = person.id, bill_key(person.id, period)
         own, deferred = index.split_bill(member, period, period)
-        moved = index.list_misplaced(member, period)
+        sources = misplaced[member]
         for name in obsolete[member]:
-            due, later = index.split_bill(member, name, period)
-            moved += due
+            sources[name], later = index.split_bill(member, name, period)
             proof = proofs[bill_key(member, name)]
             yield ClosedBill(member, numbering.next_sequence, [], proof, name, deferred=later)
+        moved = [line for lines in sources.values() for line in lines]
         try:
             unnumbered = documents_of(
                 office, person, period, own + moved, issue_date, billed_fees[member]
@@ -194,7 +199,10 @@ def _draft_bills(
             )
         # A bill is closed even without documents, as all its lines may be on another period's.
         if documents or obsolete[member] or own_key in office.entries:
-            yield ClosedBill(member, sequence, documents, proofs[own_key], "", moved, deferred)
+            source_proofs = [proofs[bill_key(member, name)] for name in sources if sources[name]]
+            yield ClosedBill(
+                member, sequence, documents, proofs[own_key], "", moved, deferred, source_proofs
+            )
     if problems:
         raise InputError(list(dict.fromkeys(problems)))
 

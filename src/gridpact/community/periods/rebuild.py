@@ -25,6 +25,7 @@ from gridpact.community.periods.issuing import total_nano
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.markets.sharing.days.types import Issued
 from gridpact.node.storage.store import LedgerStore
@@ -82,6 +83,8 @@ def _rebuild(
         raise InputError([Problem(period, text)])
     people = {person.id: person for person in read_people(office.folder)}
     proofs = prove_states(store, [bill_key(member, period) for member, _ in issued])
+    last = store.last_filled()
+    code = code_of(last[1]) if last else ""
     for ((member, _), entry), proof in zip(issued.items(), proofs, strict=True):
         lines = index.list_invoiced(member, period)
         drafts = documents_of(office, people[member], period, lines, issue_date)
@@ -95,5 +98,7 @@ def _rebuild(
         documents = []
         for serial, draft in enumerate(drafts, entry.first_number):
             number = f"{issue_date.year}-{serial:04}"  # also the reference in version 0.1
-            documents.append(dataclasses.replace(draft, number=number, reference=number))
+            documents.append(
+                dataclasses.replace(draft, number=number, reference=number, check_code=code)
+            )
         yield ClosedBill(member, entry.first_number, documents, msgspec.json.encode(proof))

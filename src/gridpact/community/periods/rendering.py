@@ -52,7 +52,7 @@ def stage_pdfs(
             for document in bill.documents:
                 if not (target / (name := f"{document.number}.pdf")).exists():
                     try:
-                        pdf = _render(office, document, bill.proof, parties[bill.member])
+                        pdf = _render(office, document, bill, parties[bill.member])
                     except InputError as error:
                         problems += error.problems
                     else:
@@ -78,16 +78,19 @@ def repair_bics(document: Document) -> Document:
     return replace(document, seller=seller, buyer=buyer)
 
 
-def _render(office: Office, document: Document, proof: bytes, member: Party) -> bytes:
+def _render(office: Office, document: Document, bill: ClosedBill, member: Party) -> bytes:
     """Render a document, with the current text in place of any that no font can display.
 
     Version 0.1 issued such documents without a PDF. Their stored form never changes, because the
     ledger holds its hash. A new document has the current text already, and so is rejected.
     """
     document = repair_bics(document)
+    attachments = {"bill.proof.json": bill.proof} | {
+        f"{index}.source-bill.json": proof for index, proof in enumerate(bill.source_proofs, 1)
+    }
     while True:
         try:
-            return write_pdf(document, {"bill.proof.json": proof})
+            return write_pdf(document, attachments)
         except MissingFontError as error:
             updated = _update_text(office, document, member, error.text)
             if updated == document:

@@ -63,4 +63,6 @@ def draft_replacements(
         for document in documents:  # a payout may have become a repayment, which needs an IBAN
             check_document(document, office.settings.tax)
         name = f"{period}.replaced-{old.number}"
-        yield ClosedBill(member, sequence, documents, bill.proof, name, moved)
+        yield ClosedBill(
+            member, sequence, documents, bill.proof, name, moved, source_proofs=bill.source_proofs
+        )

@@ -11,6 +11,8 @@ from gridpact.core.model import LineKind
 from gridpact.ledger.kernel.proofs import ProofError
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from lxml.etree import _Element
 
     from gridpact.ledger.app.proof_values import Statement
@@ -19,13 +21,16 @@ INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
 """Types of EN 16931; a cancelled invoice is in both."""
 
 
-def document_texts(xml: bytes, statement: Statement, ledger_currency: str = "") -> list[str]:
+def document_texts(
+    xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
+) -> list[str]:
     """Say how a document's total comes about, and which part of it the ledger proves.
 
     Args:
         xml: the invoice that is in its PDF.
         statement: the proved bill.
         ledger_currency: empty if the proof does not include the genesis file.
+        sources: proved bills of a former period length that hold days of the document.
     Raises:
         ProofError: the document has other energy than the bill, or does not add up.
     """
@@ -63,11 +68,24 @@ def document_texts(xml: bytes, statement: Statement, ledger_currency: str = "") 
 
     proved = dict.fromkeys(("energy", "corrections"), Decimal(0))
     billed, sign = (LineKind.PURCHASE, -1) if kind in INVOICES else (LineKind.SALE, 1)
-    for line in statement.lines:
-        if line.kind == billed:
+    bills = {bill.key: bill for bill in (*sources, statement)}
+    if any(not key.startswith(f"bill/{member}/") for key in bills):
+        raise ProofError(f"{number} contains the proof of another member's bill")
+    # After a change of the period length, a bill can also hold days of other documents.
+    last_day = text(
+        "ApplicableHeaderTradeSettlement/BillingSpecifiedPeriod/EndDateTime/DateTimeString"
+    )
+    row_days = [text("BillingSpecifiedPeriod/DateTimeString", row) for row in rows]
+    last_month = max(last_day or "999912", first_day, *row_days)[:6]
+    for key, bill in bills.items():
+        has_corrections = _beginning(key.rpartition("/")[2]) >= first_day
+        for line in bill.lines:
+            if line.kind != billed:
+                continue
             day = f"{datetime.fromtimestamp(line.slot_start_s, UTC):%Y%m%d}"
             part = "corrections" if day < first_day else "energy"
-            proved[part] += Decimal(sign * line.amount_nano).scaleb(-9)
+            if day[:6] <= last_month and (has_corrections or part == "energy"):
+                proved[part] += Decimal(sign * line.amount_nano).scaleb(-9)
     cents = Decimal(len(rows)).scaleb(-2)  # each row is rounded
     other = {part: parts[part] - amount for part, amount in proved.items()}
     if abs(other["energy"]) >= cents and not old:

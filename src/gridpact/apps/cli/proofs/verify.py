@@ -71,10 +71,10 @@ def verify(
         if validators is not None:
             _verify_decision(data, validators, as_json=as_json)
             return
-        xml = b""
+        xml, sources = b"", list[bytes]()
         if data.startswith(PAGE):
-            data, root, xml = _in_page(proof, root)
-        _verify_entry(data, hash_from(root, "--root"), xml, as_json=as_json)
+            data, root, xml, sources = _in_page(proof, root)
+        _verify_entry(data, hash_from(root, "--root"), xml, sources, as_json=as_json)
     except ProofError as error:
         if as_json:
             print_json({"ok": False, "reason": str(error)})
@@ -83,10 +83,10 @@ def verify(
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes]:
+def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
     """Return the proof in a PDF, its record's hash if that begins with a printed code, and the XML.
 
-    The XML says what the page says.
+    The last item holds the proofs of other bills whose lines are on the document.
     """
     from pypdf import PdfReader
     from pypdf.errors import PyPdfError
@@ -99,6 +99,7 @@ def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes]:
     try:
         files = PdfReader(path).attachments
         proofs = [data for name in files if name.endswith(".proof.json") for data in files[name]]
+        sources = [files[name][0] for name in files if name.endswith(".source-bill.json")]
         xml = files["factur-x.xml"][0] if "factur-x.xml" in files else b""
     except PyPdfError as error:
         raise InputError([Problem(str(path), f"cannot be read: {error}")]) from error
@@ -110,17 +111,20 @@ def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes]:
         raise ProofError(f"the block record cannot be read: {error}") from error
     plain = digits_from(code, "--root")
     if len(plain) == HASH_DIGITS:
-        return proofs[0], plain, xml
+        return proofs[0], plain, xml, sources
     if not found.startswith(plain):
         raise ProofError(f"its record is {found}, which does not begin with {plain}")
-    return proofs[0], found, xml
+    return proofs[0], found, xml, sources
 
 
-def _verify_entry(data: bytes, root: bytes, xml: bytes, *, as_json: bool) -> None:
+def _verify_entry(
+    data: bytes, root: bytes, xml: bytes, sources: list[bytes], *, as_json: bool
+) -> None:
     """Describe the proved entry or transaction; ProofError when the proof does not hold.
 
     Args:
         xml: of the document that the proof came in, if there is one.
+        sources: proofs of other bills in that document.
     """
     from gridpact.apps.cli.proofs.invoice_text import document_texts
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
@@ -146,7 +150,9 @@ def _verify_entry(data: bytes, root: bytes, xml: bytes, *, as_json: bool) -> Non
     statement = open_claim(proved.state) if proved.state is not None else None
     if xml and statement is None:
         raise ProofError("the proof is of a transaction, not of a bill")
-    about = document_texts(xml, statement, currency) if xml and statement is not None else []
+    states = (check_proof(read_proof(source), root).state for source in sources)
+    others = [open_claim(state) for state in states if state is not None]
+    about = document_texts(xml, statement, currency, others) if xml and statement else []
     if proved.receipt is not None:
         facts["transaction"] = proved.receipt.transaction.hex()
         facts["verdict"] = Verdict(proved.receipt.verdict).name

@@ -24,14 +24,15 @@ function requireCode(code, isPage, typed) {
     `'${typed}' is not 64 hexadecimal digits${more}`, { letters: code.length });
 }
 
-/** The invoice and the proof in a PDF. */
+/** The invoice in a PDF, its proof, and the proofs of other bills whose lines are on it. */
 async function inPage(data) {
-  const isWanted = (name) => name === "factur-x.xml" || name.endsWith(".proof.json");
+  const isWanted = (name) => name === "factur-x.xml" || /\.(proof|source-bill)\.json$/.test(name);
   const files = await attachedFiles(data, isWanted);
   const [xml] = files.filter(([name]) => name === "factur-x.xml");
-  const [proof] = files.filter(([name]) => name !== "factur-x.xml");
+  const [proof] = files.filter(([name]) => name.endsWith(".proof.json"));
+  const sources = files.filter(([name]) => name.endsWith(".source-bill.json"));
   must(xml && proof, "no-proof", "has no proof in it; name a document of a community");
-  return { xml: xml[1], proof: proof[1] };
+  return { xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source) };
 }
 
 /**
@@ -44,7 +45,7 @@ async function inPage(data) {
 export async function check(data, typed) {
   const code = typed.replace(/\s+/g, "").toLowerCase();
   const isPage = same(data.subarray(0, PDF.length), PDF);
-  const { xml, proof } = isPage ? await inPage(data) : { xml: null, proof: data };
+  const { xml, proof, sources = [] } = isPage ? await inPage(data) : { xml: null, proof: data };
   requireCode(code, isPage, typed);
   const read = await readProof(proof);
   const groups = otherGroups(code, read.hash);
@@ -55,7 +56,14 @@ export async function check(data, typed) {
   const entry = await provedEntry(read);
   const currency = await currencyOf(read);
   const bill = await billOf(entry);
-  const document = xml && documentOf(xml, bill, currency);
+  const others = [];
+  for (const source of sources) {
+    const other = await readProof(source);
+    must(other.hash === read.hash, "forged",
+      `the proof is about the record ${other.hash}, not about the given root ${read.hash}`);
+    others.push(await billOf(await provedEntry(other)));
+  }
+  const document = xml && documentOf(xml, bill, currency, others);
   const { hash, record } = read;
   return { ...bill, document, currency, key: entry.key, hash, height: record.height };
 }

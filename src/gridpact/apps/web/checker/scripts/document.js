@@ -70,10 +70,11 @@ function beginning(period) {
  * @param {Uint8Array} xml the invoice that is in the PDF
  * @param proved what `billOf` returned
  * @param {string} ledgerCurrency empty if the proof does not include the genesis file
+ * @param sources proved bills of a former period length that hold days of the document
  * @returns its facts; `parts` as the document has them, `proved` as the ledger has them, and
  *   `open`: what of `proved` is not as in `parts`; `lines`: those of the bill that it is about
  */
-export function documentOf(xml, proved, ledgerCurrency = "") {
+export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   const tree = parsed(xml);
   const type = say(tree, "ExchangedDocument/TypeCode");
   const number = say(tree, "ExchangedDocument/ID");
@@ -96,7 +97,16 @@ export function documentOf(xml, proved, ledgerCurrency = "") {
 
   const isInvoice = INVOICES.includes(type);
   const shown = { energy: 0n, corrections: 0n };
-  const lines = proved.lines.filter((line) => line.kind === (isInvoice ? PURCHASE : SALE));
+  must(sources.every((bill) => bill.member === proved.member), "forged",
+    `${number} contains the proof of another member's bill`);
+  const bills = new Map([...sources, proved].map((bill) => [bill.period, bill]));
+  // After a change of the period length, a bill can also hold days of other documents.
+  const lastDay = say(tree, `${period}/EndDateTime/DateTimeString`);
+  const rowDays = rows.map((row) => say(row, "BillingSpecifiedPeriod/DateTimeString"));
+  const lastMonth = [lastDay || "999912", firstDay, ...rowDays].sort().pop().slice(0, 6);
+  const lines = [...bills.values()].flatMap((bill) => bill.lines.filter((line) =>
+    line.kind === (isInvoice ? PURCHASE : SALE) && dayOf(line).slice(0, 6) <= lastMonth
+      && (beginning(bill.period) >= firstDay || dayOf(line) >= firstDay)));
   for (const line of lines) {
     const part = dayOf(line) < firstDay ? "corrections" : "energy";
     shown[part] += isInvoice ? -line.amount : line.amount;
@@ -115,6 +125,6 @@ export function documentOf(xml, proved, ledgerCurrency = "") {
     number, isInvoice, old, firstDay, total, parts, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
-    lastDay: say(tree, `${period}/EndDateTime/DateTimeString`),
+    lastDay,
   };
 }
