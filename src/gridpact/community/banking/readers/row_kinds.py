@@ -65,7 +65,7 @@ def sort_rows(layout: Layout) -> SortedRows:
             # Between transactions, any text in the date column is a damaged date.
             is_inside = index < last and bool(row.cell(layout.column("date")))
             is_inside = is_inside and (layout.header is not None or index > dated[0])
-            is_candidate = has_date or has_amount or is_inside or _has_date_and_money(row)
+            is_candidate = has_date or has_amount or is_inside or _resembles_entry(row, bool(dated))
         if label or not is_candidate:
             result.skipped.append(SkippedRow(row.place, "no_transaction", row.text))
         elif index < first or (layout.header and row.cells == layout.header.cells):
@@ -87,9 +87,12 @@ def is_blank(cell: str) -> bool:
     return not cell.strip("-")
 
 
-def _has_date_and_money(row: Row) -> bool:
-    amounts = filter(None, map(parse_amount, row.cells))
-    return any(map(parse_date, row.cells)) and any(amount.decimal_mark for amount in amounts)
+def _resembles_entry(row: Row, table_has_dates: bool) -> bool:
+    """Return whether a row may be a transaction with shifted cells or an unknown date format."""
+    has_money = any(amount.decimal_mark for amount in filter(None, map(parse_amount, row.cells)))
+    if sum(map(bool, row.cells)) > 2:
+        return has_money or not table_has_dates
+    return has_money and any(map(parse_date, row.cells))
 
 
 def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
@@ -99,7 +102,7 @@ def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
         for cell in row.cells
         if re.search(r"[^\W\d]", cell)
         and not (parse_amount(cell) or parse_date(cell) or currencies_of(cell))
-        and not sign_of_mark(cell)
+        and not (sign_of_mark(cell) or re.fullmatch(r"[A-Z][A-Z\d]?", cell))
     ]
     # A payer can write "Saldo" too, but a payment also has a name or another text.
     if len(texts) > 1:
@@ -109,7 +112,7 @@ def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
     words = normalize_word(texts[0])
     label = next((kind for kind, pattern in _LABELS.items() if pattern.fullmatch(words)), "")
     is_complete = _fits_columns(row, layout) and not _find_fault(row, layout)
-    return "" if label == "total" and is_complete else label  # Total is also a company.
+    return "" if words == "total" and is_complete else label  # Total is also a company.
 
 
 def _fits_columns(row: Row, layout: Layout) -> bool:

@@ -132,9 +132,10 @@ def _read_entry(field: _Field, details: list[_Field]) -> BankRow:
     booked = data.get("entry_date") or data["date"]
     narrative = narrative.replace("\n", "")
     if "transaction_code" in data:
-        values = _german_details(data)
-        narrative = " | ".join(filter(None, (data.get("posting_text"), *values.values())))
-        narrative += f" | {data['additional_purpose']}" if data.get("additional_purpose") else ""
+        values = _german_details(data, narrative)
+        # Subfields 20 to 29 continue each other in the middle of a word.
+        joined = re.sub(r"\?(2[1-9]|33|6[1-3])(?![A-Z]{4}[+:])", "", narrative)
+        narrative = " | ".join(filter(None, re.split(r"\?\d\d", joined)[1:]))
     else:
         values = _dutch_details(narrative)
     texts = (narrative, data["customer_reference"], data["extra_details"])
@@ -156,19 +157,27 @@ def _read_entry(field: _Field, details: list[_Field]) -> BankRow:
     )
 
 
-def _german_details(data: dict[str, Any]) -> dict[str, str]:
+def _german_details(data: dict[str, Any], narrative: str) -> dict[str, str]:
     """Extract the values of a field 86 with numbered subfields, such as `166?00...?20...`."""
     is_return = data["transaction_code"] in _GERMAN_RETURNS
     values = {
         "name": data.get("applicant_name"),
         "iban": data.get("applicant_iban") or data.get("gvc_applicant_iban"),
         "remittance": data.get("purpose"),
-        "end_to_end_id": data.get("end_to_end_reference"),
-        "mandate_id": data.get("additional_position_reference"),
-        "batch_id": data["customer_reference"] if "applicant_creditor_id" in data else "",
+        "end_to_end_id": _german_reference(narrative, "EREF"),
+        "mandate_id": _german_reference(narrative, "MREF"),
+        "batch_id": _german_reference(narrative, "KREF"),
         "reason": _GERMAN_REASONS.get(data.get("return_debit_notes") or "") if is_return else "",
     }
     return {key: reference_or_empty(value) for key, value in values.items()}
+
+
+def _german_reference(narrative: str, code: str) -> str:
+    """Return a reference without the free text that the library appends to it."""
+    # A reference continues in the next subfield only if it fills the 27 characters of its own.
+    pattern = rf"\?2\d{code}\+(?:([^?]{{22}})\?2\d(?![A-Z]{{4}}[+:])([^?]{{1,13}})(?![^?])|([^?]*))"
+    match = re.search(pattern, narrative)
+    return "".join(match.groups("")) if match else ""
 
 
 def _dutch_details(narrative: str) -> dict[str, str]:

@@ -39,7 +39,8 @@ COLUMNS = {
         debe"""),
     "balance": _words("""
         saldo, kontostand, saldo nach buchung, guthaben, balance, running balance, running bal,
-        account balance, saldo na mutatie, saldo na trn, solde, saldo po operacji"""),
+        runningbalance, account balance, saldo na mutatie, saldo na trn, solde,
+        saldo po operacji"""),
     "fee": _words("gebühr, gebühren, fee, fees, total fees"),
     "original": _words("lastschrift ursprungsbetrag"),
     "currency": _words("""
@@ -91,7 +92,7 @@ PENDING = set(_words("umsatz vorgemerkt, vorgemerkt, pending, reserviert, reserv
 NOT_EXECUTED = PENDING | set(_words("""
     offen, ausstehend, in bearbeitung, abgelehnt, storniert, nicht ausgeführt, fehlgeschlagen,
     pdng, reverted, declined, denied, rejected, failed, cancelled, canceled, scheduled, processing,
-    en attente, in behandeling"""))  # fmt: skip
+    en attente, in behandeling, autorizzato"""))  # fmt: skip
 EXECUTED = set(_words("""
     gebucht, umsatz gebucht, ausgeführt, abgeschlossen, book, booked, completed, complete, posted,
     cleared, settled, executed, exécuté, accepté, geaccepteerd, eseguito, contabilizzato, utförd,
@@ -107,11 +108,13 @@ def _label(words: str) -> re.Pattern[str]:
 OPENING_BALANCE = _label("""
     anfangssaldo, startsaldo, alter saldo, alter kontostand, letzter kontostand, saldovortrag,
     opening balance, beginning balance, balance brought forward, beginsaldo, solde initial,
-    ancien solde, saldo iniziale, saldo inicial, saldo anterior""")
+    ancien solde, saldo iniziale, saldo inicial, saldo anterior, algsaldo, likutis pradžiai,
+    sākuma atlikums""")
 CLOSING_BALANCE = _label("""
     endsaldo, schlusssaldo, neuer saldo, neuer kontostand, closing balance, ending balance,
-    eindsaldo, solde final, nouveau solde, saldo finale, saldo final""")
+    eindsaldo, solde final, nouveau solde, saldo finale, saldo final, lõppsaldo,
+    likutis pabaigai, beigu atlikums""")
 BALANCE = _label("kontostand, saldo, tagessaldo, balance, solde")
 TOTAL = _label("""
     summe, summen, gesamt, gesamtsumme, umsatztotal, sum, total, totals, totaal, totale,
-    total credits, total debits""")
+    total credits, total debits, käive, apyvarta, apgrozījums""")

@@ -14,10 +14,10 @@ STATEMENT = f"""\
 :28C:1/1
 :60F:C261230EUR100,00
 :61:2612310102CR2,30NTRFNONREF
-:86:166?00GUTSCHRIFT?20EREF+E1?21SVWZ+2026-?220001?31{ADA}?32Ada M
+:86:166?00GUTSCHRIFT?20EREF+{"E" * 22}?21E1?22SVWZ+2026-?230001?31{ADA}?32Ada M
 üller
 :61:270104D13,00NRTINONREF
-:86:109?00RUECKLASTSCHRIFT?20MREF+M1?21OAMT+10,00?34906
+:86:109?00RUECKLASTSCHRIFT?20MREF+M1?21Konto leer?22OAMT+10,00?34906
 :62F:C270104EUR89,30
 -
 :20:NEXT
@@ -53,7 +53,8 @@ def test_reads_all_statements_of_a_file(tmp_path):
     assert (german.name, german.iban, german.remittance) == ("Ada Müller", ADA, "2026-0001")
     assert (returned.reason, returned.mandate_id, returned.charge_cents) == ("AM04", "M1", -300)
     assert (dutch.name, dutch.iban, dutch.remittance) == ("Ada", ADA, "2026-0002")
-    assert (german.end_to_end_id, dutch.end_to_end_id) == ("E1", "E2")
+    assert (german.end_to_end_id, dutch.end_to_end_id) == ("E" * 23 + "1", "E2")
+    assert "2026-0001" in german.text
     assert reversal.text == "Reversal at 10:15:00"
     assert [row.place for row in statement.skipped] == ["s.sta:21"]
 

@@ -126,6 +126,7 @@ def test_lists_each_row_that_moves_no_money():
         ("Datum;Text;Betrag|15.07.2026;a;1,00|;b;2,00", ":3: '' is not a date"),
         ("Datum;Text;Betrag|15.07.2026;a;1,00|16.07.2026;b;", ":3: '' is not an amount"),
         ('Datum;Text;Betrag|15.07.2026;"a;1,00|16.07.2026;b";2,00', ":2: The row has 2 fields"),
+        ("Date,Name,Memo,Note,Amount|2026:07:15,Ada,x,-7.80", ":2: The row has 4 fields"),
         ("Datum;Betrag|15.07.2026;1,00|16.07.2026;2,005", ":3: '2,005' is not an amount"),
         ("Datum;Betrag|15.07.2026;1|Datum;Betrag|16.07.2026;2", ":3: .* several tables"),
         ("Date,Amount,Status|2026-07-15,-1,Held", ":2: The status 'Held' is unknown"),
