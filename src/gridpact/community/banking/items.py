@@ -46,6 +46,11 @@ class BankRow:
     charge_cents: int = field(default=0, compare=False)
     """The part of `cents` that is the bank's charge; never positive."""
 
+    @property
+    def net_cents(self) -> int:
+        """The amount without the bank's charge."""
+        return self.cents - self.charge_cents
+
 
 @dataclass(frozen=True, slots=True)
 class SkippedRow:

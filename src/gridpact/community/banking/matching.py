@@ -1,33 +1,29 @@
-"""Which documents a bank's rows pay: by reference, else by IBAN and amount; nothing is guessed."""
+"""Matching of bank rows to open items by reference, IBAN and amount."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
-from datetime import timedelta
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from heapq import nsmallest
 from itertools import groupby
-from operator import eq
+from typing import NamedTuple
 
-from gridpact.community.banking.items import (
-    BankRow,
-    Batch,
-    OpenItem,
-    Payment,
-    open_items,
-)
+from gridpact.community.banking.duplicates import Likeness, find_duplicates
+from gridpact.community.banking.items import BankRow, Batch, OpenItem, Payment, open_items
+from gridpact.community.banking.mentions import Scanner, split_words
 from gridpact.community.invoicing.types import Document
 
 CANDIDATES_MAX = 3
-SIGNS_MIN = 4
-"""Letters and digits of a reference that is looked for: 17 would be found in many texts."""
-BATCH_DAYS = timedelta(days=5)
-"""How long after its day a bank books a batch at the latest: over Easter and Christmas."""
+RETURN_FEE_MAX_CENTS = 1500
+"""Largest excess of a return over its payment that is taken for the banks' fees."""
+_COMMON_WORD_ITEMS = 50
+"""A word in the names on more open items than this, such as GmbH, suggests none of them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unmatched:
-    """A row that nobody could match, and the open items that come nearest to it."""
+    """A row that was not booked, and the items that are most likely meant."""
 
     row: BankRow
     candidates: tuple[OpenItem, ...]
@@ -35,13 +31,37 @@ class Unmatched:
 
 @dataclass(frozen=True, slots=True)
 class Matches:
-    """What a bank's file says about documents."""
+    """The result of matching bank rows to documents."""
 
     payments: tuple[Payment, ...] = ()
-    """To be kept and passed in with the next file."""
+    """New payments, which the caller stores and passes in with the next file."""
     unmatched: tuple[Unmatched, ...] = ()
     known: int = 0
-    """Rows that earlier payments hold already."""
+    """Number of rows that were read before."""
+
+
+class Evidence(NamedTuple):
+    """The properties of a row that agree with a proposed booking."""
+
+    reference: bool
+    iban: bool
+    amount: bool
+    contradicted: bool
+    """Whether the IBAN is another member's, or more money left than the item explains."""
+
+
+Rule = Callable[[Evidence], bool]
+"""A decision whether a row is booked without asking a person."""
+
+
+def accept_any_reference(evidence: Evidence) -> bool:
+    """Accept a reference alone, or IBAN and amount together."""
+    return evidence.reference or (evidence.iban and evidence.amount)
+
+
+def accept_two_of_three(evidence: Evidence) -> bool:
+    """Accept two of reference, IBAN and amount, unless the row contradicts them."""
+    return evidence.reference + evidence.iban + evidence.amount >= 2 and not evidence.contradicted
 
 
 def match(
@@ -50,176 +70,215 @@ def match(
     payments: Sequence[Payment] = (),
     batches: Sequence[Batch] = (),
 ) -> Matches:
-    """Match the rows of a file to documents; each row counts once, however often it is read.
+    """Match bank rows to documents. Each row counts once, however often it is read.
 
     Args:
-        rows: of one file or of several, which may overlap.
-        documents: all that members may still pay, also those paid already.
-        payments: kept from earlier files, and those that people matched by hand.
-        batches: all that were sent to the bank.
+        rows: the rows of one file or of several, which may overlap.
+        documents: all documents that may still be paid, including those that are paid already.
+        payments: the payments from earlier files, including those matched by hand.
+        batches: all batches that were sent to the bank.
     """
-    accounts = _Accounts(
-        open_items(documents, payments), batches, {payment.batch for payment in payments}
-    )
+    matcher = Matcher(documents, payments, batches)
+    earlier = dict(enumerate(payments))
     fresh: list[BankRow] = []
-    for _, file in groupby(rows, key=lambda row: row.place.rstrip("0123456789")):
-        fresh += _without_known(list(file), [*(one.row for one in payments), *fresh], accounts)
-    found, left = [], []
-    for row in sorted(fresh, key=lambda row: (row.day, -row.cents)):  # what came back comes last
-        if payment := accounts.payment(row):
-            found.append(payment)
-            accounts.book(payment)
-        else:
-            left.append(row)
-    nearest = tuple(Unmatched(row, accounts.candidates(row)) for row in left)
-    return Matches(tuple(found), nearest, len(rows) - len(fresh))
-
-
-def _without_known(
-    rows: list[BankRow], known: Iterable[BankRow], accounts: _Accounts
-) -> list[BankRow]:
-    """Leave out the rows of a file that are known, each as often as it is known.
-
-    The same row may have another text in another download, such as a CSV after a CAMT.053, or a
-    table saved by a spreadsheet. So rows that are alike are the same, once the equal ones are gone.
-    """
-    days = {row.day for row in rows}
-    left = [row for row in known if row.day in days]
-    for is_same in (eq, accounts.alike):
-        fresh = []
-        for row in rows:
-            twin = next((old for old in left if is_same(old, row)), None)
-            if twin is None:
+    for _, group in groupby(rows, key=lambda row: row.place.rstrip("0123456789")):
+        file = list(group)
+        duplicates = find_duplicates(file, earlier, matcher.scanner)
+        for index, row in enumerate(file):
+            duplicate = duplicates.get(index)
+            if not duplicate or not (duplicate.is_certain or duplicate[0] is Likeness.ANONYMOUS):
+                earlier[len(earlier)] = Payment(row)
                 fresh.append(row)
-            else:
-                left.remove(twin)
-        rows = fresh
-    return rows
+    booked, unmatched = [], []
+    for row in sorted(fresh, key=booking_order):
+        if payment := matcher.match(row, accept_any_reference):
+            booked.append(payment)
+            matcher.book(payment)
+        else:
+            unmatched.append(row)
+    suggestions = tuple(Unmatched(row, matcher.suggest(row)) for row in unmatched)
+    return Matches(tuple(booked), suggestions, len(rows) - len(fresh))
 
 
-@dataclass(slots=True)
-class _Accounts:
-    """Open items while rows are booked on them, and how to find them in a text."""
+def booking_order(row: BankRow) -> tuple[int, int]:
+    """Return a sort key that puts a returned direct debit after its collection."""
+    return row.day.toordinal(), -row.cents
 
-    items: dict[str, OpenItem]
-    batches: Sequence[Batch]
-    booked: set[str]
-    """Ids of batches that the bank has booked."""
-    _numbers: dict[str, str] = field(default_factory=dict)
-    """References and numbers of documents as letters and digits alone, to the reference."""
-    _ibans: set[tuple[str, str]] = field(default_factory=set)
-    """The same of IBANs, each with a member: some share one."""
 
-    def __post_init__(self) -> None:
-        for item in self.items.values():
-            self._ibans.add((_signs(item.member.iban), item.member.id))
-            for number in {_signs(name) for name in (item.reference, *item.documents)}:
-                # 1-12 and 11-2 look alike in a text, so neither is looked for.
-                self._numbers[number] = "" if number in self._numbers else item.reference
+class Matcher:
+    """The open items of a community while rows are booked on them."""
+
+    def __init__(
+        self,
+        documents: Sequence[Document],
+        payments: Iterable[Payment],
+        batches: Sequence[Batch],
+        ibans: Iterable[tuple[str, str]] = (),
+    ) -> None:
+        """Index the items; `ibans` adds pairs of an IBAN and a member's id to the documents'."""
+        self.items = open_items(documents)
+        self.booked_batches: set[str] = set()
+        accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
+        own_iban = documents[-1].community.iban if documents else ""
+        self.scanner = Scanner(self.items, batches, accounts, own_iban)
+        self._by_member: dict[str, list[str]] = defaultdict(list)
+        for item in sorted(self.items.values(), key=lambda item: (item.due, item.reference)):
+            self._by_member[item.member.id].append(item.reference)
+        self._sent: dict[str, list[int]] = defaultdict(list)
+        for batch in batches:
+            for part in batch.items:
+                self._sent[part.reference].append(part.cents)
+        self._booked: dict[str, list[int]] = defaultdict(list)
+        self._open_by_hint: dict[str | int, list[str]] | None = None
+        for payment in payments:
+            self.book(payment)
 
     def book(self, payment: Payment) -> None:
-        """Count what a payment pays."""
-        self.booked.add(payment.batch)
+        """Apply a payment to its items."""
+        self.booked_batches.add(payment.batch)
         for reference, cents in payment.parts:
-            if reference in self.items:
-                self.items[reference] = self.items[reference].after(cents)
+            self._booked[reference].append(cents)
+            self._apply(reference, cents)
 
-    def named(self, text: str) -> list[str]:
-        """Find the references that a text names, also with other signs or blanks in between."""
-        whole = text.upper()
-        plain = _signs(whole)
-        spans = []
-        for number, reference in self._numbers.items():
-            if reference and len(number) >= SIGNS_MIN and number in plain:
-                # Not inside of a longer number: 2026-1 is not in 2026-12.
-                before = r"(?<!\d)" if number[0].isdecimal() else r"(?<![A-Z])"
-                after = r"(?!\d)" if number[-1].isdecimal() else r"(?![A-Z])"
-                pattern = before + r"[\W_]{0,3}".join(map(re.escape, number)) + after
-                spans += [(*found.span(), reference) for found in re.finditer(pattern, whole)]
-        # Of two that overlap the longer one is meant: GR-7 is not R-7.
-        spans.sort(key=lambda span: (span[0] - span[1], span[0]))
-        kept: list[tuple[int, int, str]] = []
-        for start, end, reference in spans:
-            if all(end <= other[0] or other[1] <= start for other in kept):
-                kept.append((start, end, reference))
-        return list(dict.fromkeys(reference for _, _, reference in sorted(kept)))
+    def reverse(self, payment: Payment) -> None:
+        """Take a booked payment off its items."""
+        self.booked_batches.discard(payment.batch)
+        for reference, cents in payment.parts:
+            self._booked[reference].remove(cents)
+            self._apply(reference, -cents)
 
-    def members(self, text: str) -> set[str]:
-        """Find the members whose IBAN a text names."""
-        plain = _signs(text)
-        return {member for iban, member in self._ibans if iban and iban in plain}
-
-    def alike(self, one: BankRow, other: BankRow) -> bool:
-        """Whether two rows have the same day and amount, and name the same items or members."""
-        if (one.day, one.cents) != (other.day, other.cents):
-            return False
-        if one.bank_id and other.bank_id and one.bank_id != other.bank_id:
-            return False
-        names = [self.named(row.text) or self.members(row.text) for row in (one, other)]
-        return names[0] == names[1]
-
-    def payment(self, row: BankRow) -> Payment | None:
-        """Divide a row among the items that it pays; nothing when that is not certain."""
-        named, members = self.named(row.text), self.members(row.text)
-        for batch in self.batches:
-            told = _signs(batch.id) in _signs(row.text) or not (named or members)
-            in_time = batch.day <= row.day <= batch.day + BATCH_DAYS
-            if told and in_time and batch.cents == row.cents and batch.id not in self.booked:
-                parts = ((item.reference, item.cents) for item in batch.items)
-                return Payment(row, tuple(parts), batch.id)
-        if named:
-            choices = [[self.items[reference] for reference in named]]
-        elif len(members) == 1:
-            theirs = [item for item in self.items.values() if item.member.id in members]
-            theirs.sort(key=lambda item: (item.due, item.reference))
-            choices = [*([item] for item in theirs), theirs]
+    def match(self, row: BankRow, rule: Rule) -> Payment | None:
+        """Divide a row among the items that it pays, if the rule accepts the evidence."""
+        for batch in self.scanner.find_batches(row):
+            if batch.id not in self.booked_batches:
+                return _pay_batch(row, batch)
+        references, members, _ = self.scanner.scan(row)
+        if references:
+            payment = self._pay_in_full(row, references) or self._pay_in_part(row, references)
         else:
+            payment = self._match_amount(row, min(members)) if len(members) == 1 else None
+        if payment is None:
             return None
-        for items in choices:
-            if sum(item.open_cents for item in items) == row.cents:
-                parts = ((item.reference, item.open_cents) for item in items if item.open_cents)
-                return Payment(row, tuple(parts))
-        cents = self._part(self.items[named[0]], row.cents) if len(named) == 1 else 0
-        return Payment(row, ((named[0], cents),)) if cents else None
+        owners = {self.items[reference].member.id for reference, _ in payment.parts}
+        amount = len(payment.parts) > 1 or self._is_expected(row, *payment.parts[0])
+        contradicted = bool(members) and not owners <= members
+        if not amount and row.net_cents < 0:
+            contradicted |= self._is_unexplained(row, *payment.parts[0])
+        evidence = Evidence(bool(references), owners <= members, amount, contradicted)
+        return payment if rule(evidence) else None
 
-    def _part(self, item: OpenItem, cents: int) -> int:
-        """Return what a row books on the one item that it names."""
-        sent = [
-            part.cents
-            for batch in self.batches
-            for part in batch.items
-            if part.reference == item.reference
-        ]
-        if cents > 0 or cents in sent:
-            return cents
-        # A collection came back. The bank's fee may be in the amount, and is none of the member's.
-        back = max((one for one in sent if 0 < one <= -cents), default=0)
-        if not back and item.open_cents < 0:
-            return cents
-        return -(back or min(-cents, max(item.paid_cents, 0)))
+    def allocate(self, row: BankRow, targets: Sequence[str]) -> Payment | None:
+        """Divide a row among the references, or on the batch, that a person has named.
 
-    def candidates(self, row: BankRow) -> tuple[OpenItem, ...]:
-        """List the open items that have most in common with a row."""
-        named, members = self.named(row.text), self.members(row.text)
-        words = set(_words(row.text))
-        ranked = []
-        for item in self.items.values():
-            name = _words(item.member.name)
-            alike = (
-                4 * (item.reference in named)
-                + 4 * (item.member.id in members)
-                + 2 * (item.open_cents == row.cents)
-                + sum(word in words for word in name) / max(1, len(name))
-            )
-            if alike and item.open_cents * row.cents > 0:
-                ranked.append((-alike, abs(item.open_cents - row.cents), item.reference))
-        return tuple(self.items[reference] for *_, reference in sorted(ranked)[:CANDIDATES_MAX])
+        Returns:
+            None if a batch or several references do not add up to the row's amount.
+        """
+        for batch in self.list_open_batches(row):
+            if {*targets} in ({batch.id}, {part.reference for part in batch.items}):
+                return _pay_batch(row, batch)
+        if not all(target in self.items for target in targets):
+            return None
+        if len(targets) > 1:
+            return self._pay_in_full(row, targets)
+        reference, cents = targets[0], row.net_cents
+        returned_cents = self._find_returned(reference, cents)
+        if returned_cents and -cents - returned_cents <= RETURN_FEE_MAX_CENTS:
+            cents = -returned_cents
+        return Payment(row, ((reference, cents or row.cents),))
+
+    def list_open_batches(self, row: BankRow) -> list[Batch]:
+        """Return the batches that are not booked as a whole and have a row's amount."""
+        batches = self.scanner.list_batches(row.net_cents)
+        return [batch for batch in batches if batch.id not in self.booked_batches]
+
+    def suggest(self, row: BankRow) -> tuple[OpenItem, ...]:
+        """Return the items that have most in common with a row, the best first."""
+        references, members, _ = self.scanner.scan(row)
+        by_hint = self._index_open_items()
+        pool = {*by_hint.get(row.net_cents, [])[:CANDIDATES_MAX]}
+        pool.update(reference for member in members for reference in self._by_member[member])
+        for word in split_words(row.text):
+            if len(namesakes := by_hint.get(word, [])) <= _COMMON_WORD_ITEMS:
+                pool.update(namesakes)
+        pool = {name for name in pool if self.items[name].open_cents * row.cents > 0}
+
+        def rank(item: OpenItem) -> tuple[float, int, str]:
+            return -self.score(row, item), abs(item.open_cents - row.net_cents), item.reference
+
+        items = (self.items[reference] for reference in pool.union(references))
+        return tuple(nsmallest(CANDIDATES_MAX, items, key=rank))
+
+    def score(self, row: BankRow, item: OpenItem) -> float:
+        """Rate how well a row fits an item, by reference, IBAN, amount and name."""
+        references, members, _ = self.scanner.scan(row)
+        name = split_words(item.member.name)
+        return (
+            4 * (item.reference in references)
+            + 4 * (item.member.id in members)
+            + 2 * (item.open_cents == row.net_cents)
+            + len(name & split_words(row.text)) / max(1, len(name))
+        )
+
+    def _apply(self, reference: str, cents: int) -> None:
+        if reference in self.items:
+            self.items[reference] = self.items[reference].after(cents)
+            self._open_by_hint = None
+
+    def _index_open_items(self) -> dict[str | int, list[str]]:
+        """Return the open references by their amount and by each word of their member's name."""
+        if self._open_by_hint is None:
+            self._open_by_hint = defaultdict(list)
+            for reference, item in self.items.items():
+                if item.open_cents:
+                    self._open_by_hint[item.open_cents].append(reference)
+                    for word in split_words(item.member.name):
+                        self._open_by_hint[word].append(reference)
+        return self._open_by_hint
+
+    def _match_amount(self, row: BankRow, member: str) -> Payment | None:
+        """Match a row without a reference to one of a member's items, or to all of them."""
+        references = self._by_member[member]
+        if row.reason:
+            paid = [name for name in references if -row.net_cents in self._booked[name]]
+            return Payment(row, ((paid[0], row.net_cents),)) if len(paid) == 1 else None
+        choices = [*([reference] for reference in references), references]
+        return next(filter(None, (self._pay_in_full(row, choice) for choice in choices)), None)
+
+    def _pay_in_full(self, row: BankRow, references: Sequence[str]) -> Payment | None:
+        amounts = ((reference, self.items[reference].open_cents) for reference in references)
+        parts = tuple(part for part in amounts if part[1])
+        return Payment(row, parts) if parts and sum(dict(parts).values()) == row.net_cents else None
+
+    def _pay_in_part(self, row: BankRow, references: Sequence[str]) -> Payment | None:
+        if len(references) > 1:
+            return None
+        item, cents = self.items[references[0]], row.net_cents
+        if cents < 0 and cents not in self._sent[item.reference]:
+            # A return may include the banks' fees, which are not the member's debt.
+            if returned_cents := self._find_returned(item.reference, cents):
+                cents = -returned_cents
+            elif item.open_cents >= 0:
+                cents = -min(-cents, max(item.paid_cents, 0))
+        return Payment(row, ((item.reference, cents),)) if cents else None
+
+    def _find_returned(self, reference: str, cents: int) -> int:
+        """Return the largest direct debit that an outgoing amount can be the return of, or 0."""
+        return max((sent for sent in self._sent[reference] if 0 < sent <= -cents), default=0)
+
+    def _is_expected(self, row: BankRow, reference: str, cents: int) -> bool:
+        """Return whether a row has an amount that was invoiced, ordered, or paid and returned."""
+        item, sent = self.items[reference], self._sent[reference]
+        if cents != row.net_cents:  # only a reason code makes it certain that the excess is a fee
+            return bool(row.reason) and cents - row.net_cents <= RETURN_FEE_MAX_CENTS
+        expected = item.open_cents, item.owed_cents, *sent
+        return cents in expected or -cents in (*sent, *self._booked[reference])
+
+    def _is_unexplained(self, row: BankRow, reference: str, cents: int) -> bool:
+        """Return whether an outgoing row exceeds both the open credit and a return with its fee."""
+        if cents == row.net_cents:
+            return cents < self.items[reference].open_cents < 0
+        return cents - row.net_cents > RETURN_FEE_MAX_CENTS
 
 
-def _words(text: str) -> list[str]:
-    return re.findall(r"\w{3,}", text.casefold())
-
-
-def _signs(text: str) -> str:
-    """Reduce a text to its letters and digits."""
-    return re.sub(r"[\W_]", "", text.upper())
+def _pay_batch(row: BankRow, batch: Batch) -> Payment:
+    return Payment(row, tuple((item.reference, item.cents) for item in batch.items), batch.id)

@@ -1,30 +1,68 @@
-"""Tables of bank entries and of their bookings to payment references."""
+"""Tables of bank entries, of their bookings to payment references, and of confirmed refunds."""
 
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import astuple, dataclass, fields
 from datetime import date
+from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.journal import Account, post
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable
     from sqlite3 import Connection
 
 WRITTEN_OFF = "written off"
-"""Text of a payment that no bank has made."""
-SCHEMA = """
+"""Text of a write-off, in its entry and on the ledger."""
+
+
+class State(StrEnum):
+    """The state of a bank entry."""
+
+    BOOKED = "booked"
+    IGNORED = "ignored"
+    """The entry is for no invoice; it is the community's own income or cost."""
+    UNMATCHED = "unmatched"
+    UNDONE = "undone"
+    """Unmatched after a person reversed its booking, so it is not matched automatically again."""
+    POSSIBLE_DUPLICATE = "possible_duplicate"
+    """The entry stays out of the journal until a person decides."""
+    DUPLICATE = "duplicate"
+    """A person confirmed that the money is in another entry."""
+    WRITE_OFF = "write_off"
+    VOID = "void"
+    """A write-off that was undone."""
+
+
+PENDING = frozenset({State.UNMATCHED, State.UNDONE, State.POSSIBLE_DUPLICATE})
+"""States that wait for a person's decision."""
+SETTLED = frozenset({State.BOOKED, State.IGNORED, State.WRITE_OFF})
+NOT_FROM_BANK = frozenset({State.WRITE_OFF, State.VOID})
+_STATES = ", ".join(f"'{state}'" for state in State)
+_ROW_COLUMNS = [field.name for field in fields(BankRow)]
+SCHEMA = f"""
 CREATE TABLE bank_entries (
     id INTEGER PRIMARY KEY,
+    state TEXT NOT NULL CHECK (state IN ({_STATES})),
+    settled_batch TEXT UNIQUE REFERENCES sepa_batches,  -- the batch that this entry is the total of
+    similar_id INTEGER REFERENCES bank_entries DEFERRABLE INITIALLY DEFERRED,
     day TEXT NOT NULL,
     cents INTEGER NOT NULL,         -- positive: the community received it
     text TEXT NOT NULL,
     bank_id TEXT NOT NULL,
     reason TEXT NOT NULL,
     place TEXT NOT NULL,
-    batch_id TEXT UNIQUE REFERENCES sepa_batches
+    iban TEXT NOT NULL,
+    name TEXT NOT NULL,
+    remittance TEXT NOT NULL,
+    end_to_end_id TEXT NOT NULL,
+    mandate_id TEXT NOT NULL,
+    batch_id TEXT NOT NULL,         -- as the bank gives it
+    charge_cents INTEGER NOT NULL,
+    CHECK (settled_batch IS NULL OR state = 'booked')
 ) STRICT;
 
 CREATE TABLE bookings (
@@ -39,39 +77,106 @@ CREATE TABLE refunds (              -- overpayments that a person has released f
     cents INTEGER NOT NULL CHECK (cents > 0)
 ) STRICT;
 """
+_COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
+_NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
+_UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
+_UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (id) DO UPDATE SET {_UPDATES}"  # noqa: E501, S608 - no input in it
 
 
-def select_payments(db: Connection) -> list[Payment]:
-    """Return all bank entries with their bookings, in the order in which they were read."""
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A stored bank row or write-off, with its booking."""
+
+    id: int
+    state: State
+    payment: Payment
+    similar_id: int | None = None
+    """The entry that this one may duplicate."""
+
+    @property
+    def row(self) -> BankRow:
+        """The row as the bank gave it."""
+        return self.payment.row
+
+    @property
+    def label(self) -> str:
+        """The id as users see and type it."""
+        return f"E{self.id}"
+
+
+def select_entries(db: Connection) -> dict[int, Entry]:
+    """Return all entries by id, in the order in which they were read."""
     parts = defaultdict(list)
     for entry_id, reference, cents in db.execute("SELECT * FROM bookings ORDER BY rowid"):
         parts[entry_id].append((reference, cents))
-    return [
-        Payment(BankRow(date.fromisoformat(day), *values), tuple(parts[entry_id]), batch or "")
-        for entry_id, day, *values, batch in db.execute("SELECT * FROM bank_entries ORDER BY id")
-    ]
+    entries = {}
+    for record in db.execute("SELECT * FROM bank_entries ORDER BY id"):
+        row = BankRow(date.fromisoformat(record["day"]), *(record[n] for n in _ROW_COLUMNS[1:]))
+        payment = Payment(row, tuple(parts[record["id"]]), record["settled_batch"] or "")
+        entry = Entry(record["id"], State(record["state"]), payment, record["similar_id"])
+        entries[entry.id] = entry
+    return entries
 
 
-def save_payments(db: Connection, payments: Sequence[Payment]) -> None:
-    """Store the list of `select_payments` with changed bookings and with new entries at its end."""
-    known = select_payments(db)
+def select_payments(db: Connection) -> list[Payment]:
+    """Return the entries that are booked, ignored or written off."""
+    return [entry.payment for entry in select_entries(db).values() if entry.state in SETTLED]
+
+
+def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
+    """Store the payments of a folder of format 1."""
     for entry_id, payment in enumerate(payments, 1):
-        if entry_id > len(known):
-            row = payment.row
-            values = str(row.day), row.cents, row.text, row.bank_id, row.reason, row.place
-            db.execute(
-                "INSERT INTO bank_entries VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-                (entry_id, *values, payment.batch or None),
-            )
-        elif payment.parts == known[entry_id - 1].parts:
-            continue
-        else:
-            _post_payment(db, entry_id, known[entry_id - 1], -1)
-            db.execute("DELETE FROM bookings WHERE entry_id = ?", (entry_id,))
-        db.executemany(
-            "INSERT INTO bookings VALUES (?, ?, ?)", [(entry_id, *part) for part in payment.parts]
-        )
-        _post_payment(db, entry_id, payment, 1)
+        state = State.BOOKED if payment.parts else State.IGNORED
+        if payment.row.text == WRITTEN_OFF and not payment.row.place:
+            state = State.WRITE_OFF
+        save_entry(db, None, Entry(entry_id, state, payment))
+
+
+def save_entry(db: Connection, old: Entry | None, new: Entry) -> None:
+    """Insert or update an entry. A changed booking is reversed in the journal and posted anew."""
+    day, *values = astuple(new.row)
+    header = new.id, new.state, new.payment.batch or None, new.similar_id
+    db.execute(_UPSERT, (*header, str(day), *values))
+    postings = _list_postings(new)
+    if old and _list_postings(old) == postings:
+        return
+    # A confirmed refund holds only for the balance that the person saw.
+    changed = new.payment.parts + (old.payment.parts if old else ())
+    db.executemany("DELETE FROM refunds WHERE reference = ?", [part[:1] for part in changed])
+    _reverse_postings(db, new.id, day)
+    db.execute("DELETE FROM bookings WHERE entry_id = ?", (new.id,))
+    parts = [(new.id, *part) for part in new.payment.parts]
+    db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
+    for debit, credit, cents, reference in postings:
+        post(db, day, debit, credit, cents, reference=reference, source=new.id)
+
+
+def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
+    """Post the opposite of all that an entry has left in the journal, including its VAT."""
+    query = (
+        "SELECT min(debit, credit), max(debit, credit), reference,"
+        " sum(iif(debit < credit, cents, -cents)) FROM journal WHERE entry_id = ? GROUP BY 1, 2, 3"
+    )
+    for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():
+        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text="reversal")
+
+
+def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None]]:
+    """Return the journal rows of an entry, each as debit, credit, cents and reference."""
+    if entry.state in {State.POSSIBLE_DUPLICATE, State.DUPLICATE, State.VOID}:
+        return []
+    row, parts = entry.row, entry.payment.parts
+    legs: list[tuple[Account, int, str | None]]
+    if parts:
+        legs = [(Account.MEMBERS, cents, reference) for reference, cents in parts]
+    elif entry.state is State.IGNORED:
+        other = Account.OTHER_INCOME if row.net_cents > 0 else Account.OTHER_COSTS
+        legs = [(other, row.net_cents, None)]
+    else:
+        legs = [(Account.SUSPENSE, row.net_cents, None)]
+    legs.append((Account.BANK_CHARGES, row.cents - sum(cents for _, cents, _ in legs), None))
+    debit = Account.WRITE_OFFS if entry.state is State.WRITE_OFF else Account.BANK
+    return [(debit, *credit) for credit in legs if credit[1]]
 
 
 def select_refunds(db: Connection) -> dict[str, int]:
@@ -79,14 +184,6 @@ def select_refunds(db: Connection) -> dict[str, int]:
     return dict(db.execute("SELECT * FROM refunds").fetchall())
 
 
-def _post_payment(db: Connection, entry_id: int, payment: Payment, sign: int) -> None:
-    row = payment.row
-    money = Account.WRITE_OFFS if row.text == WRITTEN_OFF else Account.BANK
-    for reference, cents in payment.parts:
-        post(
-            db, row.day, money, Account.MEMBERS, sign * cents, reference=reference, source=entry_id
-        )
-    other = Account.OTHER_INCOME if row.cents > 0 else Account.OTHER_COSTS
-    rest_cents = row.cents - sum(cents for _, cents in payment.parts)
-    account = Account.BANK_CHARGES if payment.parts else other
-    post(db, row.day, money, account, sign * rest_cents, source=entry_id)
+def save_refund(db: Connection, reference: str, cents: int) -> None:
+    """Record that a person has confirmed a refund."""
+    db.execute("INSERT OR REPLACE INTO refunds VALUES (?, ?)", (reference, cents))

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import Batch, Payment, complete_item, open_items
-from gridpact.community.database.bank import save_payments
+from gridpact.community.database.bank import import_payments
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
@@ -49,7 +49,7 @@ def import_json_files(db: Connection, folder: Path) -> None:
     for batch in _read_batches(folder):
         completed = (complete_item(item, items.get(item.reference)) for item in batch.items)
         insert_batch(db, replace(batch, items=tuple(completed)))
-    save_payments(db, read_list(folder / PAYMENTS, Payment))
+    import_payments(db, read_list(folder / PAYMENTS, Payment))
 
 
 def check_issued_files(folder: Path, entries: Mapping[str, Entry]) -> None:

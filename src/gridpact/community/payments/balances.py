@@ -1,4 +1,4 @@
-"""What members and the community owe each other, by their documents and what the bank said."""
+"""Open amounts between the members and the community, from documents and booked payments."""
 
 from __future__ import annotations
 
@@ -6,7 +6,13 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.database.bank import WRITTEN_OFF, select_payments, select_refunds
+from gridpact.community.database.bank import (
+    Entry,
+    State,
+    select_entries,
+    select_payments,
+    select_refunds,
+)
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
@@ -20,16 +26,22 @@ if TYPE_CHECKING:
 FOLDER = "payments"
 
 
+def entries_of(office: Office) -> dict[int, Entry]:
+    """Return all bank entries and write-offs by id, whatever their state."""
+    with read_database(office.folder) as db:
+        return select_entries(db)
+
+
 def payments_of(office: Office) -> list[Payment]:
-    """Return what the bank booked so far, and what was written off."""
+    """Return the entries that are booked, ignored or written off."""
     with read_database(office.folder) as db:
         return select_payments(db)
 
 
 def booked_until(office: Office) -> date | None:
-    """Return the day of the latest row of the bank that was read; None before the first."""
-    rows = (one.row for one in payments_of(office))
-    return max((row.day for row in rows if row.text != WRITTEN_OFF), default=None)
+    """Return the day of the latest bank entry that is booked or ignored, if there is one."""
+    entries, states = entries_of(office).values(), {State.BOOKED, State.IGNORED}
+    return max((entry.row.day for entry in entries if entry.state in states), default=None)
 
 
 def batches_of(office: Office) -> list[Batch]:
@@ -70,9 +82,9 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
         asked_cents[reference] = max(asked_cents[reference], owed_cents[reference])
     amounts: dict[str, list[int]] = defaultdict(list)
     written_off = set()  # never received, so never refunded unasked
-    for payment in payments_of(office):
-        for reference, cents in payment.parts:
-            if payment.row.text == WRITTEN_OFF:
+    for entry in entries_of(office).values():
+        for reference, cents in entry.payment.parts:
+            if entry.state is State.WRITE_OFF:
                 written_off.add(reference)
             if -cents in amounts[reference]:  # a return cancels the payment that came back
                 amounts[reference].remove(-cents)
@@ -121,6 +133,8 @@ class Due(NamedTuple):
     """Name of the file for the bank that has it."""
     waits_for: str = ""
     """Period to be closed again before money moves, as its document was cancelled."""
+    needs_confirmation: bool = False
+    """Whether the amount is an overpayment whose refund nobody has confirmed."""
 
 
 def dues(office: Office) -> Iterator[Due]:
@@ -129,14 +143,14 @@ def dues(office: Office) -> Iterator[Due]:
     booked = {one.batch for one in payments}
     waiting = {part.reference for one in batches if one.id not in booked for part in one.items}
     files = {(one.reference, b.day, one.cents): b.file for b in batches for one in b.items}
-    held = to_replace(office)
+    held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
     for item in account_items(office):
         if item.open_cents or item.reference in waiting:  # it may be cancelled since
             sent, _ = underway(item.reference, batches, payments)
             name = item.reference
             yield from (Due(item, cents, day, files[name, day, cents]) for day, cents in sent)
             if rest_cents := item.open_cents - sum(cents for _, cents in sent):
-                yield Due(item, rest_cents, None, waits_for=held.get(name, ""))
+                yield Due(item, rest_cents, None, "", held.get(name, ""), name in unconfirmed)
 
 
 def open_lines(office: Office, today: date) -> Iterator[str]:
@@ -148,10 +162,12 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
         name = own[-1].item.member.name
         if len(own) > 1:
             yield f"{name} {_owes(sum(one.cents for one in own))} together:"
-        for item, cents, sent, _, period in own:
+        for item, cents, sent, _, period, needs_confirmation in own:
             when = f"due {'since' if item.due < today else 'on'} {item.due}"
             if period:
                 when = f"waits for a new document: close {period} again"
+            elif needs_confirmation:
+                when = "overpaid: confirm the refund with `community pay --refund`"
             elif sent:
                 when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
                 when += ", not booked so far" * (sent < today)

@@ -1,61 +1,73 @@
-"""Book what the bank says that members paid or got.
+"""The office's commands on payments: book statements, write off, undo and confirm refunds.
 
-It is written down first. The ledger then gets what it lacks of it: the difference between a
-member's balance and its bills.
+Each command checks all of its input first, then writes the database, and then the ledger.
 """
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from enum import StrEnum
+from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking import (
-    BankRow,
-    Matches,
-    Payment,
-    match,
-    open_items,
-    read_bank_file,
-)
-from gridpact.community.database.bank import WRITTEN_OFF, save_payments
+from gridpact.community.banking.items import BankRow, Payment
+from gridpact.community.banking.statements import read_statements
+from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.types import NANO_PER_CENT
-from gridpact.community.office import Task
-from gridpact.community.payments.balances import (
-    account_items,
-    batches_of,
-    dues,
-    payments_of,
-)
-from gridpact.community.payments.reassignment import after, booked_rows, moves, place_of
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.payments import reassignment
+from gridpact.community.payments.balances import dues
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Bill
-from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
+from gridpact.core.text.translation import Message, Money
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
     from datetime import date
     from pathlib import Path
 
+    from gridpact.community.banking.items import Batch, OpenItem, Statement
+    from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
-    from gridpact.community.payments.reassignment import Move
     from gridpact.node.signer.keyfile import SigningKey
 
-BY_BANK = "by the community's bank account"
-"""What the ledger says of money that was not written off."""
 WRITE_OFF_MAX_CENTS = 100
 
 
-@dataclass(frozen=True, slots=True)
-class Booked(Matches):
-    """What was booked of files of the bank."""
+class Outcome(StrEnum):
+    """The fate of a statement's row."""
 
-    moved: tuple[Move, ...] = ()
-    """Payments that were booked on other documents before."""
-    kept: tuple[str, ...] = ()
-    """References that a person named and that had a payment of these files before."""
+    BOOKED = "booked"
+    KNOWN = "known"
+    NOT_EXECUTED = "not_executed"
+    UNMATCHED = "unmatched"
+    IGNORED = "ignored"
+    NO_TRANSACTION = "no_transaction"
+
+
+class Question(NamedTuple):
+    """An entry that waits for a person's decision, with suggestions."""
+
+    entry: Entry
+    candidates: tuple[OpenItem, ...]
+    batches: tuple[Batch, ...]
+    """Open SEPA batches with the entry's amount."""
+    similar: Entry | None
+    """The entry that this one may duplicate."""
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """The result of `book`."""
+
+    statements: tuple[Statement, ...]
+    counts: Counter[Outcome]
+    """Number of rows by outcome; every row of the statements is counted once."""
+    changes: tuple[tuple[Entry | None, Entry], ...]
+    """The entries that this command decided, each with its earlier version if it had one."""
+    unmatched: tuple[Question, ...]
+    kept: tuple[str, ...]
+    """References that were named, but have a payment among these entries already."""
 
 
 def book(
@@ -66,118 +78,202 @@ def book(
     meant: Sequence[str] = (),
     ignored: Sequence[str] = (),
     paid: Mapping[str, str] | None = None,
-) -> Booked:
-    """Match files of the bank to documents, and bring the ledger to what was paid.
+    *,
+    duplicates: Sequence[str] = (),
+    **answers: str | None,
+) -> Report:
+    """Store the rows of bank statements, book what is certain, and apply a person's decisions.
 
-    Payments that are booked already move to where a person says they belong.
+    An entry is named by its id, or by FILE:LINE if its file is given. Booked entries can be moved.
 
     Args:
-        meant: references that a person knows to be paid by rows that name none, or another one.
-        ignored: places of rows that are for no document; they are not asked about again.
-        paid: references by the places of rows, where a person said what each row is for.
+        files: the statements; without any, the decisions apply to the stored entries.
+        meant: references to be paid by the entries for which they are suggested.
+        ignored: entries that are for no invoice.
+        paid: by entry, the references or the batch that it pays, separated by commas.
+        duplicates: entries whose money is in another entry.
+        answers: the options of `read_statements` for ambiguous files.
     Raises:
-        InputError: a file cannot be read, has rows of days to come, or lacks such a row; or there
-            is no such reference.
+        InputError: a file is unreadable or has future dates, or a decision is invalid.
     """
-    rows = [row for path in files for row in read_bank_file(path)]
-    if early := [row for row in rows if row.day > today]:
-        text = "which is to come; correct the day, or read the file again then"
-        raise InputError([Problem(row.place, f"is booked on {row.day}, {text}") for row in early])
-    documents = [one.document for one in issued_documents(office)]
-    references, places = {one.reference for one in documents}, {row.place for row in rows}
-    aliases = {document.number: document.reference for document in documents}
-    meant = [aliases.get(name, name) for name in meant]
-    paid = {place: aliases.get(name, name) for place, name in (paid or {}).items()}
-    wrong = [one for one in (*meant, *paid.values()) if one not in references]
-    if wrong := [*wrong, *(one for one in (*ignored, *paid) if one not in places)]:
-        text = "is no reference that `community status` names, and no row of these files"
-        raise InputError([Problem(one, text) for one in wrong])
-    payments = payments_of(office)
-    found = match(rows, documents, payments, batches_of(office))
-    by_hand, unmatched = [], []
-    for left in found.unmatched:
-        row, aside = left.row, left.row.place in ignored
-        named = [one.reference for one in left.candidates if one.reference in meant and not aside]
-        named = [paid[row.place]] if row.place in paid else named
-        if aside or len(named) == 1:
-            by_hand.append(Payment(row, tuple((one, row.cents) for one in named)))
-        else:
-            unmatched.append(left)
-    new = [*found.payments, *by_hand]
-    rest = [left.row for left in unmatched]
-    booked = booked_rows([row for row in rows if row not in rest], [*payments, *new])
-    items = open_items(documents, [*payments, *new])
-    near = {one.reference for left in unmatched for one in left.candidates}
-    fresh = {name for one in new for name, _ in one.parts}
-    asked = {one: place_of(items[one], booked, rest) for one in {*meant} - near - fresh}
-    wishes = {place: one for one, place in asked.items() if place}
-    moved = moves({**paid, **dict.fromkeys(ignored, ""), **wishes}, booked)
-    _require_accounts(office, moved)
-    _enter(office, after([*payments, *new], moved), key)
-    kept = tuple(sorted(one for one, place in asked.items() if not place))
-    return Booked(tuple(new), tuple(unmatched), found.known, tuple(moved), kept)
+    statements = _read_files(office, files, today, answers)
+    books = Reconciliation(office)
+    places: reassignment.Places = defaultdict(list)
+    for statement in statements:
+        for row, entry_id in zip(statement.rows, books.read(statement.rows), strict=True):
+            places[row.place].append(entry_id)
+    row_ids = [entry_id for ids in places.values() for entry_id in ids]
+    scope = sorted(set(filter(None, row_ids))) if files else list(books.entries)
 
+    paid = paid or {}
+    named = [*paid, *ignored, *duplicates]
+    selected = {name: reassignment.select(books, places, name) for name in named}
+    uses = Counter(key for names in (paid, ignored, duplicates) for key in _join(selected, names))
+    if contested := [name for name in selected if any(uses[key] > 1 for key in selected[name])]:
+        text = Message("This entry is given more than one decision. Choose one.")
+        raise InputError([Problem(name, text) for name in contested])
+    if files:
+        books.match(set(scope) - set(uses))
+    for entry_id in _join(selected, ignored):
+        reassignment.ignore(books, entry_id)
+    for entry_id in _join(selected, duplicates):
+        reassignment.mark_duplicate(books, entry_id)
+    for name, targets in paid.items():
+        reassignment.assign(books, name, selected[name], targets.split(","))
+    free = [entry_id for entry_id in scope if entry_id not in uses]
+    kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
+    books.commit(key)
 
-def write_off(
-    office: Office, references: Sequence[str], key: SigningKey, today: date
-) -> dict[str, int]:
-    """Let go the few cents that are left of documents; return them by reference.
-
-    Raises:
-        InputError: no such reference, more than a euro is open, or it was sent to the bank.
-    """
-    items = account_items(office)
-    aliases = {number: item.reference for item in items for number in item.documents}
-    references = [aliases.get(name, name) for name in references]
-    open_cents = {one.reference: one.open_cents for one in items}
-    found = {one: open_cents.get(one, WRITE_OFF_MAX_CENTS + 1) for one in references}
-    if sent := [one for one in dues(office) if one.sent and one.item.reference in found]:
-        texts = (f"{one.item.reference} is with the bank for {one.sent}" for one in sent)
-        raise InputError([Problem("--write-off", text) for text in texts])
-    if wrong := [one for one, cents in found.items() if abs(cents) > WRITE_OFF_MAX_CENTS]:
-        text = f"no reference with up to 1.00 EUR open: {', '.join(wrong)}; see `community status`"
-        raise InputError([Problem("--write-off", text)])
-    rows = {one: BankRow(today, cents, WRITTEN_OFF) for one, cents in found.items() if cents}
-    new = [Payment(row, ((one, row.cents),)) for one, row in rows.items()]
-    _enter(office, [*payments_of(office), *new], key)
-    return {one: row.cents for one, row in rows.items()}
-
-
-def _require_accounts(office: Office, moved: Sequence[Move]) -> None:
-    """Refuse to move payments of members who were forgotten."""
-    members = {one.document.reference: one.member for one in issued_documents(office)}
-    names = {name for each in moved for one in each for name, _ in one.parts}
-    if gone := [one for one in names if office.value(account_key(members[one]), Account) is None]:
-        text = "is of a member that was forgotten, and its payments stay as they are"
-        raise InputError([Problem(one, text) for one in sorted(gone)])
-
-
-def _enter(office: Office, payments: Sequence[Payment], key: SigningKey) -> None:
-    """Save all payments, then book what the ledger lacks of them."""
-    office.finish(key)
-    if list(payments) != payments_of(office):
-        with write_database(office.folder) as db:
-            save_payments(db, payments)
-    members = {one.document.reference: one.member for one in issued_documents(office)}
-    paid_cents = dict.fromkeys(members.values(), 0)
-    texts = dict.fromkeys(members.values(), BY_BANK)
-    for payment in payments:
-        for reference, cents in payment.parts:
-            paid_cents[members[reference]] += cents
-            texts[members[reference]] = WRITTEN_OFF if payment.row.text == WRITTEN_OFF else BY_BANK
-    tasks = []
-    for member, cents in paid_cents.items():
-        account = office.value(account_key(member), Account)
-        if account is None:
-            continue
-        bills = sum(
-            entry.value.total_nano
-            for key, entry in office.entries.items()
-            if key.startswith(f"bill/{member}/") and isinstance(entry.value, Bill)
+    changes = tuple(
+        (old, new)
+        for new in books.entries.values()
+        if new.state not in PENDING
+        and (
+            (old := books.stored.get(new.id)) is None
+            or (old.state, old.payment.parts) != (new.state, new.payment.parts)
         )
-        lacking = cents * NANO_PER_CENT - (account.available_nano - bills)
-        if lacking:
-            kind = Kind.DEPOSIT if lacking > 0 else Kind.PAYOUT
-            amount = MoneyPayload(abs(lacking), texts[member])
-            tasks.append(Task(kind, Deposit(member, 0), amount, f"payment of {member}"))
-    office.write(tasks, key)
+    )
+    counts = _count_outcomes(books, statements, row_ids)
+    questioned = (
+        entry.id for entry in books.entries.values() if entry != books.stored.get(entry.id)
+    )
+    questions = _list_questions(books, sorted({*scope, *questioned}))
+    return Report(statements, counts, changes, questions, tuple(kept))
+
+
+def list_unmatched(office: Office) -> tuple[Question, ...]:
+    """Return all entries that wait for a person's decision."""
+    books = Reconciliation(office)
+    return _list_questions(books, books.entries)
+
+
+def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
+    """Write off the small amounts that remain on invoices, and return the new entries.
+
+    Raises:
+        InputError: an invoice is unknown, has more than the limit open, or is in a SEPA file.
+    """
+    books = Reconciliation(office)
+    sent = {due.item.reference: due.sent for due in dues(office) if due.sent}
+    entries = []
+    for name in names:
+        reference = books.find_reference(name)
+        cents = books.matcher.items[reference].open_cents
+        if reference in sent:
+            text = Message("The amount is in a SEPA file for {day}.", day=sent[reference])
+            raise InputError([Problem(name, text)])
+        if abs(cents) > WRITE_OFF_MAX_CENTS:
+            text = Message(
+                "{amount} is open, but at most {limit} can be written off.",
+                amount=Money(abs(cents) * NANO_PER_CENT, office.settings.currency),
+                limit=Money(WRITE_OFF_MAX_CENTS * NANO_PER_CENT, office.settings.currency),
+            )
+            raise InputError([Problem(name, text)])
+        if cents:
+            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((reference, cents),))
+            entries.append(books.add(State.WRITE_OFF, payment))
+    books.commit(key)
+    return entries
+
+
+def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
+    """Reverse bookings, write-offs and other decisions; return the entries as they were before.
+
+    A bank entry becomes unmatched. Entries that have nothing to undo are skipped.
+
+    Raises:
+        InputError: an id is unknown, or the booking is of a member who was erased.
+    """
+    books = Reconciliation(office)
+    undone = []
+    for label in labels:
+        if (entry := books.find_entry(label)) is None:
+            text = Message("No entry has this id. `community pay --list` shows all entries.")
+            raise InputError([Problem(label, text)])
+        if entry.state not in {*PENDING, State.VOID}:
+            books.change(entry.id, State.VOID if entry.state is State.WRITE_OFF else State.UNDONE)
+            undone.append(entry)
+    books.commit(key)
+    return undone
+
+
+def confirm_refunds(office: Office, names: Sequence[str]) -> list[OpenItem]:
+    """Release overpayments for the next payout, and return their items.
+
+    Raises:
+        InputError: an invoice is unknown, or the community owes nothing on it.
+    """
+    books = Reconciliation(office)
+    items = {name: books.matcher.items[books.find_reference(name)] for name in names}
+    if wrong := [name for name, item in items.items() if item.open_cents >= 0]:
+        text = Message("This invoice is not overpaid, so there is nothing to refund.")
+        raise InputError([Problem(name, text) for name in wrong])
+    with write_database(office.folder) as db:
+        for item in items.values():
+            save_refund(db, item.reference, -item.open_cents)
+    return list(items.values())
+
+
+def _read_files(
+    office: Office, files: Sequence[Path], today: date, answers: Mapping[str, str | None]
+) -> tuple[Statement, ...]:
+    currency, own_iban = office.settings.currency, office.settings.sender.iban
+    statements = tuple(
+        statement
+        for path in files
+        for statement in read_statements(path, currency=currency, own_iban=own_iban, **answers)
+    )
+    problems = [
+        Problem(
+            row.place,
+            Message(
+                "The booking date {day} is in the future. "
+                "Correct it, or read the file again on that day.",
+                day=row.day,
+            ),
+        )
+        for statement in statements
+        for row in statement.rows
+        if row.day > today
+    ]
+    if problems:
+        raise InputError(problems)
+    return statements
+
+
+def _join(selected: Mapping[str, Sequence[int]], names: Iterable[str]) -> list[int]:
+    return [entry_id for name in dict.fromkeys(names) for entry_id in selected[name]]
+
+
+def _count_outcomes(
+    books: Reconciliation, statements: Sequence[Statement], row_ids: Sequence[int | None]
+) -> Counter[Outcome]:
+    counts = Counter(Outcome(row.kind) for statement in statements for row in statement.skipped)
+    decided = {key for key, entry in books.stored.items() if entry.state not in PENDING}
+    for entry_id in row_ids:
+        if entry_id is None or entry_id in decided:
+            counts[Outcome.KNOWN] += 1
+            continue
+        decided.add(entry_id)  # a second file of this command finds it known
+        outcomes = {
+            State.BOOKED: Outcome.BOOKED,
+            State.IGNORED: Outcome.IGNORED,
+            State.DUPLICATE: Outcome.KNOWN,
+        }
+        counts[outcomes.get(books.entries[entry_id].state, Outcome.UNMATCHED)] += 1
+    return counts
+
+
+def _list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
+    return tuple(
+        Question(
+            entry,
+            books.matcher.suggest(entry.row),
+            tuple(books.matcher.list_open_batches(entry.row)),
+            books.entries[entry.similar_id]
+            if entry.similar_id and entry.state is State.POSSIBLE_DUPLICATE
+            else None,
+        )
+        for entry in map(books.entries.__getitem__, ids)
+        if entry.state in PENDING
+    )

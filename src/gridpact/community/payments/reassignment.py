@@ -1,105 +1,170 @@
-"""Move payments that were booked before to the documents that a person says they are for."""
+"""A person's decisions about bank entries: assigned to invoices, ignored or duplicate."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
+from gridpact.community.database.bank import NOT_FROM_BANK, PENDING, State
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
-    from datetime import date
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from gridpact.community.banking import BankRow, OpenItem, Payment
+    from gridpact.community.database.bank import Entry
+    from gridpact.community.payments.reconciliation import Reconciliation
 
-
-class Move(NamedTuple):
-    """A payment before and after it was moved."""
-
-    old: Payment
-    new: Payment
+Places = dict[str, list[int | None]]
+"""The entries of the rows just read, by file and line. The parts of a batch may share a line."""
 
 
-def booked_rows(rows: Sequence[BankRow], payments: Iterable[Payment]) -> dict[str, Payment]:
-    """Return what rows of the bank are booked as, by their places.
+def select(books: Reconciliation, places: Places, name: str) -> list[int]:
+    """Return the entries that an id or a FILE:LINE stands for; pending ones take precedence.
 
-    Another download may write the same row with another text, so what is left on a day with an
-    amount is the same if it is the only one.
-
-    Args:
-        rows: that are booked.
-    """
-    held: defaultdict[tuple[date, int], list[Payment]] = defaultdict(list)
-    for one in payments:
-        held[one.row.day, one.row.cents].append(one)
-    found = {}
-    for row in rows:
-        some = held[row.day, row.cents]
-        if same := next((one for one in some if one.row == row), None):
-            found[row.place] = same
-            some.remove(same)
-    for row in rows:
-        some = held[row.day, row.cents]
-        if row.place not in found and len(some) == 1:
-            found[row.place] = some.pop()
-    return found
-
-
-def place_of(item: OpenItem, booked: Mapping[str, Payment], unmatched: Sequence[BankRow]) -> str:
-    """Find the booked row that a person means by a reference alone; "" if it is there already.
-
-    Args:
-        unmatched: other rows, which can be meant too.
     Raises:
-        InputError: it could be another row, or none.
+        InputError: there is no such entry.
     """
-    reference, rows = item.reference, [one.row for one in booked.values() if not one.batch]
-    if any(name == reference for one in booked.values() for name, _ in one.parts):
-        return ""
-    fits = [row for row in (*rows, *unmatched) if row.cents * item.open_cents > 0]
-    if not fits:
-        text = f"{item.open_cents / 100:,.2f} EUR are open, and no row of these files can be for it"
-        raise InputError([Problem(reference, text)])
-    if len(fits) > 1 or fits[0] in unmatched:
-        nearest = min(fits, key=lambda row: abs(row.cents - item.open_cents))
-        text = f'say which row it is, such as --for "{nearest.place}={reference}"'
-        raise InputError([Problem(reference, text)])
-    return next(place for place, one in booked.items() if one.row == fits[0])
+    if name in places:
+        ids = list(dict.fromkeys(entry_id for entry_id in places[name] if entry_id))
+        if not ids:
+            text = Message(
+                "This money was read before, as a batch's total or as its parts. "
+                "Name that entry by its id instead."
+            )
+            raise _reject(name, text)
+        return [key for key in ids if books.entries[key].state in PENDING] or ids
+    entry = books.find_entry(name)
+    if entry is None or entry.state in NOT_FROM_BANK:
+        raise _reject(name, Message("This is neither a bank entry's id nor a row of these files."))
+    return [entry.id]
 
 
-def moves(wishes: Mapping[str, str], booked: Mapping[str, Payment]) -> list[Move]:
-    """Return the payments that change.
+def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterable[str]) -> None:
+    """Book an entry on references or on a batch, reversing its earlier booking.
+
+    Raises:
+        InputError: `name` is ambiguous, a target is unknown, or the amounts do not add up.
+    """
+    batches = books.matcher.scanner.batches
+    wanted = list(dict.fromkeys(t if t in batches else books.find_reference(t) for t in targets))
+    for entry_id in ids:
+        payment = books.entries[entry_id].payment
+        if {*wanted} in ({payment.batch}, {*dict(payment.parts)}):
+            return
+    if len(ids) > 1:
+        text = Message("Several entries are at this line. Name one by its id, such as E17.")
+        raise _reject(name, text)
+    entry = _require_single_payment(books.entries[ids[0]])
+    books.change(entry.id, State.UNDONE)
+    allocation = books.matcher.allocate(entry.row, wanted)
+    if allocation is None:
+        text = Message(
+            "The open amounts of {references} do not add up to this entry's amount.",
+            references=", ".join(wanted),
+        )
+        raise _reject(name, text)
+    books.change(entry.id, State.BOOKED, allocation)
+
+
+def ignore(books: Reconciliation, entry_id: int) -> None:
+    """Book an entry as the community's own income or cost."""
+    if _require_single_payment(books.entries[entry_id]).state is not State.IGNORED:
+        books.change(entry_id, State.IGNORED)
+
+
+def mark_duplicate(books: Reconciliation, entry_id: int) -> None:
+    """Confirm that an entry's money is in another entry, which takes it out of the books."""
+    entry = _require_single_payment(books.entries[entry_id])
+    if entry.state is not State.DUPLICATE:
+        books.change(entry_id, State.DUPLICATE)
+
+
+def assign_references(
+    books: Reconciliation, names: Sequence[str], scope: Collection[int], *, may_move: bool
+) -> list[str]:
+    """Book entries on references that a person has named without saying which entry is meant.
 
     Args:
-        wishes: references by the places of rows, "" for rows that are for no document.
-        booked: payments by the places of rows.
+        scope: the entries that can be meant.
+        may_move: whether an entry can be meant for which the reference is not suggested.
+    Returns:
+        the references that have a payment among these entries already, and got no other.
     Raises:
-        InputError: it is not certain how a row was booked, or it pays for many members.
+        InputError: no entry can be meant, or it is not certain which.
     """
-    found, problems = [], []
-    for place, reference in wishes.items():
-        old = booked.get(place)
-        if old is None:
-            text = "was booked from another download; read that file to move it"
-            problems.append(Problem(place, text))
-        elif [name for name, _ in old.parts] == [reference] * bool(reference):
+    references = list(dict.fromkeys(map(books.find_reference, names)))
+    choices = _choose_entries(books, references, [books.entries[key] for key in scope])
+    for entry_id, targets in choices.items():
+        assign(books, books.entries[entry_id].label, [entry_id], targets)
+    assigned = {reference for targets in choices.values() for reference in targets}
+    kept = []
+    for reference in (name for name in references if name not in assigned):
+        entries = [books.entries[key] for key in scope]
+        if any(reference in dict(entry.payment.parts) for entry in entries):
+            kept.append(reference)
             continue
-        elif old.batch:
-            text = "is a whole file of collections or payouts, and cannot be for one document"
-            problems.append(Problem(place, text))
-        else:
-            parts = ((reference, old.row.cents),) if reference else ()
-            found.append(Move(old, replace(old, parts=parts)))
-    if problems:
-        raise InputError(problems)
-    return found
+        open_cents = books.matcher.items[reference].open_cents
+        fits = [
+            entry
+            for entry in entries
+            if entry.row.cents * open_cents > 0
+            and not entry.payment.batch
+            and (may_move or entry.state in PENDING)
+        ]
+        if not fits:
+            raise _reject(reference, Message("None of these bank entries can be for this invoice."))
+        if len(fits) > 1 or not may_move or fits[0].state is State.POSSIBLE_DUPLICATE:
+            raise _ask_which(books, reference, fits)
+        assign(books, reference, [fits[0].id], [reference])
+    return kept
 
 
-def after(payments: Sequence[Payment], moved: Sequence[Move]) -> list[Payment]:
-    """Return payments with those that were moved in their old places."""
-    found = list(payments)
-    for old, new in moved:
-        found[found.index(old)] = new
-    return found
+def _choose_entries(
+    books: Reconciliation, references: Sequence[str], entries: Sequence[Entry]
+) -> Mapping[int, Sequence[str]]:
+    """Pair unmatched entries with those of the references that are suggested for them."""
+    matcher = books.matcher
+    unmatched = [entry for entry in entries if entry.state in {State.UNMATCHED, State.UNDONE}]
+    if len(references) > 1:
+        totals = [entry for entry in unmatched if matcher.allocate(entry.row, references)]
+        if len(totals) == 1:
+            return {totals[0].id: references}
+    chosen: dict[str, list[Entry]] = defaultdict(list)
+    for entry in unmatched:
+        items = [item for item in matcher.suggest(entry.row) if item.reference in references]
+        scores = [matcher.score(entry.row, item) for item in items]
+        if scores[1:] and scores[0] == scores[1]:
+            raise _ask_which(books, items[0].reference, [entry])
+        if items:
+            chosen[items[0].reference].append(entry)
+    for reference, rivals in chosen.items():
+        # Several entries are instalments only if the open amount covers all of them.
+        total_cents = sum(abs(entry.row.net_cents) for entry in rivals)
+        if len(rivals) > 1 and total_cents > abs(matcher.items[reference].open_cents):
+            raise _ask_which(books, reference, rivals)
+    return {entry.id: [reference] for reference, rivals in chosen.items() for entry in rivals}
+
+
+def _ask_which(books: Reconciliation, reference: str, entries: Sequence[Entry]) -> InputError:
+    open_cents = books.matcher.items[reference].open_cents
+    nearest = min(entries, key=lambda entry: abs(entry.row.net_cents - open_cents))
+    # A new entry has no id yet, since a rejected command stores nothing.
+    name = nearest.label if nearest.id in books.stored else nearest.row.place
+    text = Message(
+        'Say which entry is meant, such as --for "{entry}={reference}".',
+        entry=name,
+        reference=reference,
+    )
+    return _reject(reference, text)
+
+
+def _require_single_payment(entry: Entry) -> Entry:
+    if entry.payment.batch and len(entry.payment.parts) > 1:
+        text = Message("This entry is booked as a whole SEPA batch. Undo that booking first.")
+        raise _reject(entry.label, text)
+    return entry
+
+
+def _reject(name: str, text: Message) -> InputError:
+    return InputError([Problem(name, text)])

@@ -1,7 +1,8 @@
-"""`community pay`: files for the bank, and what the bank booked."""
+"""`community pay`: SEPA files for the bank, and the booking of its statements."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -9,69 +10,148 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
-    from gridpact.community.payments.bookings import Booked
 
 
 def pay(
     command: typer.Context,
     folder: Folder,
     files: Annotated[
-        list[Path] | None, typer.Argument(help="What the bank booked: CAMT.053, CSV or XLSX.")
+        list[Path] | None, typer.Argument(help="Bank statements: CAMT, MT940, CSV, XLSX or ZIP.")
     ] = None,
     meant: Annotated[
         list[str] | None,
-        typer.Option("--for", help="What a row pays, also one that is booked on another document."),
+        typer.Option("--for", help="Book an entry on an invoice: E17=2026-0004, or 2026-0004."),
     ] = None,
     ignored: Annotated[
         list[str] | None,
-        typer.Option("--ignore", help="Row for no document, as `pay` names it: statement.csv:7."),
+        typer.Option("--ignore", help="An entry that is for no invoice: E17 or statement.csv:7."),
+    ] = None,
+    duplicates: Annotated[
+        list[str] | None,
+        typer.Option("--duplicate", metavar="ID", help="An entry whose money was read before."),
+    ] = None,
+    undone: Annotated[
+        list[str] | None,
+        typer.Option("--undo", metavar="ID", help="Reverse a booking or a write-off."),
+    ] = None,
+    refunds: Annotated[
+        list[str] | None,
+        typer.Option("--refund", metavar="INVOICE", help="Confirm the refund of an overpayment."),
     ] = None,
     waived: Annotated[
         list[str] | None,
-        typer.Option("--write-off", help="Reference of which a few cents stay open for good."),
+        typer.Option("--write-off", help="Write off up to 1.00 that remains on an invoice."),
     ] = None,
     missing: Annotated[
         Path | None,
-        typer.Option("--not-at-bank", help="Lost or refused file, to be written anew by `pay`."),
+        typer.Option("--not-at-bank", help="Withdraw a SEPA file that was lost or rejected."),
     ] = None,
+    list_open: Annotated[
+        bool, typer.Option("--unmatched", help="List the entries that wait for a decision.")
+    ] = False,
+    list_all: Annotated[bool, typer.Option("--list", help="List all bank entries.")] = False,
+    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Book the bank's statements; without one, write files for direct debits and payouts.
+    """Book bank statements; without one, write SEPA files for direct debits and payouts.
 
     Example: `gridpact community pay sonnfeld statement.xml`
     """
-    from gridpact.community.office import command_line
-    from gridpact.community.payments.bookings import book, write_off
+    from gridpact.apps.cli.office import pay_report as output
+    from gridpact.community.payments import balances, bookings
 
-    by_hand = [f"--for {one}" for one in meant or ()]
-    by_hand += [f'--ignore "{one}"' for one in ignored or ()]
-    if by_hand and not files:
-        again = f"{command_line('pay', folder, 'STATEMENT')} {' '.join(by_hand)}"
-        raise InputError([Problem(by_hand[0], f"name the statement too: {again}")])
-    if sum(map(bool, (files, waived, missing))) > 1:
-        text = "give either a statement, --write-off or --not-at-bank"
+    books = bool(files or meant or ignored or duplicates)
+    if sum(map(bool, (books, undone, refunds, waived, missing, list_open, list_all))) > 1:
+        text = (
+            "Give either a statement or a decision, or one of --undo, --refund, --write-off, "
+            "--not-at-bank, --unmatched and --list."
+        )
         raise InputError([Problem("pay", text)])
-    office = open_office(folder, command)
+    office = open_office(folder, None if list_open or list_all else command)
     today = clock.today(office.settings)
-    if waived:
-        gone = write_off(office, waived, open_key(office, passphrase_file), today)
-        texts = (f"{abs(cents) / 100:.2f} EUR of {one}" for one, cents in gone.items())
-        typer.echo(f"written off: {', '.join(texts) or 'nothing'}")
+    data: dict[str, object]
+    if books:
+        references, paid = _split_assignments(meant or ())
+        report = bookings.book(
+            office,
+            files or (),
+            open_key(office, passphrase_file),
+            today,
+            references,
+            ignored or (),
+            paid,
+            duplicates=duplicates or (),
+        )
+        printer = _make_printer(office)
+        data = output.encode_report(report)
+        lines = [*printer.format_refunds(balances.unconfirmed_refunds(office))]
+        lines += printer.format_report(report)
+    elif undone:
+        entries = bookings.undo(office, undone, open_key(office, passphrase_file))
+        data, lines = _report_entries(office, entries, "undone: ", "Nothing was left to undo.")
+    elif waived:
+        entries = bookings.write_off(office, waived, open_key(office, passphrase_file), today)
+        data, lines = _report_entries(office, entries, "", "Nothing is open to write off.")
+    elif list_all:
+        entries = list(balances.entries_of(office).values())
+        data, lines = _report_entries(office, entries, "", "No statement has been read yet.")
+    elif list_open:
+        questions = bookings.list_unmatched(office)
+        data = {"unmatched": [output.encode_question(question) for question in questions]}
+        lines = [*_make_printer(office).format_questions(questions)] or ["No entry is unmatched."]
+    elif refunds:
+        items = bookings.confirm_refunds(office, refunds)
+        data = {"refunds": [output.encode_item(item) for item in items]}
+        lines = [*_make_printer(office).format_confirmations(items)]
     elif missing:
         _take_back(office, missing.name)
-    elif files:
-        key = open_key(office, passphrase_file)
-        rows = dict(one.rpartition("=")[::2] for one in meant or () if "=" in one)
-        named = [one for one in meant or () if "=" not in one]
-        found = book(office, files, key, today, named, ignored or (), rows)
-        _print(found, command_line("pay", folder, *files))
+        return
     else:
         _prepare(office)
+        return
+    if as_json:
+        print_json(data)
+    else:
+        typer.echo("\n".join(lines))
+
+
+def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]]:
+    """Separate the values of `--for` into bare references and references by entry."""
+    references: list[str] = []
+    by_entry: dict[str, list[str]] = defaultdict(list)
+    for value in values:
+        entry, _, reference = value.rpartition("=")
+        (by_entry[entry] if entry else references).append(reference)
+    return references, {entry: ",".join(names) for entry, names in by_entry.items()}
+
+
+def _make_printer(office: Office) -> Printer:
+    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.community.office import command_line
+    from gridpact.community.payments.balances import account_items
+
+    again = command_line("pay", office.folder)
+    return Printer(account_items(office), office.settings.currency, again)
+
+
+def _report_entries(
+    office: Office, entries: Sequence[Entry], prefix: str, if_empty: str
+) -> tuple[dict[str, object], list[str]]:
+    from gridpact.apps.cli.office.pay_report import encode_entry
+
+    printer = _make_printer(office)
+    lines = [prefix + printer.format_entry(entry) for entry in entries]
+    return {"entries": [encode_entry(entry) for entry in entries]}, lines or [if_empty]
 
 
 def _prepare(office: Office) -> None:
@@ -100,34 +180,3 @@ def _take_back(office: Office, file: str) -> None:
         typer.echo(f"! {number} says that this money is under way. To correct it, run")
         typer.echo(f"  {command_line('cancel', office.folder, number)}")
         typer.echo(f"  {command_line('close', office.folder, period)}")
-
-
-def _print(found: Booked, again: str) -> None:
-    """Print the rows that fit no document, and count the others.
-
-    Args:
-        again: the command that read them.
-    """
-    from gridpact.core.text.amounts import counted
-
-    for left in found.unmatched:
-        near = ", ".join(f"{one.reference} of {one.member.name}" for one in left.candidates)
-        amount = f"{left.row.cents / 100:,.2f} EUR on {left.row.day}"
-        typer.echo(f"! {left.row.place}: {amount} fits no document; nearest: {near or 'none'}")
-        text = "".join(sign if sign.isprintable() else " " for sign in left.row.text)
-        typer.echo(f"  {text}")  # whoever transfers money can write anything
-    if found.unmatched:
-        typer.echo(f"say what one is for: {again} --for REFERENCE")
-        typer.echo(f'or set it aside: {again} --ignore "{found.unmatched[0].row.place}"')
-    for old, new in found.moved:
-        before, now = (
-            " and ".join(name for name, _ in one.parts) or "no document" for one in (old, new)
-        )
-        amount = f"{old.row.cents / 100:,.2f} EUR on {old.row.day}"
-        typer.echo(f"{amount}: moved from {before} to {now}")
-    for reference in found.kept:
-        typer.echo(f"{reference} has a payment of these files already; to move another one there:")
-        typer.echo(f'  {again} --for "FILE:LINE={reference}"')
-    booked = sum(bool(one.parts) for one in found.payments)
-    aside = f"{len(found.payments) - booked} set aside, " * (booked < len(found.payments))
-    typer.echo(f"{counted(booked, 'payment')} booked, {aside}{found.known} known before")

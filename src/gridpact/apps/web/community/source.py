@@ -12,11 +12,12 @@ from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.community.energy import Energies
 from gridpact.apps.web.community.public_sums import sum_public_days
+from gridpact.community.database.bank import PENDING
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.connection import REVISION
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.community.payments.balances import FOLDER, booked_until, dues
+from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
 from gridpact.community.periods.issue_log import DOCUMENTS, plans
 from gridpact.node.storage.store import DATABASE
 
@@ -54,6 +55,11 @@ class Copy:
     def dues(self) -> list[Due]:
         """What members and the community owe each other."""
         return list(dues(self.office))
+
+    @cached_property
+    def unmatched_count(self) -> int:
+        """Number of bank entries that wait for a person's decision."""
+        return sum(entry.state in PENDING for entry in entries_of(self.office).values())
 
     @cached_property
     def booked_until(self) -> date | None:

@@ -10,12 +10,9 @@ from gridpact.apps.web.community.office.uploads import Uploads
 from gridpact.community import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from gridpact.apps.web.community.office.jobs import Jobs
     from gridpact.apps.web.community.source import Copy, Source
     from gridpact.apps.web.request_context import Visit
-    from gridpact.community.banking.matching import Unmatched
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,8 +24,6 @@ class Workplace:
     mail_password: str = ""
     """Of the community's e-mail account."""
     uploads: Uploads = field(default_factory=Uploads)
-    unmatched: dict[str, Sequence[Unmatched]] = field(default_factory=dict)
-    """Rows of the last statement that fit no document, by the key of its files."""
 
 
 def now_of(visit: Visit, copy: Copy) -> datetime:

@@ -54,7 +54,6 @@ def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             copy.marks,
             today_of(visit, copy),
             words.language,
-            tuple(workplace.unmatched),
             job.title if job else "",
         )
         if asked not in known:
@@ -96,7 +95,7 @@ def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
         yield text, button_link(words("office.readings.send"), "/office/readings")
     if not any(one.state is State.INTERRUPTED for one in periods):
         yield from _unsent(visit, copy, periods)
-    yield from _money(workplace, visit, copy)
+    yield from _money(visit, copy)
     waiting = [held for one in copy.members for held in one.member.outside]
     if number := sum(held.state in {"requested", "awaiting consent"} for held in waiting):
         text = counted(words, "todo.consent", number)
@@ -118,7 +117,7 @@ def _unsent(visit: Visit, copy: Copy, periods: Sequence[Period]) -> Iterator[tup
                 yield text, button_link(words("office.closing.open"), address)
 
 
-def _money(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
+def _money(visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
     """Say what members have not paid, what the bank can do, and which rows fit nothing."""
     words, today = visit.words, today_of(visit, copy)
     to_payments = button_link(words("office.payments.link"), "/office/payments")
@@ -147,4 +146,4 @@ def _money(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
                 if cents
             ]
             yield " ".join(said), to_payments
-    yield from postponed(workplace, words)
+    yield from postponed(copy, words)

@@ -35,12 +35,14 @@ if TYPE_CHECKING:
     from litestar.handlers import HTTPRouteHandler
 
     from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
     from gridpact.apps.web.words import Words
     from gridpact.community.office import Office
     from gridpact.community.payments.balances import Due
     from gridpact.node.signer.keyfile import SigningKey
 
 PATH = "/office/payments"
+ENTRIES = f"{PATH}/statements/entries"
 
 
 def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
@@ -53,6 +55,7 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
         found = await sync_to_thread(lambda: copy.dues)
+        unmatched = await sync_to_thread(lambda: list(postponed(copy, words)))
         files = sorted({one.file for one in found if one.file})
         return page(
             visit,
@@ -66,7 +69,8 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
                 f"{PATH}/statements",
                 words("office.payments.book_all"),
             ),
-            *(tag("p", text, " ", step) for text, step in postponed(workplace, words)),
+            *(tag("p", text, " ", step) for text, step in unmatched),
+            tag("p", tag("a", words.translator.gettext("Bank entries"), href=ENTRIES)),
             tag("h2", words("office.payments.open")),
             tag("ul", *(_due_row(words, one, today) for one in found), class_="documents")
             if found
@@ -152,7 +156,7 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         words, today = visit.words, today_of(visit, copy)
 
         def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            cents = sum(write_off(office, [reference], key, today).values())
+            cents = sum(entry.row.cents for entry in write_off(office, [reference], key, today))
             return tag("p", words("office.payments.let_go", words.writing.money(abs(cents))))
 
         workplace.jobs.begin(words("office.payments.write_off"), PATH, work)
@@ -161,11 +165,11 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     return [send_file, ask_to_take_back, take_file_back, let_go]
 
 
-def postponed(workplace: Workplace, words: Words) -> Iterator[tuple[str, Html]]:
-    """Say how many rows of the bank wait for a person's choice, with the way there."""
-    for key, rows in workplace.unmatched.items():
-        text = counted(words, "todo.unmatched", len(rows))
-        yield text, button_link(words("office.payments.book"), f"{PATH}/statements/{key}")
+def postponed(copy: Copy, words: Words) -> Iterator[tuple[str, Html]]:
+    """Yield the number of unmatched bank entries and a link to them, if there are any."""
+    if copy.unmatched_count:
+        text = counted(words, "todo.unmatched", copy.unmatched_count)
+        yield text, button_link(words("office.payments.book"), ENTRIES)
 
 
 def _bank_link(words: Words, name: str) -> Html:
@@ -188,6 +192,8 @@ def _due_row(words: Words, due: Due, today: date) -> Html:
     key = "owes" if due.cents > 0 else "gets"
     if due.waits_for:
         when = words("office.payments.replaced_first")
+    elif due.needs_confirmation:
+        when = words.translator.gettext("overpaid")
     elif due.sent:
         when = words("office.payments.at_bank", writing.day(due.sent))
     else:
@@ -196,10 +202,13 @@ def _due_row(words: Words, due: Due, today: date) -> Html:
     small = not (due.sent or due.waits_for) and abs(due.cents) <= WRITE_OFF_MAX_CENTS
     address = f"{PATH}/items/{item.reference}/write-off"
     let_go = button(words("office.payments.write_off"), address, quiet=True)
+    confirm = words.translator.gettext("Confirm the refund")
+    refund = button(confirm, f"{PATH}/items/{item.reference}/refund", quiet=True)
     return tag(
         "li",
         tag("span", item.member.name),
         tag("b", words(f"office.payments.{key}", writing.money(abs(due.cents)))),
         tag("span", f"{item.documents[-1]}, {when}"),
+        refund if due.needs_confirmation and not due.waits_for else Html(),
         let_go if small else Html(),
     )

@@ -1,126 +1,226 @@
-"""What the bank booked: uploaded, matched to documents, and by hand where no document fits."""
+"""Pages that book bank statements, assign unmatched entries, undo bookings and confirm refunds."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
 from litestar import Request, Response, get, post
-from litestar.exceptions import NotFoundException
+from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.community.office.components import counted
+from gridpact.apps.web.community.office.components import button, way_back
 from gridpact.apps.web.community.office.context import today_of
-from gridpact.apps.web.community.office.payments import PATH
+from gridpact.apps.web.community.office.payments import ENTRIES, PATH
 from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.community.office.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.layout import form, page
 from gridpact.apps.web.request_context import visit_of
-from gridpact.community.payments.balances import account_items
-from gridpact.community.payments.bookings import book
+from gridpact.community.database.bank import PENDING, State
+from gridpact.community.payments.balances import account_items, entries_of
+from gridpact.community.payments.bookings import (
+    Outcome,
+    book,
+    confirm_refunds,
+    list_unmatched,
+    undo,
+)
 from gridpact.core.text.markup import Html, joined, tag
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from litestar.handlers import HTTPRouteHandler
 
     from gridpact.apps.web.community.office.context import Workplace
-    from gridpact.apps.web.request_context import Visit
     from gridpact.apps.web.words import Words
     from gridpact.community.banking import OpenItem
-    from gridpact.community.banking.matching import Unmatched
+    from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
+    from gridpact.community.payments.bookings import Question, Report
     from gridpact.node.signer.keyfile import SigningKey
 
-NONE = "-"
-"""Choice for a row that is for no document."""
+IGNORE, DUPLICATE = "-", "="
+"""Choices for an entry that is for no invoice, and for one whose money was read before."""
+ENTRIES_SHOWN = 50
 
 
 def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that take the bank's statement."""
+    """Return the handlers for bank statements and their entries."""
     source, uploads = workplace.source, workplace.uploads
 
-    async def begin(
-        visit: Visit, key: str, paid: Mapping[str, str] | None = None, ignored: Sequence[str] = ()
-    ) -> Redirect:
-        words, paths = visit.words, uploads.paths(key)
-        today = today_of(visit, await source.copy())
-
-        def work(office: Office, own: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            found = book(office, paths, own, today, ignored=ignored, paid=paid)
-            booked = sum(bool(one.parts) for one in found.payments)
-            aside = len(found.payments) - booked
-            said = []
-            if booked or not aside:
-                said.append(tag("p", counted(words, "payments.booked", booked)))
-            if aside:
-                said.append(tag("p", counted(words, "payments.aside", aside)))
-            if found.known and paid is None:  # else the file is read again for a person's choices
-                said.append(tag("p", counted(words, "payments.known", found.known)))
-            if not found.unmatched:
-                uploads.remove(key)
-                workplace.unmatched.pop(key, None)
-                return joined(*said)
-            workplace.unmatched.clear()  # rows of an earlier file may be in this one
-            workplace.unmatched[key] = found.unmatched
-            question = tag("h2", words("office.payments.which"))
-            return joined(*said, question, _choices(words, office, key, found.unmatched))
-
-        workplace.jobs.begin(words("office.payments.booking"), PATH, work)
+    def start(words: Words, work: Callable[[Office, SigningKey], Html]) -> Redirect:
+        title = words.translator.gettext("Book payments")
+        workplace.jobs.begin(title, PATH, lambda office, key, _: work(office, key))
         return to_job()
 
     @post("/payments/statements", request_max_body_size=REQUEST_BYTES_MAX)
     async def send_statement(request: Request[Any, Any, Any]) -> Redirect:
-        """Match files of the bank to documents."""
-        return await begin(visit_of(request), await uploads.receive(request))
+        """Book uploaded statements."""
+        visit, upload = visit_of(request), await uploads.receive(request)
+        words, today = visit.words, today_of(visit, await source.copy())
 
+        def work(office: Office, key: SigningKey) -> Html:
+            report = book(office, uploads.paths(upload), key, today)
+            uploads.remove(upload)
+            return joined(_summarise(words, report), _ask(words, office, report.unmatched))
+
+        return start(words, work)
+
+    # Earlier versions had an upload's key in these two addresses; any value is accepted.
     @get("/payments/statements/{key:str}")
-    async def show_unmatched(request: Request[Any, Any, Any], key: FromPath[str]) -> Response[Any]:
-        """Ask what rows are for that fit no document."""
-        visit, copy = visit_of(request), await source.copy()
-        if key not in workplace.unmatched:
-            raise NotFoundException
-        choices = _choices(visit.words, copy.office, key, workplace.unmatched[key])
-        return page(visit, visit.words("office.payments.which"), choices)
+    async def show_entries(request: Request[Any, Any, Any]) -> Response[Any]:
+        """Show the unmatched entries and the latest bookings."""
+        visit, office = visit_of(request), (await source.copy()).office
+        words = visit.words
+        body = await sync_to_thread(
+            lambda: joined(_ask(words, office, list_unmatched(office)), _list_booked(words, office))
+        )
+        back = way_back(words("office.payments.link"), PATH)
+        return page(visit, words.translator.gettext("Bank entries"), body, back)
 
     @post("/payments/statements/{key:str}")
-    async def choose_documents(request: Request[Any, Any, Any], key: FromPath[str]) -> Redirect:
-        """Book rows as a person says."""
-        sent = {place: str(choice) for place, choice in (await request.form()).items() if choice}
-        ignored = [place for place, choice in sent.items() if choice == NONE]
-        paid = {place: choice for place, choice in sent.items() if choice != NONE}
-        return await begin(visit_of(request), key, paid, ignored)
+    async def decide_entries(request: Request[Any, Any, Any]) -> Redirect:
+        """Apply a person's choices to unmatched entries."""
+        visit = visit_of(request)
+        words, today = visit.words, today_of(visit, await source.copy())
+        sent = {label: str(choice) for label, choice in (await request.form()).items() if choice}
+        ignored = [label for label, choice in sent.items() if choice == IGNORE]
+        duplicates = [label for label, choice in sent.items() if choice == DUPLICATE]
+        paid = {
+            label: choice for label, choice in sent.items() if choice not in {IGNORE, DUPLICATE}
+        }
 
-    return [send_statement, show_unmatched, choose_documents]
+        def work(office: Office, key: SigningKey) -> Html:
+            report = book(office, [], key, today, (), ignored, paid, duplicates=duplicates)
+            text = words.translator.gettext(
+                "{count} entry was assigned.",
+                "{count} entries were assigned.",
+                count=len(report.changes),
+            )
+            return joined(tag("p", text), _ask(words, office, report.unmatched))
+
+        return start(words, work)
+
+    @post("/payments/entries/{label:str}/undo")
+    async def undo_entry(request: Request[Any, Any, Any], label: FromPath[str]) -> Redirect:
+        """Reverse a booking or a write-off."""
+        words = visit_of(request).words
+
+        def work(office: Office, key: SigningKey) -> Html:
+            undo(office, [label], key)
+            text = words.translator.gettext("Entry {entry} was undone.", entry=label)
+            return joined(tag("p", text), _ask(words, office, list_unmatched(office)))
+
+        return start(words, work)
+
+    @post("/payments/items/{reference:str}/refund")
+    async def confirm_refund(request: Request[Any, Any, Any], reference: FromPath[str]) -> Redirect:
+        """Release an overpayment for the next payout."""
+        words = visit_of(request).words
+
+        def work(office: Office, _: SigningKey) -> Html:
+            (item,) = confirm_refunds(office, [reference])
+            text = words.translator.gettext(
+                "The next payout refunds {amount} to {member}.",
+                amount=words.writing.money(-item.open_cents),
+                member=item.member.name,
+            )
+            return tag("p", text)
+
+        return start(words, work)
+
+    return [send_statement, show_entries, decide_entries, undo_entry, confirm_refund]
 
 
-def _choices(words: Words, office: Office, key: str, unmatched: Iterable[Unmatched]) -> Html:
-    """Ask for each row which document it pays."""
-    items = [one for one in account_items(office) if one.open_cents]
-    fields = (_choice(words, left, items) for left in unmatched)
-    return form(f"{PATH}/statements/{key}", words("office.payments.book"), *fields)
-
-
-def _choice(words: Words, left: Unmatched, items: Sequence[OpenItem]) -> Html:
-    """Show a row with a choice of documents, the nearest first."""
-    writing, row = words.writing, left.row
-    text = "".join(sign if sign.isprintable() else " " for sign in row.text)
-    near = {one.reference: one for one in (*left.candidates, *items)}
-    texts = {
-        name: f"{one.member.name}, {name}: {writing.money(one.open_cents)}"
-        for name, one in near.items()
-    }
-    return tag(
-        "label",
-        tag("b", writing.money(row.cents)),
-        f" · {writing.day(row.day)}",
-        tag("span", text, class_="note"),
-        tag(
-            "select",
-            tag("option", words("office.payments.later"), value=""),
-            *(tag("option", text, value=name) for name, text in texts.items()),
-            tag("option", words("office.payments.for_none"), value=NONE),
-            name_=row.place,
-        ),
+def _summarise(words: Words, report: Report) -> Html:
+    text = words.translator.gettext(
+        "Rows read: {rows}. Booked: {booked}, already known: {known}, "
+        "not executed: {not_executed}, unmatched: {unmatched}, "
+        "without a transaction: {no_transaction}.",
+        rows=report.counts.total(),
+        booked=report.counts[Outcome.BOOKED],
+        known=report.counts[Outcome.KNOWN],
+        not_executed=report.counts[Outcome.NOT_EXECUTED],
+        unmatched=report.counts[Outcome.UNMATCHED],
+        no_transaction=report.counts[Outcome.NO_TRANSACTION],
     )
+    return tag("p", text)
+
+
+def _ask(words: Words, office: Office, questions: Sequence[Question]) -> Html:
+    """Return the form for the first unmatched entries; the others follow when these are decided."""
+    if not questions:
+        return Html()
+    items = [item for item in account_items(office) if item.open_cents]
+    fields = (
+        tag(
+            "label",
+            _describe(words, question.entry),
+            _warn_of_duplicate(words, question.similar) if question.similar else Html(),
+            tag("select", *_list_options(words, question, items), name_=question.entry.label),
+        )
+        for question in questions[:ENTRIES_SHOWN]
+    )
+    heading = tag("h2", words("office.payments.which"))
+    return joined(heading, form(ENTRIES, words("office.payments.book"), *fields))
+
+
+def _list_options(words: Words, question: Question, items: Sequence[OpenItem]) -> Iterator[Html]:
+    translator = words.translator
+    yield tag("option", words("office.payments.later"), value="")
+    if question.similar:
+        yield tag("option", translator.gettext("The same money; do not book it"), value=DUPLICATE)
+    for batch in question.batches:
+        yield tag(
+            "option", translator.gettext("SEPA batch of {day}", day=batch.day), value=batch.id
+        )
+    for item in {item.reference: item for item in (*question.candidates, *items)}.values():
+        text = f"{item.member.name}, {item.documents[0]}: {words.writing.money(item.open_cents)}"
+        yield tag("option", text, value=item.reference)
+    yield tag("option", words("office.payments.for_none"), value=IGNORE)
+
+
+def _warn_of_duplicate(words: Words, similar: Entry) -> Html:
+    text = words.translator.gettext("This money may have been read before:")
+    return tag("span", text, " ", _describe(words, similar), class_="note")
+
+
+def _describe(words: Words, entry: Entry) -> Html:
+    row = entry.row
+    text = "".join(character if character.isprintable() else " " for character in row.text)
+    heading = f" · {words.writing.day(row.day)} · {entry.label}"
+    amount = tag("b", words.writing.money(row.cents))
+    return joined(amount, heading, tag("span", text, class_="note") if row.place else Html())
+
+
+def _list_booked(words: Words, office: Office) -> Html:
+    items = {item.reference: item for item in account_items(office)}
+    decided = [e for e in entries_of(office).values() if e.state not in {*PENDING, State.VOID}]
+    rows = [
+        tag(
+            "li",
+            tag("span", _describe(words, entry)),
+            tag("span", _name_booking(words, entry, items)),
+            button(
+                words.translator.gettext("Undo"), f"{PATH}/entries/{entry.label}/undo", quiet=True
+            ),
+        )
+        for entry in reversed(decided[-ENTRIES_SHOWN:])
+    ]
+    if not rows:
+        return tag("p", words.translator.gettext("Nothing is booked yet."))
+    heading = tag("h2", words.translator.gettext("Latest bookings"))
+    return joined(heading, tag("ul", *rows, class_="documents"))
+
+
+def _name_booking(words: Words, entry: Entry, items: Mapping[str, OpenItem]) -> str:
+    translator, parts = words.translator, entry.payment.parts
+    names = ", ".join(f"{items[name].member.name} {items[name].documents[0]}" for name, _ in parts)
+    if entry.state is State.DUPLICATE:
+        return translator.gettext("Duplicate")
+    if entry.state is State.WRITE_OFF:
+        return translator.gettext("Written off: {invoice}", invoice=names)
+    if entry.payment.batch and len(parts) > 1:
+        return translator.gettext("SEPA batch of {day}", day=entry.row.day)
+    return names or words("office.payments.for_none")

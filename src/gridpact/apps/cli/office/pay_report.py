@@ -1,0 +1,185 @@
+"""The output of `community pay` about bank entries, as text and as JSON."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.bank import State
+from gridpact.community.payments.bookings import Outcome
+from gridpact.core.text.amounts import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from gridpact.community.banking import OpenItem
+    from gridpact.community.database.bank import Entry
+    from gridpact.community.payments.bookings import Question, Report
+
+_OUTCOMES = {
+    Outcome.BOOKED: "booked",
+    Outcome.KNOWN: "already known",
+    Outcome.NOT_EXECUTED: "not executed",
+    Outcome.UNMATCHED: "unmatched",
+    Outcome.IGNORED: "ignored",
+    Outcome.NO_TRANSACTION: "without a transaction",
+}
+_SHOWN_IF_PRESENT = Outcome.IGNORED, Outcome.NO_TRANSACTION
+
+
+class Printer:
+    """Lines of text about the entries of one community."""
+
+    def __init__(self, items: Iterable[OpenItem], currency: str, command: str) -> None:
+        """Keep the items, which supply the names, and the `pay` command for the hints."""
+        self.items = {item.reference: item for item in items}
+        self.currency, self.command = currency, command
+
+    def format_report(self, report: Report) -> Iterator[str]:
+        """Yield the bookings of a command, its open questions, and the counts of its rows."""
+        for old, new in report.changes:
+            before = f"; it was {self._describe(old)}" if old and old.payment.parts else ""
+            yield self.format_entry(new) + before
+        for statement in report.statements:
+            for row in statement.skipped:
+                if row.kind == "not_executed":
+                    yield _printable(f"{row.place} was not executed: {row.text}")
+        yield from self.format_questions(report.unmatched)
+        for reference in report.kept:
+            yield f"{self._name(reference)} has a payment already. To add another entry:"
+            yield f"  {self.command} --for ID={reference}"
+        if report.statements:
+            counts = (
+                f"{report.counts[outcome]} {text}"
+                for outcome, text in _OUTCOMES.items()
+                if report.counts[outcome] or outcome not in _SHOWN_IF_PRESENT
+            )
+            yield f"{counted(report.counts.total(), 'row')}: {', '.join(counts)}"
+        elif not report.changes:
+            yield "Nothing was changed."
+
+    def format_questions(self, questions: Sequence[Question]) -> Iterator[str]:
+        """Yield the unmatched entries with their suggestions, and the ways to decide them."""
+        for entry, candidates, batches, similar in questions:
+            yield f"! {self.format_entry(entry)}"
+            yield _printable(f"  {entry.row.text}")
+            if similar:
+                yield f"  compare with {self.format_entry(similar)}"
+                yield _printable(f"    {similar.row.text}")
+            for batch in batches:
+                yield f"  suggestion: batch {batch.id} of {batch.day}"
+            for item in candidates:
+                amount = self.format_cents(item.open_cents)
+                yield f"  suggestion: {self._name(item.reference)}, {amount} open"
+        if questions:
+            yield f"To book an entry: {self.command} --for {questions[0].entry.label}=INVOICE"
+            yield f"If it is for no invoice: {self.command} --ignore {questions[0].entry.label}"
+        if label := next((q.entry.label for q in questions if q.similar), None):
+            yield f"If its money was read before: {self.command} --duplicate {label}"
+
+    def format_refunds(self, refunds: Mapping[str, int]) -> Iterator[str]:
+        """Yield the overpayments that wait for a confirmation."""
+        for reference, cents in refunds.items():
+            amount = self.format_cents(cents)
+            yield f"! {self._name(reference)} is overpaid by {amount}. To refund it:"
+            yield f"  {self.command} --refund {self.items[reference].documents[0]}"
+
+    def format_confirmations(self, items: Iterable[OpenItem]) -> Iterator[str]:
+        """Yield the refunds that were confirmed."""
+        for item in items:
+            amount = self.format_cents(-item.open_cents)
+            yield f"refund confirmed: {amount} on {self._name(item.reference)}"
+        yield f"The next payout includes it: {self.command}"
+
+    def format_entry(self, entry: Entry) -> str:
+        """Return an entry's id, amount, origin and booking."""
+        row = entry.row
+        origin = f" ({row.place})" if row.place else ""
+        reason = f", returned with {row.reason}" if row.reason else ""
+        amount = f"{self.format_cents(row.cents)} on {row.day}"
+        return _printable(f"{entry.label}  {amount}{origin}{reason}: {self._describe(entry)}")
+
+    def format_cents(self, cents: int) -> str:
+        """Return an amount with its currency."""
+        return f"{cents / 100:,.2f} {self.currency}"
+
+    def _describe(self, entry: Entry) -> str:
+        payment = entry.payment
+        names = " and ".join(self._name(reference) for reference, _ in payment.parts)
+        if entry.state is State.WRITE_OFF:
+            return f"written off on {names}"
+        if entry.state is not State.BOOKED:
+            return entry.state.replace("_", " ").replace("undone", "unmatched")
+        if not payment.parts:
+            return "booked as a bank charge"
+        if payment.batch and len(payment.parts) > 1:
+            names = f"batch {payment.batch} with {len(payment.parts)} items"
+        charge_cents = sum(cents for _, cents in payment.parts) - entry.row.cents
+        charge = (
+            f", with a bank charge of {self.format_cents(charge_cents)}" if charge_cents else ""
+        )
+        return f"booked on {names}{charge}"
+
+    def _name(self, reference: str) -> str:
+        item = self.items[reference]
+        return _printable(f"{item.documents[0]} of {item.member.name}")
+
+
+def _printable(text: str) -> str:
+    """Replace control characters, since whoever transfers money can write anything."""
+    return "".join(character if character.isprintable() else " " for character in text)
+
+
+def encode_report(report: Report) -> dict[str, object]:
+    """Return the JSON form of a report."""
+    return {
+        "rows": report.counts.total(),
+        "counts": {str(outcome): report.counts[outcome] for outcome in Outcome},
+        "statements": [
+            {
+                "name": statement.name,
+                "balance_checked": statement.balance_checked,
+                "skipped": [
+                    {"place": row.place, "kind": row.kind, "text": row.text}
+                    for row in statement.skipped
+                ],
+            }
+            for statement in report.statements
+        ],
+        "entries": [encode_entry(entry) for _, entry in report.changes],
+        "unmatched": [encode_question(question) for question in report.unmatched],
+    }
+
+
+def encode_entry(entry: Entry) -> dict[str, object]:
+    """Return the JSON form of an entry."""
+    row = entry.row
+    return {
+        "id": entry.label,
+        "state": str(entry.state),
+        "day": str(row.day),
+        "cents": row.cents,
+        "text": row.text,
+        "place": row.place,
+        "return_reason": row.reason or None,
+        "batch": entry.payment.batch or None,
+        "bookings": [{"reference": name, "cents": cents} for name, cents in entry.payment.parts],
+    }
+
+
+def encode_question(question: Question) -> dict[str, object]:
+    """Return the JSON form of an unmatched entry with its suggestions."""
+    return encode_entry(question.entry) | {
+        "possible_duplicate_of": question.similar.label if question.similar else None,
+        "suggested_batches": [batch.id for batch in question.batches],
+        "suggestions": [encode_item(item) for item in question.candidates],
+    }
+
+
+def encode_item(item: OpenItem) -> dict[str, object]:
+    """Return the JSON form of an open item."""
+    return {
+        "reference": item.reference,
+        "documents": list(item.documents),
+        "member": item.member.name,
+        "open_cents": item.open_cents,
+    }

@@ -1,0 +1,270 @@
+"""Detection of bank rows that were read before, also from another format or as part of a batch.
+
+Rows of one file are never duplicates of each other, and an earlier row accounts for at most one
+row of a file. Two equal payments on one day therefore count twice.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import timedelta
+from enum import Enum, auto
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking.mentions import compact, split_words
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+
+    from gridpact.community.banking.items import BankRow, Batch, BatchItem, Payment
+    from gridpact.community.banking.mentions import Scanner
+
+DATE_SHIFT_MAX = timedelta(days=4)
+"""Largest gap between the booking date and the value date, either of which a file may give."""
+_WINDOW = timedelta(days=40)
+"""Rows further apart than this are compared only if they belong to the same batch."""
+
+
+class Likeness(Enum):
+    """The relation between a new row and an earlier one."""
+
+    SAME = auto()
+    """Both are the same transaction."""
+    COVERED = auto()
+    """The row's money was read before, as a batch's total or as its parts."""
+    ANONYMOUS = auto()
+    """Day and amount are equal, and neither row names a reference or a member."""
+    POSSIBLE = auto()
+    """The rows may be the same money, but the files do not prove it."""
+    POSSIBLE_PART = auto()
+    """The row and its neighbours add up to an earlier row that names nobody."""
+
+
+class Duplicate(NamedTuple):
+    """A row's relation to an earlier one, which is given by its key."""
+
+    likeness: Likeness
+    original: int
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the row's money has been counted already."""
+        return self.likeness in {Likeness.SAME, Likeness.COVERED}
+
+
+def find_duplicates(
+    rows: Sequence[BankRow], earlier: Mapping[int, Payment], scanner: Scanner
+) -> dict[int, Duplicate]:
+    """Compare the rows of one file with earlier rows, and return the findings by row index."""
+    if not rows:
+        return {}
+    search = _Search(rows, earlier, scanner)
+    search.pair_certain_rows()
+    search.pair_batches()
+    search.pair_doubtful_rows()
+    search.pair_sums()
+    return search.findings
+
+
+class _Search:
+    """The rows on both sides that have no counterpart yet."""
+
+    def __init__(
+        self, rows: Sequence[BankRow], earlier: Mapping[int, Payment], scanner: Scanner
+    ) -> None:
+        self.scanner, self.scan, self.payments = scanner, scanner.scan, earlier
+        self.findings: dict[int, Duplicate] = {}
+        self.new = dict(enumerate(rows))
+        first, last = min(row.day for row in rows), max(row.day for row in rows)
+        batches = {batch for row in rows for batch in self.scan(row).batches}
+        self.old = {
+            key: payment.row
+            for key, payment in earlier.items()
+            if max(first - payment.row.day, payment.row.day - last) <= _WINDOW
+            or not batches.isdisjoint((payment.batch, payment.row.batch_id))
+        }
+
+    def pair_certain_rows(self) -> None:
+        identities: tuple[Callable[[BankRow], object], ...] = (
+            lambda row: (row.text, row.bank_id),
+            lambda row: (row.text,),
+            lambda row: self.scan(row).references,
+            lambda row: row.bank_id,
+            lambda row: self.scan(row).members,
+            lambda _: True,
+        )
+        for identify in identities:  # the best evidence comes first
+            self._pair(identify, self._compare_certain)
+
+    def pair_doubtful_rows(self) -> None:
+        self._pair(lambda _: True, self._compare_same_day)
+        self._pair(
+            lambda row: self.scan(row).references or self.scan(row).members or row.iban,
+            self._compare_near_days,
+            by_day=False,
+        )
+
+    def pair_batches(self) -> None:
+        """Pair the totals of the community's SEPA batches with earlier totals and with parts."""
+        old_totals: dict[str, int] = {}
+        for key, row in self.old.items():
+            payment = self.payments[key]
+            if payment.batch in self.scanner.batches:
+                old_totals[payment.batch] = key
+            elif not payment.parts and (batches := self.scanner.find_batches(row)):
+                old_totals.setdefault(batches[0].id, key)
+        old_parts = self._index_parts(self.old)
+        for index, row in list(self.new.items()):
+            batches = self.scanner.find_batches(row)
+            if unseen := [batch for batch in batches if batch.id not in old_totals]:
+                parts = dict(self._find_parts(unseen[0], row, old_parts))
+                if parts:
+                    is_covered = sum(parts.values()) == len(unseen[0].items)
+                    self._record(index, min(parts), is_covered)
+                    self.old = {key: old for key, old in self.old.items() if key not in parts}
+            elif batches:
+                key = old_totals.pop(batches[0].id)
+                is_same_day = self.old.pop(key, row).day == row.day
+                self._record(index, key, is_same_day or bool(self.scan(row).batches))
+        new_parts = self._index_parts(self.new)
+        for batch_id, key in old_totals.items():
+            batch, total = self.scanner.batches[batch_id], self.payments[key].row
+            for index, is_certain in self._find_parts(batch, total, new_parts):
+                self._record(index, key, is_certain)
+                self.old.pop(key, None)
+
+    def pair_sums(self) -> None:
+        """Pair other totals, which a bank forms on its own, with the rows that add up to them."""
+        sums = _sum_groups(self.old)
+        for index, row in list(self.new.items()):
+            if self.scanner.is_anonymous(row) and (keys := sums.pop((row.day, row.cents), None)):
+                self._record(index, keys[0], is_certain=False)
+        sums = _sum_groups(self.new)
+        for key, row in self.old.items():
+            if (row.day, row.cents) in sums and self.scanner.is_anonymous(row):
+                for index in sums.pop((row.day, row.cents)):
+                    self.findings[index] = Duplicate(Likeness.POSSIBLE_PART, key)
+
+    def _record(self, index: int, key: int, is_certain: bool) -> None:
+        self.findings[index] = Duplicate(Likeness.COVERED if is_certain else Likeness.POSSIBLE, key)
+        del self.new[index]
+
+    def _pair(
+        self,
+        identify: Callable[[BankRow], object],
+        compare: Callable[[BankRow, BankRow], Likeness | None],
+        *,
+        by_day: bool = True,
+    ) -> None:
+        """Pair rows that have the same amount and identity, if `compare` relates them."""
+        buckets: dict[Hashable, list[int]] = defaultdict(list)
+        for key, row in self.old.items():
+            if identity := identify(row):
+                buckets[by_day and row.day, row.cents, identity].append(key)
+        for index, row in list(self.new.items()):
+            bucket = buckets.get((by_day and row.day, row.cents, identify(row)), [])
+            for key in bucket:
+                if likeness := compare(self.old[key], row):
+                    self.findings[index] = Duplicate(likeness, key)
+                    del self.new[index], self.old[key]
+                    bucket.remove(key)
+                    break
+
+    def _compare_certain(self, old: BankRow, new: BankRow) -> Likeness | None:
+        if self._contradict(old, new):
+            return None
+        old_mentions, new_mentions = self.scan(old), self.scan(new)
+        same_references = old_mentions.references == new_mentions.references
+        if old.bank_id and new.bank_id:
+            # A batch has one part per reference, whichever ids two formats give to that part.
+            is_same_part = same_references and old_mentions.batches & new_mentions.batches
+            return Likeness.SAME if old.bank_id == new.bank_id or is_same_part else None
+        fewer, more = sorted((split_words(old.text), split_words(new.text)), key=len)
+        remittances = {compact(row.remittance) for row in (old, new)} - {""}
+        same_payer = (old_mentions.members & new_mentions.members) or old.iban == new.iban != ""
+        is_same = old.text == new.text or (
+            same_references
+            and (
+                new_mentions.references
+                or (fewer and fewer <= more)
+                or (same_payer and len(remittances) < 2)
+            )
+        )
+        return Likeness.SAME if is_same else None
+
+    def _compare_same_day(self, old: BankRow, new: BankRow) -> Likeness | None:
+        if self._contradict(old, new):
+            return None
+        if old.bank_id and new.bank_id:
+            # Different ids prove two transactions only within one format.
+            return None if _has_same_text(old, new) else Likeness.POSSIBLE
+        is_anonymous = self.scanner.is_anonymous(old) and self.scanner.is_anonymous(new)
+        return Likeness.ANONYMOUS if is_anonymous else Likeness.POSSIBLE
+
+    def _compare_near_days(self, old: BankRow, new: BankRow) -> Likeness | None:
+        if abs(old.day - new.day) > DATE_SHIFT_MAX or self._contradict(old, new):
+            return None
+        if old.bank_id and new.bank_id:
+            return Likeness.POSSIBLE if old.bank_id == new.bank_id else None
+        # One format gives a transaction only one date.
+        return None if _has_same_text(old, new) else Likeness.POSSIBLE
+
+    def _contradict(self, old: BankRow, new: BankRow) -> bool:
+        """Return whether two rows name different references, members, batches or accounts."""
+        if old.iban and new.iban and old.iban != new.iban:
+            return True
+        return any(
+            first and second and set(first).isdisjoint(second)
+            for first, second in zip(self.scan(old), self.scan(new), strict=True)
+        )
+
+    def _index_parts(self, rows: Mapping[int, BankRow]) -> _Parts:
+        parts: _Parts = defaultdict(dict)
+        for key, row in rows.items():
+            if len(references := self.scan(row).references) == 1:
+                parts[references[0], row.net_cents][key] = row
+        return parts
+
+    def _find_parts(
+        self, batch: Batch, total: BankRow, parts: _Parts
+    ) -> Iterator[tuple[int, bool]]:
+        """Take the rows that may be parts of a total, and tell for each whether that is certain."""
+
+        def rank(row: BankRow, item: BatchItem) -> tuple[bool, timedelta] | None:
+            named, gap = self.scan(row).batches, abs(row.day - total.day)
+            if batch.id not in named and (named or gap > DATE_SHIFT_MAX):
+                return None
+            return bool(named) or row.mandate_id == item.route, -gap
+
+        candidates = []
+        for item in batch.items:
+            rows = parts.get((item.reference, item.cents), {})
+            if ranked := [(by, key) for key, row in rows.items() if (by := rank(row, item))]:
+                candidates.append((*max(ranked), rows))
+        is_complete = len(candidates) == len(batch.items)
+        for (is_proven, gap), key, rows in candidates:
+            # A lone row without the batch's id may be the member's own transfer.
+            if is_proven or is_complete or not gap:
+                del rows[key]
+                yield key, is_proven or (is_complete and (len(candidates) > 1 or not gap))
+
+
+_Parts = dict[tuple[str, int], dict[int, "BankRow"]]
+"""Rows that name one reference, by that reference and their amount, and then by key."""
+
+
+def _has_same_text(old: BankRow, new: BankRow) -> bool:
+    return old.text.replace(old.bank_id, "") == new.text.replace(new.bank_id, "")
+
+
+def _sum_groups(rows: Mapping[int, BankRow]) -> dict[Hashable, list[int]]:
+    """Return the groups of rows that a bank may book as one, by their day and total."""
+    groups: dict[Hashable, list[int]] = defaultdict(list)
+    for key, row in rows.items():
+        for link in {row.batch_id, row.bank_id, row.place, row.cents > 0} - {""}:
+            groups[row.day, link].append(key)
+    return {
+        (rows[keys[0]].day, sum(rows[key].cents for key in keys)): keys
+        for keys in groups.values()
+        if len(keys) > 1
+    }

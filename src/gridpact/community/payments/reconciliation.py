@@ -1,0 +1,208 @@
+"""The office's bank entries while one command changes them, and their commit."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.duplicates import Likeness, find_duplicates
+from gridpact.community.banking.items import Payment
+from gridpact.community.banking.matching import Matcher, accept_two_of_three, booking_order
+from gridpact.community.database.bank import (
+    NOT_FROM_BANK,
+    WRITTEN_OFF,
+    Entry,
+    State,
+    save_entry,
+)
+from gridpact.community.database.connection import write_database
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import Task
+from gridpact.community.payments.balances import batches_of, entries_of
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Bill
+from gridpact.core.text.translation import Message
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from gridpact.community.banking.items import BankRow
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+BY_BANK = "by the community's bank account"
+"""The ledger's note on money that was not written off."""
+_SUPPLEMENTS = "bank_id", "reason", "iban", "batch_id"
+"""Fields that a second format can add to a known entry."""
+
+
+class Reconciliation:
+    """A working copy of the bank entries. Nothing is written before `commit`."""
+
+    def __init__(self, office: Office) -> None:
+        """Load the entries, documents and batches."""
+        self.office = office
+        self.stored = entries_of(office)
+        self.entries = dict(self.stored)
+        issued = issued_documents(office)
+        documents = [document for _, _, document in issued]
+        self._owners = {document.reference: member for _, member, document in issued}
+        self._aliases = {
+            name: document.reference
+            for document in documents
+            for name in (document.number, document.reference)
+        }
+        current = {person.id: person.member.party.iban for person in read_people(office.folder)}
+        ibans = {
+            (iban, document.member.id)
+            for _, member, document in issued
+            for iban in (current.get(member, ""), document.member.iban)
+        }
+        payments = [entry.payment for entry in self.entries.values()]
+        self.matcher = Matcher(documents, payments, batches_of(office), ibans)
+
+    def find_reference(self, name: str) -> str:
+        """Return the reference for an invoice number or a reference, which may contain spaces.
+
+        Raises:
+            InputError: no document has this name.
+        """
+        reference = self._aliases.get(name) or self._aliases.get(name.replace(" ", "").upper())
+        if reference is None:
+            text = Message("No invoice or credit note has this number or reference.")
+            raise InputError([Problem(name, text)])
+        return reference
+
+    def find_entry(self, label: str) -> Entry | None:
+        """Return the entry with an id such as E17."""
+        number = label.upper().removeprefix("E")
+        return self.entries.get(int(number)) if number.isdecimal() and len(number) < 19 else None
+
+    def add(self, state: State, payment: Payment, similar_id: int | None = None) -> Entry:
+        """Append an entry."""
+        entry = Entry(len(self.entries) + 1, state, payment, similar_id)
+        self.entries[entry.id] = entry
+        self.matcher.book(payment)
+        return entry
+
+    def change(self, entry_id: int, state: State, payment: Payment | None = None) -> None:
+        """Give an entry another state and booking; without a payment it is on no reference."""
+        entry = self.entries[entry_id]
+        payment = payment or Payment(entry.row)
+        self.matcher.reverse(entry.payment)
+        self.matcher.book(payment)
+        self.entries[entry_id] = replace(entry, state=state, payment=payment)
+
+    def read(self, rows: Sequence[BankRow]) -> list[int | None]:
+        """Add the new rows of one statement as unmatched entries.
+
+        Returns:
+            for each row the id of its entry, or None if its money was read in another grouping.
+        """
+        earlier = {
+            entry.id: entry.payment
+            for entry in self.entries.values()
+            if entry.state not in NOT_FROM_BANK
+        }
+        duplicates = find_duplicates(rows, earlier, self.matcher.scanner)
+        ids: list[int | None] = []
+        for index, row in enumerate(rows):
+            if (duplicate := duplicates.get(index)) is None:
+                ids.append(self.add(State.UNMATCHED, Payment(row)).id)
+                continue
+            original = self.entries[duplicate.original]
+            if duplicate.likeness is Likeness.SAME:
+                self._supplement(original, row)
+                ids.append(original.id)
+            elif duplicate.likeness is Likeness.COVERED:
+                ids.append(None)
+            elif duplicate.likeness is Likeness.POSSIBLE_PART and original.state in {
+                State.UNMATCHED,
+                State.POSSIBLE_DUPLICATE,
+            }:
+                # The parts say who paid, so they are booked and the total is questioned instead.
+                part = self.add(State.UNMATCHED, Payment(row))
+                total = replace(original, state=State.POSSIBLE_DUPLICATE, similar_id=part.id)
+                self.entries[total.id] = total
+                ids.append(part.id)
+            else:
+                ids.append(self.add(State.POSSIBLE_DUPLICATE, Payment(row), original.id).id)
+        return ids
+
+    def match(self, ids: Iterable[int]) -> None:
+        """Book those unmatched entries for which the evidence suffices."""
+        entries = (self.entries[entry_id] for entry_id in sorted(ids))
+        for entry in sorted(entries, key=lambda entry: booking_order(entry.row)):
+            if entry.state is not State.UNMATCHED:
+                continue
+            if not entry.row.net_cents:  # the row is nothing but the bank's charge
+                self.change(entry.id, State.BOOKED)
+            elif payment := self.matcher.match(entry.row, accept_two_of_three):
+                self.change(entry.id, State.BOOKED, payment)
+
+    def commit(self, key: SigningKey) -> None:
+        """Save the changed entries, and then bring the ledger's balances up to date.
+
+        Raises:
+            InputError: the booking of a member who was erased would change.
+        """
+        changes = [
+            (old, new)
+            for new in self.entries.values()
+            # Rows compare equal without their structured fields, so identity decides.
+            if (old := self.stored.get(new.id)) is not new
+        ]
+        for old, new in changes:
+            if old and old.payment.parts != new.payment.parts:
+                self._require_accounts(dict(old.payment.parts + new.payment.parts))
+        self.office.finish(key)
+        if changes:
+            with write_database(self.office.folder) as db:
+                for old, new in changes:
+                    save_entry(db, old, new)
+        self.office.write(list(self._list_ledger_tasks()), key)
+
+    def _supplement(self, entry: Entry, row: BankRow) -> None:
+        additions = {
+            name: value
+            for name in _SUPPLEMENTS
+            if (value := getattr(row, name)) and not getattr(entry.row, name)
+        }
+        if entry.state is State.UNMATCHED and not entry.row.charge_cents and row.charge_cents:
+            additions["charge_cents"] = row.charge_cents
+        if additions:
+            payment = replace(entry.payment, row=replace(entry.row, **additions))
+            self.entries[entry.id] = replace(entry, payment=payment)
+
+    def _require_accounts(self, parts: Mapping[str, int]) -> None:
+        for reference in parts:
+            if self.office.value(account_key(self._owners[reference]), Account) is None:
+                text = Message("The member was erased, so these payments can no longer change.")
+                raise InputError([Problem(reference, text)])
+
+    def _list_ledger_tasks(self) -> Iterator[Task]:
+        """Yield the deposits and payouts that make each balance equal its bills plus payments.
+
+        They follow from totals, so the next command completes one that was interrupted.
+        """
+        target_nano: dict[str, int] = dict.fromkeys(self._owners.values(), 0)
+        notes: dict[str, str] = defaultdict(lambda: BY_BANK)
+        for entry in self.entries.values():
+            for reference, cents in entry.payment.parts:
+                member = self._owners[reference]
+                target_nano[member] += cents * NANO_PER_CENT
+                notes[member] = WRITTEN_OFF if entry.state is State.WRITE_OFF else BY_BANK
+        for name, record in self.office.entries.items():
+            if isinstance(record.value, Bill) and (member := name.split("/")[1]) in target_nano:
+                target_nano[member] += record.value.total_nano
+        for member, nano in target_nano.items():
+            account = self.office.value(account_key(member), Account)
+            if account is not None and (missing_nano := nano - account.available_nano):
+                kind = Kind.DEPOSIT if missing_nano > 0 else Kind.PAYOUT
+                payload = MoneyPayload(abs(missing_nano), notes[member])
+                yield Task(kind, Deposit(member, 0), payload, f"payment of {member}")
