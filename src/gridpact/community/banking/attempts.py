@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -32,30 +32,36 @@ def trace_attempts(
     sent = defaultdict(list)
     for batch in batches:
         for item in batch.items:
-            sent[item.reference].append((item, batch.day))
+            sent[item.reference].append((item, batch))
     bookings = defaultdict(list)
     for payment in payments:
+        row = replace(payment.row, batch_id=payment.batch) if payment.batch else payment.row
         for reference, cents in payment.parts:
             # Money that moved without the bank, such as a set-off, has a row of zero.
-            if payment.row.cents:
-                bookings[reference].append((payment.row, cents))
+            if row.cents:
+                bookings[reference].append((row, cents))
     return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
 
 
-def _pair(sent: list[tuple[BatchItem, date]], bookings: list[tuple[BankRow, int]]) -> list[Attempt]:
-    def take(cents: int, since: date, *, needs_reason: bool = False) -> BankRow | None:
+def _pair(
+    sent: list[tuple[BatchItem, Batch]], bookings: list[tuple[BankRow, int]]
+) -> list[Attempt]:
+    def take(
+        cents: int, since: date, batch_id: str | None = None, *, needs_reason: bool = False
+    ) -> BankRow | None:
         for index, (row, booked_cents) in enumerate(bookings):
-            if booked_cents == cents and row.day >= since and (row.reason or not needs_reason):
+            in_time = row.day >= since or row.batch_id == batch_id  # a bank may book a day early
+            if booked_cents == cents and in_time and (row.reason or not needs_reason):
                 return bookings.pop(index)[0]
         return None
 
     # Executions are paired first, so that a refund is not mistaken for the return of a debit.
-    executions = [take(item.cents, day) for item, day in sent]
+    executions = [take(item.cents, batch.day, batch.id) for item, batch in sent]
     attempts = []
-    for (item, day), row in zip(sent, executions, strict=True):
+    for (item, batch), row in zip(sent, executions, strict=True):
         # A return can be read before the statement that has its execution.
-        returned = take(-item.cents, row.day if row else day, needs_reason=row is None)
-        attempts.append(Attempt(item, day, row is not None, returned))
+        returned = take(-item.cents, row.day if row else batch.day, needs_reason=row is None)
+        attempts.append(Attempt(item, batch.day, row is not None, returned))
     return attempts
 
 

@@ -269,7 +269,7 @@ def cancel(
         office, number, open_key(office, passphrase_file), clock.today(office.settings)
     )
     typer.echo(f"{number} is taken back by {page}")
-    for item, cents, sent, file, _ in dues(office):
+    for item, cents, sent, file, *_ in dues(office):
         if sent and number in item.documents:
             what = "collection" if cents > 0 else "payout"
             typer.echo(f"! {abs(cents) / 100:,.2f} EUR for it is in the {what} of {sent}, {file}")
