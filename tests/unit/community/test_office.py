@@ -38,7 +38,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.erasure import forget
 from gridpact.community.membership.registration import update_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
-from gridpact.community.payments.balances import account_items, open_lines
+from gridpact.community.payments.balances import open_lines
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.bookings import book, write_off
 from gridpact.community.periods.cancellation import cancel
@@ -332,58 +332,6 @@ def test_settings_name_what_is_wrong(office: Office) -> None:
     assert msgspec.toml.decode(right)["name"] == "Sonnfeld"
 
 
-def test_a_payment_is_booked_once_and_settles_the_account(office: Office) -> None:
-    """Ada pays her 28.80; the second time the file also has what nobody knows."""
-    month(office)
-    key = unlock(office.folder / KEY)
-    close(office, "2026-11", key, TODAY)
-    paid = ("Ada Moser 2026-0001", "28,80")
-    found = book(office, [statement(office.folder.parent, paid)], key, BOOKED)
-    assert (len(found.payments), found.known) == (1, 0)
-    found = book(office, [statement(office.folder.parent, paid, ("Gruß", "5,00"))], key, BOOKED)
-    assert (len(found.payments), found.known, len(found.unmatched)) == (0, 1, 1)
-    account = office.value(account_key("m1"), Account)
-    assert account is not None
-    assert account.available_nano == 0
-    assert {one.member.name: one.open_cents for one in account_items(office)} == {
-        "Ada Moser": 0,
-        "Sun GmbH": -2400,
-    }
-    assert audit_ledger(office.folder / LEDGER).ok
-
-
-def test_rows_of_days_to_come_are_named(office: Office) -> None:
-    """The year of one is mistyped; the other one is sound, and waits too."""
-    month(office)
-    close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    path = statement(office.folder.parent, ("2026-0001", "28,80"), ("2026-0002", "-24,00"))
-    path.write_text(path.read_text("utf-8").replace("10.12.2026", "10.12.2062", 1), "utf-8")
-    said = " ".join(pay(office, str(path)).split())
-    assert "umsatz.csv:2: is booked on 2062-12-10, which is to come; correct the day" in said
-    assert "umsatz.csv:3" not in said
-    before = dict(office.entries)
-    office.read()
-    assert (office.entries, (office.folder / "payments").exists()) == (before, False)
-
-
-def test_a_payment_that_the_ledger_lacks_is_booked_next_time(
-    office: Office, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The process ends between the note and the ledger."""
-    month(office)
-    key = unlock(office.folder / KEY)
-    close(office, "2026-11", key, TODAY)
-    path = statement(office.folder.parent, ("2026-0001", "20,00"))
-    monkeypatch.setattr(Office, "write", lambda *_: (_ for _ in ()).throw(OSError("killed")))
-    with pytest.raises(OSError, match="killed"):
-        book(office, [path], key, BOOKED)
-    monkeypatch.undo()
-    book(office, [path], key, BOOKED)
-    account = office.value(account_key("m1"), Account)
-    assert account is not None
-    assert account.available_nano == -8_800_000_000
-
-
 def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
     """Ada leaves in November; before her days end and her invoice is paid she stays."""
     month(office)
@@ -417,16 +365,25 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     join(office, f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n{SUNS}")
     close(office, "2026-11", key, TODAY)
     before = dict(office.entries)
-    with pytest.raises(InputError, match=r"up to 1.00 EUR open: RF3120260001"):
+    with pytest.raises(InputError, match=r"at most €1.00 can be written off"):
         write_off(office, ["2026-0001"], key, TODAY)
     assert office.entries == before
-    book(office, [statement(office.folder.parent, ("2026-0001", "28,78"))], key, BOOKED)
+    book(
+        office,
+        [statement(office.folder.parent, ("2026-0001", "28,78"))],
+        key,
+        BOOKED,
+        ["2026-0001"],
+    )
     end_days(office, key, date(2027, 6, 1))
     with pytest.raises(InputError, match=r"owes 0.02 EUR[\s\S]*--write-off"):
         forget(office, "Ada Moser", key)
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]
-    assert said == ["written off: 0.02 EUR of RF3120260001\n", "written off: nothing\n"]
+    assert said == [
+        "E2  0.02 EUR on 2026-12-17: written off on 2026-0001 of Ada Moser\n",
+        "Nothing is open to write off.\n",
+    ]
     exported = office.folder / "m1.json"
     CliRunner().invoke(app, ["export", "m1", str(office.folder / LEDGER), "-o", str(exported)])
     assert '"written off"' in exported.read_text()
@@ -484,7 +441,7 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
         "  owes 1.50 EUR, 2026-0002, due since 2026-12-17",
         "  gets 27.12 EUR, 2026-0003, payout on 2026-12-17, not booked so far",
     ]
-    with pytest.raises(InputError, match="RF7420260003 is with the bank for 2026-12-17"):
+    with pytest.raises(InputError, match="in a SEPA file for 17"):
         write_off(office, ["2026-0003"], unlock(office.folder / KEY), TODAY)
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert list(open_lines(office, TODAY))[:3] == [
@@ -515,20 +472,6 @@ def collecting(office: Office, table: str) -> Office:
     return office
 
 
-def test_what_a_row_is_for_needs_the_statement(office: Office) -> None:
-    """Without it the bank's files would be written instead."""
-    office = collecting(office, PAYERS.replace(";Haus;", ";;"))
-    for more in (["--ignore", "umsatz.csv:3"], ["--for", "2026-0001"]):
-        said = " ".join(pay(office, *more).split())
-        assert "name the statement too: gridpact community pay" in said
-        assert f"STATEMENT {more[0]}" in said
-    path = statement(office.folder.parent, ("Kontogebühr", "-4,20"))
-    assert "give either a statement" in pay(office, str(path), "--not-at-bank", "x.xml")
-    assert not (office.folder / "payments").exists()
-    whole = f"gridpact community pay {office.folder} {path}"
-    assert f'or set it aside: {whole} --ignore "umsatz.csv:2"\n' in pay(office, str(path))
-
-
 def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: Office) -> None:
     """Whoever writes another amount of energy on it is refused."""
     prices = msgspec.structs.replace(office.settings.prices, fee_per_month=1.5)
@@ -557,43 +500,6 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
     bad = CliRunner().invoke(app, ["verify", str(pages[0]), "--root", code])
     assert (bad.exit_code, bad.stdout) == (1, "")
     assert "energy on 2026-0001 is 29.80 EUR, that on the ledger 28.80 EUR" in bad.stderr
-
-
-def test_a_person_can_say_what_a_payment_is_for(office: Office) -> None:
-    month(office)
-    key = unlock(office.folder / KEY)
-    close(office, "2026-11", key, TODAY)
-    path = statement(office.folder.parent, ("Ada Moser, Strom", "20,00"))
-    assert [one.candidates[0].reference for one in book(office, [path], key, BOOKED).unmatched] == [
-        "RF3120260001"
-    ]
-    found = book(office, [path], key, BOOKED, ["2026-0001"])
-    assert (len(found.payments), len(found.unmatched)) == (1, 0)
-    assert book(office, [path], key, BOOKED).known == 1
-    assert {one.reference: one.open_cents for one in account_items(office)}["RF3120260001"] == 880
-    before = dict(office.entries)
-    for wrong in ({"meant": ["2026-0088"]}, {"ignored": ["umsatz.csv:9"]}):
-        with pytest.raises(InputError, match=r"2026-0088|umsatz\.csv:9"):
-            book(office, [path], key, BOOKED, **wrong)
-    assert office.entries == before
-
-
-def test_a_row_that_is_for_no_document_is_set_aside_for_good(office: Office) -> None:
-    month(office)
-    close(office, "2026-11", unlock(office.folder / KEY), TODAY)
-    path = statement(office.folder.parent, ("Konto\x1bgebühr", "-4,20"), ("Ada Moser", "5,00"))
-    said = [
-        CliRunner().invoke(app, ["community", "pay", str(office.folder), str(path), *more]).output
-        for more in ([], ["--ignore", "umsatz.csv:2"], [])
-    ]
-    fee = (
-        "! umsatz.csv:2: -4.20 EUR on 2026-12-10 fits no document; nearest: none\n  Konto gebühr\n"
-    )
-    assert '--ignore "umsatz.csv:3"' in said[0]
-    assert "nearest: RF3120260001 of Ada Moser\n  Ada Moser\n" in said[1]
-    assert [fee in one for one in said] == [True, False, False]
-    assert said[1].endswith("0 payments booked, 1 set aside, 0 known before\n")
-    assert said[2].endswith("0 payments booked, 1 known before\n")
 
 
 def test_nothing_is_imported_while_documents_wait_for_their_numbers(

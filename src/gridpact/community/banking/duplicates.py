@@ -254,7 +254,8 @@ _Parts = dict[tuple[str, int], dict[int, "BankRow"]]
 
 
 def _has_same_text(old: BankRow, new: BankRow) -> bool:
-    return old.text.replace(old.bank_id, "") == new.text.replace(new.bank_id, "")
+    """Return whether two texts are equal, apart from the bank's ids that they may contain."""
+    return new.text in {old.text, old.text.replace(old.bank_id or "\0", new.bank_id)}
 
 
 def _sum_groups(rows: Mapping[int, BankRow]) -> dict[Hashable, list[int]]:

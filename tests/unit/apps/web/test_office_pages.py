@@ -229,19 +229,22 @@ def test_documents_in_one_file(office):
         assert office.get(f"/office/closing/{name}/print.pdf").status_code == 404
 
 
-def test_a_row_without_a_reference_is_booked_by_hand(own, tmp_path):
-    rows = ("2026-0001", "10,00"), ("Miete", "-18,80"), ("Ada", "18,80")
+def test_unmatched_entries_are_assigned_refunded_and_undone(own, tmp_path):
+    rows = ("2026-0001", "28,80"), ("Miete", "-18,80"), ("Ada <b>", "18,80")
     with clicking(own, today=date(2026, 12, 11)) as office:
         page = send_files(office, "/office/payments/statements", statement(tmp_path, *rows))
-        assert "1 payment booked" in words_of(page)
-        assert "2 rows of the bank fit no document" in words_of(office.get("/office"))
-        assert "2 rows of the bank fit no document" in words_of(office.get("/office/payments"))
-        said = words_of(press(office, page, "Book", **{"umsatz.csv:3": "-"}))
-        assert "1 row set aside. What is this for?" in said
-        assert ("known before" in said, "0 payments" in said) == (False, False)
-        assert "1 payment booked" in words_of(
-            press(office, page, "Book", **{"umsatz.csv:4": "2026-0001"})
-        )
+        assert "Rows read: 3. Booked: 1, already known: 0" in words_of(page)
+        assert "Ada &lt;b&gt;" in page.text
+    with clicking(own, today=date(2026, 12, 11)) as office:  # the entries outlast a restart
+        for address in ("/office", "/office/payments"):
+            assert "2 rows of the bank fit no document" in words_of(office.get(address))
+        page = office.get("/office/payments/statements/entries")
+        assert "1 entry was assigned. What is" in words_of(press(office, page, "Book", E2="-"))
+        assert "What is" not in words_of(press(office, page, "Book", E3="2026-0001"))
+        refund = press(office, office.get("/office/payments"), "Confirm the refund")
+        assert "refunds €18.80 to Ada Moser" in words_of(refund)
+        undone = press(office, office.get("/office/payments/statements/entries"), "Undo")
+        assert "Entry E3 was undone" in words_of(undone)
         said = words_of(office.get("/office/payments"))
     assert "Ada Moser" not in said
     assert "Sun GmbH" in said

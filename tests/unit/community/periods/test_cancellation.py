@@ -177,7 +177,7 @@ def test_a_new_document_asks_for_what_is_open(
     month(office)
     key = unlock(office.folder / KEY)
     close(office, "2026-11", key, TODAY)
-    book(office, [statement(office.folder.parent, ("2026-0001", paid))], key, BOOKED)
+    book(office, [statement(office.folder.parent, ("2026-0001", paid))], key, BOOKED, ["2026-0001"])
     cancel(office, "2026-0001", key, TODAY)
     join(office, CHEAPER)
     xml = get_xml_from_pdf(close(office, "2026-11", key, TODAY)[-1].read_bytes())[1]

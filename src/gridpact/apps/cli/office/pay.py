@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -20,6 +20,11 @@ if TYPE_CHECKING:
     from gridpact.apps.cli.office.pay_report import Printer
     from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
+
+
+def _answer(text: str) -> Any:
+    """Declare an option that answers a reader's question about an ambiguous statement."""
+    return typer.Option(help=text, rich_help_panel="If a statement is ambiguous")
 
 
 def pay(
@@ -61,6 +66,12 @@ def pay(
     ] = False,
     list_all: Annotated[bool, typer.Option("--list", help="List all bank entries.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    direction: Annotated[str | None, _answer("Amounts without a sign are: in or out.")] = None,
+    debit_mark: Annotated[str | None, _answer("The word that marks outgoing payments.")] = None,
+    date_order: Annotated[str | None, _answer("For 03/04/26: dmy, mdy or ymd.")] = None,
+    decimal_mark: Annotated[str | None, _answer("For 1.250: comma or point.")] = None,
+    fees: Annotated[str | None, _answer("A fee column is: included or separate.")] = None,
+    account: Annotated[str | None, _answer("IBAN of another account of the community.")] = None,
     passphrase_file: Passphrase = None,
 ) -> None:
     """Book bank statements; without one, write SEPA files for direct debits and payouts.
@@ -91,6 +102,12 @@ def pay(
             ignored or (),
             paid,
             duplicates=duplicates or (),
+            direction=direction,
+            debit_mark=debit_mark,
+            date_order=date_order,
+            decimal_mark=decimal_mark,
+            fees=fees,
+            account=account,
         )
         printer = _make_printer(office)
         data = output.encode_report(report)

@@ -36,7 +36,8 @@ def said(office: Office, member: str = "m1") -> str:
 
 
 def pay(office: Office, *rows: tuple[str, str], today: date = BOOKED) -> str:
-    book(office, [statement(office.folder.parent, *rows)], unlock(office.folder / KEY), today)
+    path, numbers = statement(office.folder.parent, *rows), [number for number, _ in rows]
+    book(office, [path], unlock(office.folder / KEY), today, numbers)
     return said(office)
 
 
@@ -52,7 +53,7 @@ def test_a_document_is_overdue_once_later_payments_are_known(office):
     """Not by the calendar: the bank's file may be old."""
     path = statement(office.folder.parent, ("2026-0001", "28,00"))
     path.write_text(path.read_text("utf-8").replace("10.12.", "18.12."), "utf-8")
-    book(office, [path], unlock(office.folder / KEY), date(2026, 12, 18))
+    book(office, [path], unlock(office.folder / KEY), date(2026, 12, 18), ["2026-0001"])
     assert "€0.80 overdue since 17 December 2026" in said(office)
     write_off(office, ["2026-0001"], unlock(office.folder / KEY), date(2027, 1, 5))
     text = said(office)
