@@ -82,6 +82,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     billing: Length | Annotated[dict[date, Length], Meta(min_length=1)] = "month"
     """Length of the billing periods, or lengths by the day from which each holds."""
     due_days: Annotated[int, Meta(ge=0, le=90)] = 14
+    netting: bool = False
+    """Whether a member's invoice and credit note of a period are set off against each other."""
     payout_after_collection: bool = False
     """Whether payouts wait until the direct debits that are due no later have been booked."""
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
@@ -224,6 +226,7 @@ language = {language}          # of invoices: "de", "en" or one that you transla
 billing = "month"        # or "two-months", "quarter", "year"; to change it from a date, write
                          # {{2026-01-01 = "month", 2026-07-01 = "quarter"}}
 due_days = 14
+netting = false          # true: only the difference of invoice and credit note is paid
 payout_after_collection = false  # true: pay out only once the direct debits are booked
 correction_days = 90     # after its end, a day can be corrected for so long
 {vat}

@@ -37,9 +37,7 @@ def trace_attempts(
     for payment in payments:
         row = replace(payment.row, batch_id=payment.batch) if payment.batch else payment.row
         for reference, cents in payment.parts:
-            # Money that moved without the bank, such as a set-off, has a row of zero.
-            if row.cents:
-                bookings[reference].append((row, cents))
+            bookings[reference].append((row, cents))
     return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
 
 

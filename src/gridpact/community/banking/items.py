@@ -182,6 +182,7 @@ def open_items(
             mandate=document.mandate or (before.mandate if before else None),
             owed_cents=(before.owed_cents if before else 0)
             + (document.owed_cents if invoice else -document.owed_cents),
+            paid_cents=(before.paid_cents if before else 0) + document.netted_cents,
         )
     if problems:
         raise InputError(problems)

@@ -19,6 +19,7 @@ ACCOUNTS = {
     Account.OTHER_INCOME: Message("Other income"),
     Account.OTHER_COSTS: Message("Other costs"),
     Account.SUSPENSE: Message("Suspense account"),
+    Account.SET_OFFS: Message("Set-offs"),
     Account.NEUTRAL: Message("Neutral entries"),
     Account.RETAINED_RESULT: Message("Result of earlier years"),
 }
@@ -29,6 +30,7 @@ KINDS = {
     "payment": Message("Your payment"),
     "payout": Message("Paid to you"),
     "return": Message("Returned by the bank"),
+    "set_off": Message("Set-off"),
     "write_off": Message("Write-off"),
 }
 STATES = {

@@ -64,6 +64,8 @@ def compose_producer_statement(
         [credit_notes, amounts[-1]],
         [labels.KINDS["payout"], Cents(-statement.paid_cents)],
     ]
+    if statement.set_off_cents:
+        payments.append([labels.KINDS["set_off"], Cents(-statement.set_off_cents)])
     if statement.written_off_cents:
         payments.append([labels.KINDS["write_off"], Cents(-statement.written_off_cents)])
     end = min(today, date(statement.year, 12, 31))

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.invoicing.types import Document
 
-LineKind = DocumentKind | Literal["payment", "payout", "return", "write_off"]
+LineKind = DocumentKind | Literal["payment", "payout", "return", "set_off", "write_off"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +71,7 @@ class ProducerStatement:
     vat_cents: int
     opening_cents: int
     paid_cents: int
+    set_off_cents: int
     written_off_cents: int
     closing_cents: int
 
@@ -106,6 +107,7 @@ def compute_producer_statements(records: Records, year: int) -> list[ProducerSta
             vat_cents=sum(note.vat_cents for note in notes),
             opening_cents=-account.opening_cents,
             paid_cents=by_kind["payout"] + by_kind["return"] + by_kind["payment"],
+            set_off_cents=by_kind["set_off"],
             written_off_cents=by_kind["write_off"],
             closing_cents=-account.closing_cents,
         )
@@ -154,21 +156,24 @@ def _list_lines(
 ) -> Iterator[tuple[str, StatementLine]]:
     """Yield the lines of all years, each with its member."""
     # A voucher has several rows, and a booking that was undone adds up to nothing.
-    vouchers: dict[tuple[date, str, str], list[JournalRow]] = defaultdict(list)
+    vouchers: dict[tuple[date, str, str, bool], list[JournalRow]] = defaultdict(list)
     for row in rows:
         if row.member:
-            vouchers[row.day, row.voucher, row.reference].append(row)
+            is_set_off = bool(row.change_of(Account.SET_OFFS))
+            vouchers[row.day, row.voucher, row.reference, is_set_off].append(row)
     numbers = {d.reference: d.number for _, _, d in records.documents.values() if not d.cancels}
     balances: dict[str, int] = defaultdict(int)
     payments = set()
-    for (day, voucher, reference), group in vouchers.items():
+    for (day, voucher, reference, is_set_off), group in vouchers.items():
         cents, number = sum(row.change_of(Account.MEMBERS) for row in group), numbers[reference]
         if not cents:
             continue
         # Not every statement names a reason. Unlike a refund, a return reopens an amount.
         reopens = (reference, -cents) in payments and balances[reference] * cents >= 0
         kind: LineKind
-        if voucher in records.documents:
+        if is_set_off:
+            kind, number = "set_off", voucher
+        elif voucher in records.documents:
             kind, number = kind_of(records.documents[voucher].document), voucher
         elif group[0].change_of(Account.WRITE_OFFS):
             kind = "write_off"

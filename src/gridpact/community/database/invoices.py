@@ -177,3 +177,12 @@ def _post_document(db: Connection, document: Document) -> None:
             reference=document.reference,
             source=document.number,
         )
+    post(
+        db,
+        document.issued,
+        Account.SET_OFFS,
+        Account.MEMBERS,
+        document.netted_cents,
+        reference=document.reference,
+        source=document.number,
+    )

@@ -33,6 +33,8 @@ class Account(StrEnum):
     OTHER_COSTS = "other_costs"
     SUSPENSE = "suspense"
     """Money on the bank account that nobody has assigned yet."""
+    SET_OFFS = "set_offs"
+    """Clearing account between a member's invoice and credit note; its balance is always zero."""
     NEUTRAL = "neutral"
     """Transfers, loans and VAT payments, which are neither income nor costs."""
     RETAINED_RESULT = "retained_result"

@@ -5,7 +5,9 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any
 
+from gridpact.community.invoicing.labels import name_set_off
 from gridpact.community.invoicing.types import Document, Line, Party, Vat
+from gridpact.core.text.translation import Translator
 
 UNITS = {"kWh": "KWH", "month": "MON", "piece": "C62"}
 TYPES = {
@@ -24,7 +26,7 @@ def write_xml(document: Document) -> bytes:
 
     # A reason belongs to what is not taxed (BR-S-10); that of a special rate is a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
-    before_cents = document.paid_cents + document.sent_cents
+    before_cents = document.owed_cents - document.due_cents
     parts: dict[str, Any] = {
         "BT-1": document.number,
         "BT-2": document.issued,
@@ -58,6 +60,8 @@ def write_xml(document: Document) -> bytes:
     }
     if before_cents:
         parts["BT-113"] = _cents(before_cents)
+    if set_off := name_set_off(document):
+        parts["BT-20"] = Translator(document.language, document.community.country).render(set_off)
     if len(document.metering_points) == 1:
         parts["BT-18"] = {None: document.metering_points[0]}
     if document.due_cents > 0 and document.mandate:

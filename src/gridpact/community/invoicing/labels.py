@@ -76,8 +76,17 @@ def list_tax_numbers(party: Party, translator: Translator) -> dict[str, str]:
     return {key: translator.render(label) for key, label in labels.items() if getattr(party, key)}
 
 
+def name_set_off(document: Document) -> Message | None:
+    """Name the document that this one is set off against, if there is one."""
+    if not document.set_off:
+        return None
+    if document.kind == "invoice":
+        return Message("Set off against credit note {number}", number=document.set_off.number)
+    return Message("Set off against invoice {number}", number=document.set_off.number)
+
+
 def list_prepayments(document: Document, translator: Translator) -> list[tuple[str, int]]:
-    """List the cents that were paid or sent to the bank for the document that this one replaces."""
+    """List the cents that are set off, or were paid or sent for a document that this replaces."""
     amounts = (
         (document.paid_cents, Message("Already paid"), Message("Already transferred to you")),
         (
@@ -87,7 +96,9 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
         ),
     )
     is_invoice = document.kind == "invoice"
-    return [
+    label = name_set_off(document)
+    set_off = [(translator.render(label), document.set_off_cents)] if label else []
+    return set_off + [
         (translator.render(by_member if is_invoice == (cents > 0) else to_member), cents)
         for cents, by_member, to_member in amounts
         if cents

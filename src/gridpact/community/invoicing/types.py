@@ -106,6 +106,15 @@ class Day:
     """The rest: from the member's own supplier, or sold to the grid."""
 
 
+@dataclass(frozen=True, slots=True)
+class SetOff:
+    """The part of a total that is settled against a document in the opposite direction."""
+
+    number: str
+    """Number of that document."""
+    cents: int
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Document:
     """An invoice, a self-billed credit note, or the cancellation of either."""
@@ -148,6 +157,20 @@ class Document:
     # so documents that were issued before the field existed keep their hash.
     non_sepa_currency: str | UnsetType = UNSET
     """ISO 4217 code of a document that is paid outside SEPA; without it, euros by SEPA."""
+    set_off: SetOff | UnsetType = UNSET
+    """Like a payment, a set-off outlasts a cancellation, and a replacement states it again."""
+
+    @property
+    def set_off_cents(self) -> int:
+        """The part of the total that is set off."""
+        return self.set_off.cents if self.set_off else 0
+
+    @property
+    def netted_cents(self) -> int:
+        """What issuing this document settles by set-off; positive as a payment by the member."""
+        if self.replaces:
+            return 0
+        return self.set_off_cents if self.kind == "invoice" else -self.set_off_cents
 
     @property
     def uses_sepa(self) -> bool:
@@ -197,8 +220,8 @@ class Document:
 
     @property
     def due_cents(self) -> int:
-        """What is left of it after what was paid, or sent to the bank, before."""
-        return self.owed_cents - self.paid_cents - self.sent_cents
+        """The amount owed, less what was set off, paid or sent to the bank."""
+        return self.owed_cents - self.set_off_cents - self.paid_cents - self.sent_cents
 
 
 def _sum_by_vat(lines: Sequence[Line]) -> tuple[VatTotal, ...]:

@@ -79,6 +79,7 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
     for _, _, document in issued_documents(office):
         reference = document.reference
         owed_cents[reference] += document.owed_cents * (1 if document.kind == "invoice" else -1)
+        owed_cents[reference] -= document.netted_cents
         asked_cents[reference] = max(asked_cents[reference], owed_cents[reference])
     amounts: dict[str, list[int]] = defaultdict(list)
     written_off = set()  # never received, so never refunded unasked

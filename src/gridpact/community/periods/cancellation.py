@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, plans, require_issued
 from gridpact.community.periods.issuing import issue_bills
@@ -68,6 +70,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             replaces="",
             paid_cents=0,
             sent_cents=0,
+            set_off=UNSET,
             notes=(),
             issued=today,
             due=today,

@@ -23,6 +23,7 @@ from gridpact.community.periods.issue_log import (
     require_issued,
 )
 from gridpact.community.periods.issuing import issue_bills
+from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.staleness import require_current
@@ -197,6 +198,7 @@ def _draft_bills(
                     document, number=number, reference=make_reference(number), check_code=code
                 )
             )
+        documents = apply_payment_terms(documents, office.settings)
         # A bill is closed even without documents, as all its lines may be on another period's.
         if documents or obsolete[member] or own_key in office.entries:
             source_proofs = [proofs[bill_key(member, name)] for name in sources if sources[name]]

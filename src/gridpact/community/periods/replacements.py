@@ -12,6 +12,7 @@ from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import KINDS, documents_of, list_billed_fees
 from gridpact.community.periods.issue_log import Numbering, list_unreplaced, plans
+from gridpact.community.periods.payment_terms import apply_payment_terms
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,6 +53,7 @@ def draft_replacements(
                 replaces=old.number,
                 paid_cents=sign * paid_cents,
                 sent_cents=sign * sent_cents,
+                set_off=old.set_off,
                 reference=old.reference,
                 check_code=old.check_code,
             )
@@ -60,6 +62,7 @@ def draft_replacements(
             )
             if draft.kind == old.kind
         ]
+        documents = apply_payment_terms(documents, office.settings)
         for document in documents:  # a payout may have become a repayment, which needs an IBAN
             check_document(document, office.settings.tax)
         name = f"{period}.replaced-{old.number}"

@@ -199,5 +199,6 @@ def test_payouts_can_wait_for_the_debits_of_their_period(june):
     book_entries(office, "2026-07-20", debits.entries()[1:], "AM04")
     close_month(office, 7)
     # Neither Ben's retry nor July's debits delay June's payout.
-    assert Run(office, 8, 3).texts("Ustrd", "payout")[0].endswith("2026-0002")
+    (text,) = Run(office, 8, 3).texts("Ustrd", "payout")
+    assert text.endswith("2026-0002")
     assert "1 payout waits" in Run(office, 8, 4).problems

@@ -1,0 +1,114 @@
+"""Netting and later payouts: documents, bank files and books agree on what is paid."""
+
+import shutil
+from datetime import date
+
+import pytest
+from facturx import get_xml_from_pdf
+from tests.support.document_rules import broken_rules
+from tests.support.sepa_office import (
+    SUN_IBAN,
+    TABLE,
+    Run,
+    book_entries,
+    build_office,
+    close_month,
+    configure,
+)
+
+from gridpact.community.books.records import read_records
+from gridpact.community.books.statements import compute_producer_statements
+from gridpact.community.database.journal import Account
+from gridpact.community.invoicing.pdf import page_of
+from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.payments.balances import account_items, unconfirmed_refunds
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.node import audit_ledger
+from gridpact.node.signer.keyfile import unlock
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """Sun earns 1.60 EUR in June, and its invoice has only the monthly fee."""
+    table = TABLE.replace(f"{SUN_IBAN};;", f"{SUN_IBAN};M-2;10.01.2026")
+    return build_office(tmp_path_factory.mktemp("terms"), table).folder
+
+
+@pytest.fixture
+def close_june(folder, tmp_path):
+    def close(fee, **settings):
+        office = Office.open(shutil.copytree(folder, tmp_path / "c"))
+        office = configure(office, language='"en"', fee_per_month=fee, **settings)
+        close_month(office, 6)
+        return office
+
+    return close
+
+
+def list_suns(office):
+    return [issued.document for issued in issued_documents(office) if issued.member == "m2"]
+
+
+def list_suns_transactions(run):
+    return [row for kind in run.roots for row in run.entries(kind) if row[2] == SUN_IBAN]
+
+
+def check_books(office):
+    journal = read_records(office).journal
+    assert sum(row.change_of(Account.SET_OFFS) for row in journal) == 0
+    for item in account_items(office):
+        rows = [row for row in journal if row.reference == item.reference]
+        assert sum(row.change_of(Account.MEMBERS) for row in rows) == item.open_cents
+
+
+def test_both_documents_are_paid_in_full_by_default(close_june):
+    run = Run(close_june(0.6), 7, 3)
+    assert [cents for cents, _, _ in list_suns_transactions(run)] == [60, -160]
+
+
+@pytest.mark.parametrize(
+    ("fee", "sums", "cents"),
+    [(0.6, ["€0.00", "€1.00"], [-100]), (2, ["€0.40", "€0.00"], [40]), (1.6, ["€0.00"] * 2, [])],
+)
+def test_one_payment_of_the_difference_settles_both_documents(close_june, fee, sums, cents):
+    office = close_june(fee, netting="true")
+    invoice, credit_note = documents = list_suns(office)
+    assert (invoice.total_cents, credit_note.total_cents) == (round(100 * fee), 160)
+    pages = [page_of(document) for document in documents]
+    assert [page["sum"] for page in pages] == sums
+    assert [page["payment"] is None for page in pages] == [text == "€0.00" for text in sums]
+    assert pages[0]["due"].startswith(f"Set off against credit note {credit_note.number}")
+    for document in documents:
+        pdf = office.folder / f"documents/2026-06/{document.number}.pdf"
+        assert broken_rules(get_xml_from_pdf(pdf.read_bytes())[1]) == []
+    run = Run(office, 7, 3)
+    assert [row[0] for row in list_suns_transactions(run)] == cents
+    book_entries(office, "2026-07-17", run.entries() + run.entries("payout"))
+    assert not any(item.open_cents for item in account_items(office))
+    check_books(office)
+    (statement,) = compute_producer_statements(read_records(office), 2026)
+    assert (statement.paid_cents + statement.set_off_cents, statement.closing_cents) == (160, 0)
+    assert audit_ledger(office.folder / LEDGER).ok
+
+
+def test_a_set_off_counts_once_towards_a_replacement(close_june):
+    office = close_june(0.6, netting="true")
+    cancel(office, list_suns(office)[0].number, unlock(office.folder / KEY), date(2026, 7, 3))
+    office = configure(office, fee_per_month=1)
+    close_month(office, 6)
+    assert page_of(list_suns(office)[-1])["sum"] == "€0.40"
+    assert [row[0] for row in list_suns_transactions(Run(office, 7, 3))] == [40, -100]
+    check_books(office)
+
+
+def test_paying_an_invoice_that_was_set_off_is_an_overpayment(close_june):
+    office = close_june(0.6, netting="true")
+    reference = list_suns(office)[0].reference
+    book_entries(office, "2026-07-10", [(60, reference, SUN_IBAN)])
+    assert unconfirmed_refunds(office) == {reference: 60}
+
+
+def test_a_payout_that_waits_for_the_debits_is_promised_a_week_later(close_june):
+    documents = list_suns(close_june(0.6, payout_after_collection="true"))
+    assert [document.due for document in documents] == [date(2026, 7, 17), date(2026, 7, 24)]
