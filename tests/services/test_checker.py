@@ -18,6 +18,7 @@ from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
 from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
+from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
 
@@ -112,6 +113,18 @@ def test_forgeries_are_refused_for_the_reason_that_verify_names(
         message = page.locator("#result dd").text_content() or "nothing"
         assert (name, told.code > 0, reason != "") == (name, True, True)
         assert f": {beginning(message)}" in told.err, name
+
+
+def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
+    page: Page, tmp_path: Path
+) -> None:
+    office = edit_settings(new_swiss_office(tmp_path), time_table())
+    month(office)
+    invoice = close_period(office, PERIOD)[0]
+    path = office.folder / DOCUMENTS / PERIOD / f"{invoice.number}.pdf"
+    reason, text = checked(page, path.read_bytes(), invoice.check_code)
+    assert (reason, "CHF/kWh" in text, "€" in text) == ("", True, False)
+    assert "28.11" in text  # 120 kWh at 0.12 and at 0.08, a fee of 2, and 8.1 % VAT
 
 
 TWINS = {

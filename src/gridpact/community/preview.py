@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.community.invoicing import Party
+from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.community.membership.table import read_members
 from gridpact.community.membership.types import key_of
 from gridpact.community.periods.billing import Billing, Outcome, Prices
@@ -24,7 +25,7 @@ from gridpact.energy.tables.calendar import parse_zone
 from gridpact.simulation.scenario.profile_table import listed
 
 NAMES_MAX = 5
-"""Of members that a remark names."""
+"""Maximum number of members that a remark names."""
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -49,25 +50,25 @@ class Preview:
     translator: Translator
     prices: Prices
     paid: Sequence[int]
-    """Lowest and highest price of shared energy, micro-euro per kWh; one where all pay the same."""
+    """Lowest and highest price paid, in millionths per kWh; a single one if all pay the same."""
     got: Sequence[int]
-    """The same of what members get for it."""
+    """Lowest and highest price that members receive."""
     lacking: list[str]
-    """Members of whom readings are missing or estimated."""
+    """Names of the members with missing or estimated readings."""
     differences: list[Difference]
-    """Between the grid operator's split, where there is one, and ours."""
+    """Differences between the grid operator's split, if there is one, and the computed split."""
     findings: list[str]
-    """How files were read, a line each."""
+    """One line for each file, describing how it was read."""
     remarks: list[str]
-    """What is missing or odd, a sentence each."""
+    """Warnings about missing or implausible data."""
 
     @property
     def kept_cents(self) -> int:
-        """Return what members pay more than others get; below zero the community pays it."""
-        return sum(pays - gets for pays, gets in (one.owed_cents for one in self.outcomes))
+        """The community's margin; it is negative if the community pays more than it collects."""
+        return sum(pays - gets for pays, gets in (outcome.owed_cents for outcome in self.outcomes))
 
 
-def preview(
+def preview(  # noqa: PLR0913 (the options of the command)
     table: Path,
     files: Sequence[Path],
     prices: Prices,
@@ -77,6 +78,7 @@ def preview(
     language: str | None = None,
     time_zone: str = "Europe/Vienna",
     form: Mapping[str, str] | None = None,
+    profile: TaxProfile | None = None,
 ) -> Preview:
     """Bill the energy that members shared.
 
@@ -88,12 +90,13 @@ def preview(
         community: its name.
         language: of the documents, None: that of the table.
         form: keys of [profiles], where the files do not tell.
+        profile: gives the country and the currency, by default Austria's. Previews have no VAT.
     Raises:
         InputError: all that is wrong with the table or with the files.
     """
-    zone = parse_zone(time_zone)
-    members, own_language, unused = read_members(table)
-    translator = Translator(language or own_language, "AT")
+    zone, profile = parse_zone(time_zone), profile or get_shipped_profile("AT")
+    members, own_language, unused = read_members(table, profile.country, profile)
+    translator = Translator(language or own_language, profile.country, profile.currency)
     check_language(translator.language, "--language")
     rules = rules_for(members, key, zone)
     paid, got = _shared_prices(members, prices)
@@ -103,26 +106,27 @@ def preview(
         + f", {' to '.join(map(cents_text, got))} for energy delivered to it" * (got != paid)
         + f" ({SHARED_CENTS} is what new communities begin with)" * (prices.taken is None)
         + ", {} from own suppliers, {} for feed-in, {} network fee; ".format(*texts)
-        + f"membership fee: {price_text(prices.fee_per_month)} EUR per month; "
+        + f"membership fee: {price_text(prices.fee_per_month)} {profile.currency} per month; "
         "--price, --fee and others change them",
         f"{table.name}: {counted(len(members), 'member')}"
         + f"; not used: {', '.join(unused)}" * bool(unused),
     ]
-    tariffs = {one.tariff for member in members for one in member.holdings} - {""}
+    tariffs = {holding.tariff for member in members for holding in member.holdings} - {""}
     if unknown := prices.tariffs.keys() - tariffs:
         message = f"{', '.join(sorted(unknown))} is no tariff of {table.name}; it has: "
         raise InputError([Problem("--price", message + (", ".join(sorted(tariffs)) or "none"))])
     if unpriced := sorted(tariffs - prices.tariffs.keys()):
-        findings.append(f"tariffs without a price: {', '.join(unpriced)}; add --price NAME=EUR")
+        remedy = f"add --price NAME={profile.currency}"
+        findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
     readings, about_files, remarks = read_meter_files(
         listed(files, besides=table), members, time_zone, form or {}
     )
-    apart = list(differences(readings, rules, zone)) if readings.stated else []
-    if apart:
-        counts = counted(len(apart), "reading")
+    deviations = list(differences(readings, rules, zone)) if readings.stated else []
+    if deviations:
+        counts = counted(len(deviations), "reading")
         remarks.append(f"billed as the grid operator split it; by key {key} {counts} differ")
-    held = [one for member in members for one in member.holdings]
-    if not readings.wh[FED_IN].any() and all(one.takes for one in held):
+    holdings = [holding for member in members for holding in member.holdings]
+    if not readings.wh[FED_IN].any() and all(holding.takes for holding in holdings):
         remarks.append(
             "nothing was fed in, so there is nothing to share; if a metering point feeds in, say "
             f"generation for it in a column 'Richtung' or 'direction' of {table.name}"
@@ -131,7 +135,9 @@ def preview(
     first_day, after = energies.days[0], energies.days[-1] + timedelta(days=1)
     if prices.fee_per_month and (first_day.day, after.day) != (1, 1):
         remarks.append("the files have no whole months, while documents have the whole monthly fee")
-    seller = Party(id="0", name=community or translator.gettext("Energy community"))
+    seller = Party(
+        id="0", name=community or translator.gettext("Energy community"), country=profile.country
+    )
     billing = Billing(energies, prices, seller, translator)
     return Preview(
         outcomes=[billing.outcome(member) for member in members],
@@ -141,8 +147,8 @@ def preview(
         prices=prices,
         paid=paid,
         got=got,
-        lacking=_lacking(members, energies),
-        differences=apart,
+        lacking=_list_incomplete(members, energies),
+        differences=deviations,
         findings=[*findings, *about_files],
         remarks=[*remarks, *odd_peaks(readings, members, {}), *oddities(members, energies)],
     )
@@ -150,25 +156,30 @@ def preview(
 
 def _shared_prices(members: Sequence[Member], prices: Prices) -> tuple[list[int], list[int]]:
     """Return the lowest and highest price that members pay for shared energy, and get for it."""
-    held = [one for member in members for one in member.holdings]
-    paid = {prices.of(one, "invoice") for one in held if one.takes} or {prices.shared}
-    got = {prices.of(one, "self_billed") for one in held if one.gives} or paid
+    holdings = [holding for member in members for holding in member.holdings]
+    paid = {prices.of(holding, "invoice") for holding in holdings if holding.takes} or {
+        prices.shared
+    }
+    got = {prices.of(holding, "self_billed") for holding in holdings if holding.gives} or paid
     return sorted({min(paid), max(paid)}), sorted({min(got), max(got)})
 
 
-def _lacking(members: Sequence[Member], energies: Energies) -> list[str]:
-    """Name the members of whom readings are missing or estimated."""
+def _list_incomplete(members: Sequence[Member], energies: Energies) -> list[str]:
+    """List the members with missing or estimated readings."""
     rows = {point: row for row, point in enumerate(energies.points)}
     return [
         member.name
         for member in members
-        if any(_days(one, rows.get(one.point), energies)[1].any() for one in member.holdings)
+        if any(
+            _mark_days(holding, rows.get(holding.point), energies)[1].any()
+            for holding in member.holdings
+        )
     ]
 
 
-def _days(one: Holding, row: int | None, energies: Energies) -> tuple[Days, Days]:
+def _mark_days(holding: Holding, row: int | None, energies: Energies) -> tuple[Days, Days]:
     """Mark the days on which a member has a metering point, and those of them without readings."""
-    own = np.array([one.first_day <= day <= one.last_day for day in energies.days])
+    own = np.array([holding.first_day <= day <= holding.last_day for day in energies.days])
     return own, own if row is None else own & energies.unread[row]
 
 
@@ -178,29 +189,33 @@ def oddities(members: Sequence[Member], energies: Energies) -> Iterator[str]:
     rows = {point: row for row, point in enumerate(energies.points)}
     lacking: dict[str, list[str]] = defaultdict(list)
     for member in members:
-        for one in member.holdings:
-            row = rows.get(one.point)
-            own, unread = _days(one, row, energies)
+        for holding in member.holdings:
+            row = rows.get(holding.point)
+            own, unread = _mark_days(holding, row, energies)
             if row is not None:
                 held[row] |= own
             if not unread.any():
                 continue
-            what = "no readings at all"
+            description = "no readings at all"
             if row is not None and (energies.wh[:, row, own].any() or (unread != own).any()):
                 first = energies.days[int(unread.argmax())]
-                what = (
+                description = (
                     f"some readings missing on {unread.sum()} of {own.sum()} days, first on {first}"
                 )
-            name = member.name if one.point == member.name else f"{member.name}, {one.point}"
-            lacking[what].append(name)
-    for what, names in lacking.items():
+            name = (
+                member.name if holding.point == member.name else f"{member.name}, {holding.point}"
+            )
+            lacking[description].append(name)
+    for description, names in lacking.items():
         more = f" and {len(names) - NAMES_MAX} more" if len(names) > NAMES_MAX else ""
-        yield f"{what}: {'; '.join(names[:NAMES_MAX])}{more}"
-    states = {key_of(one.point): one.state for member in members for one in member.outside}
+        yield f"{description}: {'; '.join(names[:NAMES_MAX])}{more}"
+    states = {
+        key_of(holding.point): holding.state for member in members for holding in member.outside
+    }
     for row, point in enumerate(energies.points):
         for value, verb in ((ALLOCATED, "was allocated"), (SHARED, "delivered")):
             if energy_wh := int(energies.wh[value, row, ~held[row]].sum()):
                 when = " on some days" * bool(held[row].any())
                 whose = states.get(key_of(point), "which no member has")
-                what = f"{point}, {whose}{when}, {verb} {energy_text(energy_wh)}"
-                yield f"{what}: on no document"
+                description = f"{point}, {whose}{when}, {verb} {energy_text(energy_wh)}"
+                yield f"{description}: on no document"

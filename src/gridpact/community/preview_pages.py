@@ -1,4 +1,4 @@
-"""Write the pages of a preview: documents, and a list of what each member gains."""
+"""Write the files of a preview: each member's documents and a summary of the gains."""
 
 from __future__ import annotations
 
@@ -24,16 +24,8 @@ if TYPE_CHECKING:
     from gridpact.community.preview import Preview
 
 NAMES_MAX = 5
-"""Of members without readings that the page names."""
+"""Maximum number of members without readings that the page names."""
 SUMMARY_FILE = Message("who-gained", context="file name")
-COLUMNS = (
-    Message("Member"),
-    Message("gains €"),
-    Message("pays €"),
-    Message("gets €"),
-    Message("took kWh"),
-    Message("delivered kWh"),
-)
 
 
 def is_page(name: str) -> bool:
@@ -43,7 +35,7 @@ def is_page(name: str) -> bool:
     return name in {*names, DIFFERENCES} or name.endswith(".pdf")
 
 
-def write_pages(found: Preview, folder: Path) -> list[str]:
+def write_pages(preview: Preview, folder: Path) -> list[str]:
     """Write a PDF for each document, and a page and a table for all members.
 
     Returns:
@@ -51,22 +43,22 @@ def write_pages(found: Preview, folder: Path) -> list[str]:
     """
     files: dict[str, bytes] = {}
     links: dict[str, str] = {}
-    for one in found.outcomes:
-        for document in one.documents:
-            kind = found.translator.render(name_kind(document))
-            stem = f"{id_of(one.member.name)}-{id_of(kind)}"
+    for outcome in preview.outcomes:
+        for document in outcome.documents:
+            kind = preview.translator.render(name_kind(document))
+            stem = f"{id_of(outcome.member.name)}-{id_of(kind)}"
             name = free_name(f"{stem}.pdf", files)
             files[name] = write_pdf(document)
-            links.setdefault(one.member.name, name)
-    name, rows = id_of(found.translator.render(SUMMARY_FILE)), _rows(found)
-    separator = ";" if found.translator.decimal_symbol == "," else ","
+            links.setdefault(outcome.member.name, name)
+    name, rows = id_of(preview.translator.render(SUMMARY_FILE)), _rows(preview)
+    separator = ";" if preview.translator.decimal_symbol == "," else ","
     files = {
-        f"{name}.html": _gained_page(found, rows, links).encode(),
+        f"{name}.html": _write_summary_page(preview, rows, links).encode(),
         f"{name}.csv": csv_bytes([[cell_text(row[0]), *row[1:]] for row in rows], separator),
         **files,
     }
-    if found.differences:
-        files[DIFFERENCES] = csv_bytes([Difference._fields, *found.differences])
+    if preview.differences:
+        files[DIFFERENCES] = csv_bytes([Difference._fields, *preview.differences])
     for name, data in files.items():
         (folder / name).write_bytes(data)
     return list(files)
@@ -79,22 +71,32 @@ def csv_bytes(rows: Iterable[Iterable[object]], separator: str = ",") -> bytes:
     return stream.getvalue().encode("utf-8-sig")  # without the mark Excel garbles umlauts
 
 
-def _rows(found: Preview) -> list[list[str]]:
+def _rows(preview: Preview) -> list[list[str]]:
     """Write a heading, a row for each member, the largest gain first, and one for all."""
-    translator = found.translator
-    ordered = sorted(found.outcomes, key=lambda one: (-one.gain_cents, one.member.name))
+    translator = preview.translator
+    ordered = sorted(
+        preview.outcomes, key=lambda outcome: (-outcome.gain_cents, outcome.member.name)
+    )
     table = [
         (
-            one.gain_cents,
-            *one.owed_cents,
-            *(side.shared_wh for side in (one.taken, one.fed_in)),
+            outcome.gain_cents,
+            *outcome.owed_cents,
+            *(side.shared_wh for side in (outcome.taken, outcome.fed_in)),
         )
-        for one in ordered
+        for outcome in ordered
     ]
-    names = [*(one.member.name for one in ordered), translator.gettext("Total")]
+    names = [*(outcome.member.name for outcome in ordered), translator.gettext("Total")]
+    symbol = "€" if translator.currency == "EUR" else translator.currency
     sums = tuple(map(sum, zip(*table, strict=True)))
     return [
-        [translator.render(heading) for heading in COLUMNS],
+        [
+            translator.gettext("Member"),
+            translator.gettext("gains {currency}", currency=symbol),
+            translator.gettext("pays {currency}", currency=symbol),
+            translator.gettext("gets {currency}", currency=symbol),
+            translator.gettext("took kWh"),
+            translator.gettext("delivered kWh"),
+        ],
         *(
             [
                 name,
@@ -106,20 +108,20 @@ def _rows(found: Preview) -> list[list[str]]:
     ]
 
 
-def _basis(found: Preview) -> str:
-    """Say at which prices gains are computed, and of whom readings are missing."""
-    translator, prices = found.translator, found.prices
+def _describe_assumptions(preview: Preview) -> str:
+    """Describe the assumed prices and name the members with missing readings."""
+    translator, prices = preview.translator, preview.prices
 
     def format_range(*prices_micro: int) -> str:
         cents = (Decimal(price).scaleb(-4) for price in prices_micro)
         return "\N{EN DASH}".join(map(translator.format_number, cents))
 
-    parts = [translator.gettext("{price} from the community", price=format_range(*found.paid))]
-    if found.got != found.paid:
+    parts = [translator.gettext("{price} from the community", price=format_range(*preview.paid))]
+    if preview.got != preview.paid:
         parts.append(
-            translator.gettext("{price} for delivery to it", price=format_range(*found.got))
+            translator.gettext("{price} for delivery to it", price=format_range(*preview.got))
         )
-    said = [
+    sentences = [
         translator.gettext(
             "Assumed, in cents per kWh: {shared}, {retail} from own suppliers, "
             "{feed_in} for feed-in, {network_fee} network fee.",
@@ -130,21 +132,21 @@ def _basis(found: Preview) -> str:
         )
     ]
     if prices.fee_per_month:
-        fee = translator.format_price(prices.fee_per_month, "EUR")
-        said.append(translator.gettext("Membership fee: {fee} per month.", fee=fee))
-    if found.lacking:
-        names, more = ", ".join(found.lacking[:NAMES_MAX]), len(found.lacking) - NAMES_MAX
+        fee = translator.format_price(prices.fee_per_month, translator.currency)
+        sentences.append(translator.gettext("Membership fee: {fee} per month.", fee=fee))
+    if preview.lacking:
+        names, more = ", ".join(preview.lacking[:NAMES_MAX]), len(preview.lacking) - NAMES_MAX
         if more > 0:
             names = translator.gettext("{names} and {more} more", names=names, more=more)
-        said.append(
+        sentences.append(
             translator.gettext("Readings are missing or estimated for: {names}.", names=names)
         )
-    return " ".join(said)
+    return " ".join(sentences)
 
 
-def _summarize(found: Preview) -> Iterator[Message]:
+def _summarize(preview: Preview) -> Iterator[Message]:
     """Yield the headline of the page, then the sentences that explain it."""
-    outcomes, format_cents = found.outcomes, found.translator.format_cents
+    outcomes, format_cents = preview.outcomes, preview.translator.format_cents
     gain_cents = sum(outcome.gain_cents for outcome in outcomes)
     if gain_cents < 0:
         yield Message("Lost {amount} together", amount=format_cents(-gain_cents))
@@ -165,17 +167,19 @@ def _summarize(found: Preview) -> Iterator[Message]:
         consumption=consumption_percent,
         feed_in=feed_in_percent,
     )
-    if found.kept_cents > 0:
-        yield Message("The community keeps {amount}.", amount=format_cents(found.kept_cents))
-    elif found.kept_cents < 0:
-        yield Message("The community pays {amount} on top.", amount=format_cents(-found.kept_cents))
+    if preview.kept_cents > 0:
+        yield Message("The community keeps {amount}.", amount=format_cents(preview.kept_cents))
+    elif preview.kept_cents < 0:
+        yield Message(
+            "The community pays {amount} on top.", amount=format_cents(-preview.kept_cents)
+        )
 
 
-def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]) -> str:
+def _write_summary_page(preview: Preview, rows: list[list[str]], links: Mapping[str, str]) -> str:
     """Write the table as a page, with links to the members' documents."""
-    translator = found.translator
-    headline, *explained = map(translator.render, _summarize(found))
-    period = translator.format_period(found.days[0], found.days[-1])
+    translator = preview.translator
+    headline, *explained = map(translator.render, _summarize(preview))
+    period = translator.format_period(preview.days[0], preview.days[-1])
     head, *members, total = rows
     linked = (
         [tag("a", name, href=links[name]) if name in links else name, *cells]
@@ -187,7 +191,7 @@ def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]
         tag("tbody", *(tag("tr", *(tag("td", cell) for cell in row)) for row in linked)),
         tag("tfoot", tag("tr", *(tag("td", cell) for cell in total))),
     )
-    masthead = tag("span", found.community), tag("span", translator.gettext("Preview"))
+    masthead = tag("span", preview.community), tag("span", translator.gettext("Preview"))
     body = joined(
         tag(
             "header",
@@ -195,7 +199,7 @@ def _gained_page(found: Preview, rows: list[list[str]], links: Mapping[str, str]
             tag("h1", headline),
             tag("p", period),
             tag("p", " ".join(explained)),
-            tag("p", _basis(found)),
+            tag("p", _describe_assumptions(preview)),
         ),
         tag("main", tag("section", tag("div", table, class_="scroll"), class_="energy")),
     )

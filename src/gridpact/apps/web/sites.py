@@ -57,7 +57,9 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
         InputError: no community there, or its settings are wrong.
     """
     office, source = Office.open(folder), Source(folder)
-    devices = Devices(folder / DEVICES, office.settings.name, office.genesis_hash, now_s)
+    devices = Devices(
+        folder / DEVICES, office.settings.name, office.genesis_hash, now_s, office.settings.currency
+    )
     return Site(
         name=office.settings.name,
         # Invoices may have a language that the pages lack.

@@ -146,7 +146,7 @@ def page_of(document: Document) -> dict[str, Any]:
 
 
 def _payment_of(document: Document) -> labels.Payment:
-    """Name what happens with the money, as the member sees it."""
+    """Classify the payment from the member's point of view."""
     if document.cancels or not document.due_cents:
         return "cancel" if document.cancels else "nothing"
     receives = (document.kind == "invoice") == (document.due_cents < 0)
@@ -246,7 +246,7 @@ def _chart(document: Document, translator: Translator) -> dict[str, Any] | None:
 def _payment(
     document: Document, payment: labels.Payment, translator: Translator
 ) -> dict[str, Any] | None:
-    """Say how the money moves; a member who pays by transfer gets a code for the banking app."""
+    """Return the payment instructions, with a QR code for a SEPA transfer."""
     from stdnum import iban
 
     community, member = document.community, document.member
@@ -273,7 +273,7 @@ def _payment(
             "Mandate {mandate}, creditor identifier {creditor}.",
             amount=translator.format_cents(document.due_cents),
             day=document.due,
-            account=_masked(member.iban),
+            account=_mask_iban(member.iban),
             mandate=document.mandate.reference,
             creditor=community.creditor_id,
         )
@@ -281,7 +281,7 @@ def _payment(
     elif payment == "receive" and (member.iban or document.uses_sepa):
         title = translator.gettext("Payout")
         lines = [
-            translator.gettext("We transfer to account {account}.", account=_masked(member.iban))
+            translator.gettext("We transfer to account {account}.", account=_mask_iban(member.iban))
             if member.iban
             else translator.gettext("Please tell us your IBAN, so that we can transfer the amount.")
         ]
@@ -290,7 +290,7 @@ def _payment(
     return {"title": title, "lines": lines, "code": code}
 
 
-def _masked(iban: str) -> str:
+def _mask_iban(iban: str) -> str:
     """Show enough of an account for its owner to recognise it: letters get lost."""
     return f"{iban[:4]}{NO_BREAK}…{NO_BREAK}{iban[-4:]}"
 

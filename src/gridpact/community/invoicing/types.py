@@ -1,4 +1,4 @@
-"""What an invoice or a self-billed credit note says, in integers and dates.
+"""The contents of an invoice or a self-billed credit note, in integers and dates.
 
 The seller delivers the energy: the community on an invoice, the member on a self-billed credit
 note, which the community writes as the buyer. So it is always the buyer who owes the total.
@@ -101,7 +101,7 @@ class Day:
 
     day: date
     community_wh: int
-    """From the community on an invoice, to it on a self-billed credit note."""
+    """Energy bought from the community on an invoice, or sold to it on a credit note."""
     grid_wh: int
     """The rest: from the member's own supplier, or sold to the grid."""
 
@@ -128,9 +128,9 @@ class Document:
     replaces: str = ""
     """Number of a cancelled document in whose place this one is."""
     paid_cents: int = 0
-    """What the buyer had paid for that one; negative: the seller."""
+    """Amount that the buyer paid for the cancelled document; negative if the seller paid."""
     sent_cents: int = 0
-    """What the bank had yet to carry out for it, with the same meaning of signs."""
+    """Amount for it that was still under way at the bank, with the same signs."""
     issued: date
     due: date
     first_day: date
@@ -215,7 +215,7 @@ class Document:
 
     @property
     def owed_cents(self) -> int:
-        """What the buyer owes the seller; negative: the seller owes the buyer."""
+        """The amount that the buyer owes the seller; negative if the seller owes it."""
         return -self.total_cents if self.cancels else self.total_cents
 
     @property

@@ -1,4 +1,4 @@
-"""What a document needs before it can be printed, paid and booked."""
+"""Check that a document can be printed, paid and booked."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ def check_document(document: Document, profile: TaxProfile | None = None) -> Non
     """
     name = f"document {document.number or 'preview'}"
     check_language(document.language, f"{name}, language")
-    found = [*_control_characters(document), *_dates_and_lines(document)]
-    found += [*_party("seller", document.seller), *_party("buyer", document.buyer)]
+    errors = [*_control_characters(document), *_dates_and_lines(document)]
+    errors += [*_party("seller", document.seller), *_party("buyer", document.buyer)]
     if document.number:  # a preview is neither paid nor booked
-        found += [*_payment(document), *_taxes(document), *_required_fields(document, profile)]
-    if found:
-        raise InputError([Problem(f"{name}, {field}", message) for field, message in found])
+        errors += [*_payment(document), *_taxes(document), *_required_fields(document, profile)]
+    if errors:
+        raise InputError([Problem(f"{name}, {field}", message) for field, message in errors])
 
 
 def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, Message]]:

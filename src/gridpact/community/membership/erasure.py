@@ -86,8 +86,8 @@ def _check(office: Office, person: Person) -> None:
     if waiting := [one for one in bills if issued_key(person.id, one) not in office.entries]:
         problems.append(f"has a bill of {', '.join(waiting)}; `community close` that first")
     elif nano:
-        amount = f"{abs(nano) / NANO_PER_CURRENCY:,.2f} EUR"
-        text = "book the payment first; up to a euro `community pay --write-off` lets go"
+        amount = f"{abs(nano) / NANO_PER_CURRENCY:,.2f} {office.settings.currency}"
+        text = "book the payment first; `community pay --write-off` writes off up to 1.00"
         problems.append(f"{'owes' if nano < 0 else 'is owed'} {amount}; {text}")
     if problems:
         raise InputError([Problem(person.member.name, each) for each in problems])

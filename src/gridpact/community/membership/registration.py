@@ -9,7 +9,7 @@ from gridpact.community.membership.directory import matched, read_people, write_
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.table import read_members
-from gridpact.community.membership.terms import priced
+from gridpact.community.membership.terms import split_by_price
 from gridpact.community.membership.types import key_of
 from gridpact.community.office import SETTINGS, Task
 from gridpact.community.periods.corrections import Correction, corrections
@@ -163,7 +163,7 @@ def _below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[str]:
     """Name those who pay less for shared energy than others get for it."""
 
     def price(one: Holding, common: int) -> int:
-        return [common, *(each for _, each in priced(one, settings))][-1]
+        return [common, *(each for _, each in split_by_price(one, settings))][-1]
 
     held = [(member, one) for member in members for one in member.holdings]
     shared, delivered = settings.prices.on(LAST_DATE)

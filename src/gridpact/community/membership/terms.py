@@ -35,36 +35,36 @@ def point_id(point: str) -> str:
 def terms_of(person: Person, settings: Settings) -> Membership:
     """Return a member's terms: days, shares and prices of its metering points."""
 
-    def span(one: Holding) -> tuple[str, int, int]:
-        end = one.last_day + timedelta(days=1)
-        last = ALWAYS_S if one.last_day >= LAST_DATE else midnight_s(end.isoformat())
-        return point_id(one.point), midnight_s(one.first_day.isoformat()), last
+    def span(holding: Holding) -> tuple[str, int, int]:
+        end = holding.last_day + timedelta(days=1)
+        last = ALWAYS_S if holding.last_day >= LAST_DATE else midnight_s(end.isoformat())
+        return point_id(holding.point), midnight_s(holding.first_day.isoformat()), last
 
     holdings = person.member.holdings
     return Membership(
-        [Participation(*span(one), one.percent, QUANTITY_MAX) for one in holdings],
+        [Participation(*span(holding), holding.percent, QUANTITY_MAX) for holding in holdings],
         [
-            Share(point, "", since_s, until_s, one.share_ppm)
-            for one in holdings
-            if one.share_ppm
-            for point, since_s, until_s in (span(one),)
+            Share(point, "", since_s, until_s, holding.share_ppm)
+            for holding in holdings
+            if holding.share_ppm
+            for point, since_s, until_s in (span(holding),)
         ],
         [
             PointPrice(*span(part), price)
-            for one in holdings
-            for part, price in priced(one, settings)
+            for holding in holdings
+            for part, price in split_by_price(holding, settings)
         ],
     )
 
 
-def priced(one: Holding, settings: Settings) -> Iterator[tuple[Holding, int]]:
+def split_by_price(holding: Holding, settings: Settings) -> Iterator[tuple[Holding, int]]:
     """Yield the spans of days in which a metering point has the same price."""
-    if one.price_micro_per_kwh is not None:
-        yield one, one.price_micro_per_kwh
+    if holding.price_micro_per_kwh is not None:
+        yield holding, holding.price_micro_per_kwh
         return
-    steps = settings.tariff(one.tariff)
+    steps = settings.tariff(holding.tariff)
     ends = [day - timedelta(days=1) for day, _ in steps[1:]]
     for (since, price), until in zip(steps, [*ends, LAST_DATE], strict=False):
-        first_day, last_day = max(since, one.first_day), min(until, one.last_day)
+        first_day, last_day = max(since, holding.first_day), min(until, holding.last_day)
         if first_day <= last_day:
-            yield replace(one, first_day=first_day, last_day=last_day), price
+            yield replace(holding, first_day=first_day, last_day=last_day), price

@@ -1,4 +1,4 @@
-"""Shared energy to documents: what each member pays the community, and what it gets."""
+"""Build the lines and totals of invoices and credit notes, for real ones and for previews."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 Kind = Literal["invoice", "self_billed"]
 DUE = timedelta(days=14)
-"""After a document is issued."""
+"""Payment term of a preview."""
 NO_VAT = Vat("O")
 MEMBERSHIP_FEE = Message("Membership fee")
 ENERGY_LINES = {
@@ -43,15 +43,15 @@ class Prices:
     """Prices of a preview, in millionths of the currency per kWh."""
 
     retail: int
-    """Of energy from a member's own supplier, with all charges."""
+    """Price of a member's own supplier, with all charges."""
     feed_in: int
-    """What the grid pays for energy that the community does not need."""
+    """Feed-in tariff for energy that the community does not need."""
     network_fee: int
-    """What using the grid costs for energy from the community."""
+    """Network fee for energy from the community."""
     taken: int | None = None
-    """What members pay for shared energy; None: what new communities begin with."""
+    """Price that members pay for shared energy; None means the default of new communities."""
     delivered: int | None = None
-    """What members get for it; None: what the others pay."""
+    """Price that members receive for shared energy; None means the price that they pay."""
     tariffs: Mapping[str, int] = field(default_factory=dict)
     """Prices of shared energy by the tariff that the member table names."""
     fee_per_month: int = 0
@@ -59,7 +59,7 @@ class Prices:
 
     @property
     def shared(self) -> int:
-        """Return what members pay who have no price of their own."""
+        """The price for members without a price or tariff of their own."""
         return micro_per_kwh(SHARED_CENTS) if self.taken is None else self.taken
 
     def of(self, holding: Holding, kind: Kind) -> int:
@@ -141,7 +141,7 @@ class Writer:
     """Writes the documents of a period, without numbers."""
 
     community: Party
-    """Who sells what members take, and buys what they deliver."""
+    """The seller on invoices and the buyer on credit notes."""
     translator: Translator
     first_day: date
     last_day: date
@@ -158,7 +158,7 @@ class Writer:
         compared: Sequence[ComparedEnergy],
         notes: Sequence[str] = (),
     ) -> Document:
-        """Write what a member pays, or gets."""
+        """Write a member's invoice or credit note."""
         translator = self.translator
         cents = round_to_cents([money_nano(row.price_micro, row.quantity_milli) for row in rows])
         energy_wh = sum(row.quantity_milli for row in rows if row.unit == "kWh")
@@ -177,11 +177,11 @@ class Writer:
             buyer=buyer,
             metering_points=tuple(
                 dict.fromkeys(
-                    one.point
-                    for one in member.holdings
-                    if (one.takes if kind == "invoice" else one.gives)
-                    and one.first_day <= self.last_day
-                    and one.last_day >= self.first_day
+                    holding.point
+                    for holding in member.holdings
+                    if (holding.takes if kind == "invoice" else holding.gives)
+                    and holding.first_day <= self.last_day
+                    and holding.last_day >= self.first_day
                 )
             ),
             lines=tuple(
@@ -243,20 +243,20 @@ def _price_elsewhere(kind: Kind, compared: Sequence[ComparedEnergy]) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Side:
-    """What a member took or fed in during a period, and its document."""
+    """A member's consumption or feed-in during a period, with its document."""
 
     whole_wh: int
     shared_wh: int
-    """Of it, what came from the community or went there."""
+    """The part of the energy that was shared within the community."""
     gain_nano: int
-    """What the community brings the member for it, exact."""
+    """The member's exact gain on that energy, after fees."""
     document: Document | None
     """None where nothing was shared and no fee is due."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What the community means for one member."""
+    """A member's result in a preview."""
 
     member: Member
     taken: Side
@@ -269,11 +269,11 @@ class Outcome:
 
     @property
     def gain_cents(self) -> int:
-        """Add up what its documents state, so that they and the page for all members agree."""
+        """The gain by the rounded documents, so that they agree with the summary page."""
         return sum(
-            (-1 if one.kind == "self_billed" else 1)
-            * ((one.elsewhere_cents or 0) - one.total_cents)
-            for one in self.documents
+            (-1 if document.kind == "self_billed" else 1)
+            * ((document.elsewhere_cents or 0) - document.total_cents)
+            for document in self.documents
         )
 
     @property
@@ -284,7 +284,7 @@ class Outcome:
 
     @property
     def documents(self) -> tuple[Document, ...]:
-        """Return what there is to send."""
+        """The member's invoice and credit note, where they exist."""
         return tuple(filter(None, (self.taken.document, self.fed_in.document)))
 
 
@@ -310,6 +310,7 @@ class Billing:
             last_day=last_day,
             issued=last_day + timedelta(days=1),
             due=last_day + DUE,
+            sepa=translator.currency == "EUR",  # A preview needs only the currency.
         )
         self._rows = {point: row for row, point in enumerate(energies.points)}
 
@@ -324,25 +325,25 @@ class Billing:
         whole, part = (np.zeros(len(days), dtype=np.int64) for _ in range(2))
         unread = np.zeros(len(days), dtype=np.bool_)
         sold: list[tuple[Holding, Sequence[date], int, int]] = []
-        for one in member.holdings:
-            row = self._rows.get(one.point)
-            own = slice(bisect_left(days, one.first_day), bisect_right(days, one.last_day))
+        for holding in member.holdings:
+            row = self._rows.get(holding.point)
+            own = slice(bisect_left(days, holding.first_day), bisect_right(days, holding.last_day))
             if row is None or own.start == own.stop:
                 continue
             whole[own] += all_wh[row, own]
             part[own] += shared_wh[row, own]
             if energy_wh := int(shared_wh[row, own].sum()):
                 unread[own] |= self._energies.unread[row, own]
-                sold.append((one, days[own], energy_wh, self._prices.of(one, kind)))
+                sold.append((holding, days[own], energy_wh, self._prices.of(holding, kind)))
         translator = self._writer.translator
         rows = [
             Row(
-                translator.render(ENERGY_LINES[kind]) + f", {one.point}" * (len(sold) > 1),
+                translator.render(ENERGY_LINES[kind]) + f", {holding.point}" * (len(sold) > 1),
                 energy_wh,
                 price,
                 *((None, None) if span == days else (span[0], span[-1])),
             )
-            for one, span, energy_wh, price in sold
+            for holding, span, energy_wh, price in sold
         ]
         if kind == "invoice":
             fee = self._prices.fee_per_month / MICRO_PER_CURRENCY

@@ -286,6 +286,15 @@ def test_a_price_is_typed_into_its_field(own, office):
     assert path.read_text(encoding="utf-8") == after
 
 
+def test_a_changed_fee_and_comparison_price_apply_from_their_day(own, office):
+    typed = PRICES | {"retail": "29", "fee_per_month": "2,5", "since": "2027-01-01"}
+    press(office, office.get("/office/settings"), "Save", **typed)
+    prices = Office.open(own).settings.prices
+    assert prices.fee_per_month == {date(1971, 1, 1): 0, date(2027, 1, 1): 2.5}
+    assert prices.retail == {date(1971, 1, 1): 32, date(2027, 1, 1): 29}
+    assert "Fee per month from 1 January 2027 €2.50" in words_of(office.get("/office/settings"))
+
+
 def test_the_communitys_address_is_asked_for(own, office):
     path = own / SETTINGS
     full, todo = path.read_text(encoding="utf-8"), "Documents lack the community's address"

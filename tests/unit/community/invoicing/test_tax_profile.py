@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import io
 from datetime import UTC, date, datetime
-from pathlib import Path
 
 import msgspec
 import pytest
 from pypdf import PdfReader
-from tests.support.community_folder import ADA, SUN, TODAY, join, month
+from tests.support.community_folder import TODAY, day_file, month
 from tests.support.document_cases import INVOICE
 from tests.support.document_rules import broken_rules
-from tests.support.tariff_settings import close_period, edit_settings
+from tests.support.tariff_settings import (
+    SWISS_MEMBERS,
+    SWITZERLAND,
+    close_period,
+    edit_settings,
+    init,
+    new_swiss_office,
+)
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -27,34 +33,10 @@ from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
 from gridpact.markets.sharing.days.types import midnight_s
 
-SWITZERLAND = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"
-IBAN = "CH9300762011623852957"
-MEMBERS = f"""Name;Zählpunkt;Richtung;Ort;USt-Status;Steuernummer;IBAN;Mandatsdatum
-Ada Moser;{ADA};Verbrauch;Hochdorf;;;{IBAN};01.10.2026
-Sun GmbH;{SUN};Erzeugung;Hitzkirch;MWST-pflichtig;CHE-116.281.710;{IBAN};
-"""
-
-
-def init(folder, *options):
-    arguments = ["community", "init", folder, "--name", "LEG Seetal", "--unsealed", *options]
-    return CliRunner().invoke(app, list(map(str, arguments)))
-
 
 @pytest.fixture
 def swiss(tmp_path):
-    result = init(tmp_path / "c", "--tax-profile", SWITZERLAND, "--time-zone", "Europe/Zurich")
-    assert result.exit_code == 0, result.output
-    office = edit_settings(
-        Office.open(tmp_path / "c"),
-        vat='"standard"',
-        town='"Hochdorf"',
-        tax_number='"CHE-107.787.577"',
-        iban=f'"{IBAN}"',
-        creditor_id='"CH51ZZZ12345678901"',
-        fee_per_month=2,
-    )
-    join(office, MEMBERS)
-    return office
+    return new_swiss_office(tmp_path)
 
 
 def test_a_swiss_community_closes_a_month_in_francs_without_sepa(swiss):
@@ -76,6 +58,18 @@ def test_a_swiss_community_closes_a_month_in_francs_without_sepa(swiss):
     assert "= 31.13 CHF" in verified.output
     assert verified.exit_code == 0
     assert prepare(swiss, datetime(2026, 12, 4, tzinfo=UTC))[0] == {}
+
+
+def test_a_preview_has_the_currency_of_the_profile(tmp_path):
+    table, out = tmp_path / "members.csv", tmp_path / "preview"
+    table.write_text(SWISS_MEMBERS, "utf-8")
+    options = ["--out", out, "--tax-profile", SWITZERLAND, "--fee", "2", "--price", "0.15 CHF"]
+    arguments = ["community", "try", table, day_file(tmp_path, TODAY), *options]
+    result = CliRunner().invoke(app, list(map(str, arguments)))
+    assert "they pay 5.20 CHF and get 1.20 CHF" in " ".join(result.output.split())
+    pages = [PdfReader(path).pages[0].extract_text() for path in out.glob("*.pdf")]
+    for text in (result.output, *pages, *(path.read_text("utf-8") for path in out.glob("*.html"))):
+        assert ("CHF" in text, "€" in text, "EUR" in text) == (True, False, False)
 
 
 def test_an_invoice_needs_no_iban_outside_sepa(swiss):

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from tests.support.community_cases import EVENING, Community, timed_day
 from tests.support.community_folder import ADA, FIRST, SUN, day_file, month, take
-from tests.support.tariff_settings import close_period, edit_settings
+from tests.support.tariff_settings import close_period, edit_settings, time_table
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -25,13 +25,6 @@ from gridpact.node.signer.keyfile import unlock
 VIENNA = ZoneInfo("Europe/Vienna")
 
 
-def table(key="midday", hours="10:00-14:00", shared="2026-01-01 = 8", delivered=6, more=""):
-    return (
-        f'[time_of_day.{key}]\nhours = "{hours}"\nshared = {{{shared}}}\n'
-        f"delivered = {delivered}\n{more}\n"
-    )
-
-
 def list_lines(office, day, index=0):
     lines = member_day(office, read_people(office.folder)[index].id, day).lines
     return {line.price_sum_micro_per_kwh // 20_000: line.energy_wh for line in lines}
@@ -45,7 +38,9 @@ def reprice(office):
 @pytest.mark.parametrize("day", [date(2026, 3, 29), date(2026, 10, 25), date(2026, 11, 3)])
 def test_each_quarter_hour_has_the_price_of_its_clock_time(office, tmp_path, day):
     """The days have 23, 25 and 24 hours, and a window ends within the hour that changes."""
-    office = edit_settings(office, table() + table("night", "22:00-02:30", "2026-01-01 = 7", 5))
+    office = edit_settings(
+        office, time_table() + time_table("night", "22:00-02:30", "2026-01-01 = 7", 5)
+    )
     rng, rows, expected = Random(3), [f"Zeit;{ADA};{SUN}"], {7: 0, 8: 0, 12: 0}
     moment = datetime(day.year, day.month, day.day, tzinfo=VIENNA).astimezone(UTC)
     while (local := moment.astimezone(VIENNA)).date() == day:
@@ -61,14 +56,14 @@ def test_each_quarter_hour_has_the_price_of_its_clock_time(office, tmp_path, day
 
 
 def test_the_invoice_names_the_hours_and_verifies_offline(office):
-    weekend = table(
+    weekend = time_table(
         "weekend",
         "00:00-24:00",
         "2026-11-14 = 9",
         more='weekdays = ["sat", "sun"]\ntext = "Wochenende"',
     )
     office = edit_settings(
-        office, table() + weekend + table("summer", "08:00-10:00", more="months = [7]")
+        office, time_table() + weekend + time_table("summer", "08:00-10:00", more="months = [7]")
     )
     month(office)
     invoice, credit_note = close_period(office, "2026-11")
@@ -91,7 +86,9 @@ def test_the_invoice_names_the_hours_and_verifies_offline(office):
 def test_unbilled_days_follow_the_settings_and_billed_days_keep_their_windows(office, tmp_path):
     plain = (office.folder / SETTINGS).read_text("utf-8")
     month(office)
-    office = edit_settings(office, table(shared="2026-11-01 = 8", more="last_day = 2026-11-02"))
+    office = edit_settings(
+        office, time_table(shared="2026-11-01 = 8", more="last_day = 2026-11-02")
+    )
     assert repriced_days(office) == [FIRST, date(2026, 11, 2)]
     reprice(office)
     assert list_lines(office, FIRST) == {8: 4000, 12: 4000}
@@ -115,12 +112,12 @@ def test_rules_5_do_not_know_timed_days():
 @pytest.mark.parametrize(
     ("text", "error"),
     [
-        (table(hours="10:05-14:00"), "hours"),
-        (table(hours="10:00-10:00"), "a whole day is 00:00-24:00"),
-        (table(shared="2026-01-01 = 8, 2027-01-01 = 5"), "2027-01-01: delivered = 6 is above"),
-        (table(shared="2026-01-01 = 800"), "800 is too high"),
-        (table(more="last_day = 2025-01-01"), "is before the first day"),
-        (table(key="Midday"), "time_of_day"),
+        (time_table(hours="10:05-14:00"), "hours"),
+        (time_table(hours="10:00-10:00"), "a whole day is 00:00-24:00"),
+        (time_table(shared="2026-01-01 = 8, 2027-01-01 = 5"), "2027-01-01: delivered = 6 is above"),
+        (time_table(shared="2026-01-01 = 800"), "800 is too high"),
+        (time_table(more="last_day = 2025-01-01"), "is before the first day"),
+        (time_table(key="Midday"), "time_of_day"),
     ],
 )
 def test_a_wrong_table_is_rejected(office, text, error):

@@ -272,7 +272,8 @@ def cancel(
     for item, cents, sent, file, *_ in dues(office):
         if sent and number in item.documents:
             what = "collection" if cents > 0 else "payout"
-            typer.echo(f"! {abs(cents) / 100:,.2f} EUR for it is in the {what} of {sent}, {file}")
+            amount = f"{abs(cents) / 100:,.2f} {office.settings.currency}"
+            typer.echo(f"! {amount} for it is in the {what} of {sent}, {file}")
             run = command_line("pay", folder, "--not-at-bank", file or "FILE")
             typer.echo(f"  if the bank does not have that file yet, run `{run}` now")
             typer.echo("  else `pay` settles the difference once the bank has booked it")

@@ -33,6 +33,7 @@ from gridpact.core.files import written_aside
 from gridpact.core.text.translation import list_languages
 
 if TYPE_CHECKING:
+    from gridpact.community.invoicing.tax_profile import TaxProfile
     from gridpact.community.preview import Preview
 
     Language = str
@@ -76,21 +77,23 @@ def try_(
     price: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="[TARIFF=]EUR",
+            metavar="[TARIFF=]AMOUNT",
             help="Per kWh from the community, for all or for a tariff; what new communities "
             "begin with when left out.",
         ),
     ] = None,
     delivered: Annotated[
-        str, typer.Option(metavar="EUR", help="Per kWh delivered to it; as --price when left out.")
+        str,
+        typer.Option(metavar="AMOUNT", help="Per kWh delivered to it; as --price when left out."),
     ] = "",
-    retail: Annotated[str, typer.Option(metavar="EUR", help="Own suppliers' price.")] = "0.32",
-    feed_in: Annotated[str, typer.Option(metavar="EUR", help="What the grid pays.")] = "0.08",
+    retail: Annotated[str, typer.Option(metavar="AMOUNT", help="Own suppliers' price.")] = "0.32",
+    feed_in: Annotated[str, typer.Option(metavar="AMOUNT", help="What the grid pays.")] = "0.08",
     network_fee: Annotated[
-        str, typer.Option(metavar="EUR", help="What the grid costs for energy from the community.")
+        str,
+        typer.Option(metavar="AMOUNT", help="What the grid costs for energy from the community."),
     ] = "0.05",
     fee: Annotated[
-        str, typer.Option(metavar="EUR", help="Of each member that takes part, per month.")
+        str, typer.Option(metavar="AMOUNT", help="Of each member that takes part, per month.")
     ] = "0",
     key: SharingKey = "dynamic",
     name: Annotated[str, typer.Option(help="The community's, for the pages.")] = "",
@@ -101,36 +104,42 @@ def try_(
     time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
     settings: FileForm = None,
     as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    tax_profile: Annotated[
+        Path | None, typer.Option(help="Tax profile with your country and currency. Default: EUR.")
+    ] = None,
 ) -> None:
     """Preview invoices and who gains how much; needs no keys and keeps nothing but the pages.
 
     Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
     """
+    from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.periods.billing import Prices
     from gridpact.community.preview import preview
     from gridpact.community.preview_pages import write_pages
 
     _check(out)
     zone_from(time_zone)
+    profile = read_profile(tax_profile) if tax_profile else get_shipped_profile("AT")
     parts = (each.rpartition("=") for each in price or ())
-    tariffs = {tariff: _price("--price", text) for tariff, _, text in parts}
+    tariffs = {tariff: _price("--price", text, profile) for tariff, _, text in parts}
     found = preview(
         members,
         files,
         Prices(
-            retail=_price("--retail", retail),
-            feed_in=_price("--feed-in", feed_in),
-            network_fee=_price("--network-fee", network_fee),
+            retail=_price("--retail", retail, profile),
+            feed_in=_price("--feed-in", feed_in, profile),
+            network_fee=_price("--network-fee", network_fee, profile),
             taken=tariffs.pop("", None),
-            delivered=_price("--delivered", delivered) if delivered else None,
+            delivered=_price("--delivered", delivered, profile) if delivered else None,
             tariffs=tariffs,
-            fee_per_month=_fee(fee),
+            fee_per_month=_fee(fee, profile),
         ),
         key=key,
         community=name,
         language=language,
         time_zone=time_zone,
         form=profile_keys(settings or []),
+        profile=profile,
     )
     with written_aside(out) as aside:
         names = write_pages(found, aside)
@@ -140,27 +149,26 @@ def try_(
         _print(found, out, names)
 
 
-def _price(option: str, text: str) -> int:
+def _price(option: str, text: str, profile: TaxProfile) -> int:
     from gridpact.community.membership.cells import price_in
 
-    found = price_in(text)
+    found = price_in(text, profile=profile)
     if found is None:
-        message = (
-            f"{text!r} is no price; allowed: EUR per kWh, such as 0.12, or cents, such as 12ct"
-        )
+        allowed = f"{profile.currency} per kWh, such as 0.12, or cents, such as 12ct"
+        message = f"{text!r} is no price; allowed: {allowed}"
         raise InputError([Problem(option, message)])
     return found
 
 
-def _fee(text: str) -> int:
-    """Read the monthly fee in EUR as micro-EUR."""
+def _fee(text: str, profile: TaxProfile) -> int:
+    """Read the monthly fee as millionths of the currency."""
     from gridpact.community.banking.readers.amounts import cents_of
-    from gridpact.community.invoicing.tax_profile import get_shipped_profile
     from gridpact.community.tariffs.prices import MICRO_PER_CENT
 
-    cents, max_fee = cents_of(text), get_shipped_profile("AT").max_fee
+    cents, max_fee = cents_of(text), profile.max_fee
     if cents is None or not 0 <= cents <= max_fee * 100:
-        message = f"{text!r} is no fee; allowed: 0 to {max_fee:g} EUR per month, such as 1.50"
+        allowed = f"0 to {max_fee:g} {profile.currency} per month, such as 1.50"
+        message = f"{text!r} is no fee; allowed: {allowed}"
         raise InputError([Problem("--fee", message)])
     return cents * MICRO_PER_CENT
 
@@ -184,7 +192,8 @@ def _print(found: Preview, out: Path, names: list[str]) -> None:
     gains, kept = [one.gain_cents for one in found.outcomes], found.kept_cents
     owed = map(sum, zip(*(one.owed_cents for one in found.outcomes), strict=True))
     gained, more, pays, gets = (
-        money_with_code(cents * NANO_PER_CENT, "EUR") for cents in (sum(gains), abs(kept), *owed)
+        money_with_code(cents * NANO_PER_CENT, found.translator.currency)
+        for cents in (sum(gains), abs(kept), *owed)
     )
     members = f"{sum(gain > 0 for gain in gains)} of {counted(len(gains), 'member')}"
     typer.echo(f"{found.days[0]} to {found.days[-1]}: {members} gain, all together {gained}")

@@ -56,10 +56,16 @@ class Devices:
     """The devices of a community's members; an `EnginePort` that takes readings alone."""
 
     def __init__(
-        self, path: Path, name: str, genesis_hash: bytes, now_s: Callable[[], int]
+        self,
+        path: Path,
+        name: str,
+        genesis_hash: bytes,
+        now_s: Callable[[], int],
+        currency: str = "EUR",
     ) -> None:
         path.touch(OWNER_ONLY)
         self._name, self.genesis_hash = name, genesis_hash
+        self._currency = currency
         self._now_s, self._lock = now_s, Lock()
         self._db = sqlite3.connect(path, check_same_thread=False)
         self._db.executescript(_SCHEMA)
@@ -67,7 +73,9 @@ class Devices:
     def describe(self) -> Market:
         """Tell devices what they have to know."""
         genesis = self.genesis_hash.hex()
-        return Market(self._name, MARKET, genesis, "EUR", INTERVAL_S, self._now_s(), speed=1)
+        return Market(
+            self._name, MARKET, genesis, self._currency, INTERVAL_S, self._now_s(), speed=1
+        )
 
     def close(self) -> None:
         """Close the file."""

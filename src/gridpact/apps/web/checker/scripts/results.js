@@ -109,18 +109,21 @@ function ofBill(found) {
  */
 function lineTable(lines, sign, currency, when) {
   if (!lines.length) return null;
+  const isEuro = ["EUR", ""].includes(currency); // Hundredths have other names elsewhere.
   const rows = lines.map((line) => {
     // What is for the whole bill names itself.
     const kind = element("small", {}, line.start ? say(`kind_${line.kind}`) : line.reference);
     const change = line.correction < 0n ? "taken_back" : "corrected";
     if (line.correction) kind.append(` · ${say(change)}`);
-    const price = line.twicePrice ? number(Number(line.twicePrice) / 20000, [2, 4]) : "";
+    const unit = isEuro ? 10_000 : 1_000_000;
+    const price = line.twicePrice ? number(Number(line.twicePrice) / (2 * unit), [2, 6]) : "";
     return [
       element("span", {}, when(line), kind), energy(line.energyWh), price,
       money(sign * line.amount, currency, [2, 4]),
     ];
   });
   const head = ["when", "energy", "price", "amount"].map((name) => say(`column_${name}`));
+  if (!isEuro) head[2] = `${currency}/kWh`;
   const title = say("each_line", { count: lines.length });
   return folded(title, table({ className: "lines" }, { head, rows }));
 }

@@ -66,10 +66,10 @@ def with_prices(
         PageError: one is no number or too high, the day is none or has documents, or the text has
             no table of prices.
     """
-    return with_values(text, "prices", _changed(settings, typed, unbilled))
+    return with_values(text, "prices", _list_changes(settings, typed, unbilled))
 
 
-def _changed(
+def _list_changes(
     settings: Settings, typed: Mapping[str, str], unbilled: date | None
 ) -> Iterator[tuple[str, str]]:
     prices, profile = settings.prices, settings.general_profile

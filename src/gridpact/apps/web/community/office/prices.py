@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 PATH = "/office/settings"
 
 
-class Changed(msgspec.Struct, forbid_unknown_fields=True):
+class SettingsForm(msgspec.Struct, forbid_unknown_fields=True):
     """Fields of the form."""
 
     text: Annotated[str, msgspec.Meta(max_length=200_000)]
@@ -72,15 +72,15 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def show_settings(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show prices, and the file in which all settings are."""
         visit, copy = visit_of(request), await source.copy()
-        return _page(visit, copy.office, _shown(source.folder))
+        return _page(visit, copy.office, _read_form(source.folder))
 
     @post("/settings")
     async def save_settings(
-        request: Request[Any, Any, Any], data: URLEncodedBody[Changed]
+        request: Request[Any, Any, Any], data: URLEncodedBody[SettingsForm]
     ) -> Response[Any]:
         """Replace the settings' file, if the new one can be read."""
         visit, copy = visit_of(request), await source.copy()
-        words, sent = visit.words, Changed(data.text.replace("\r\n", "\n"), data.before)
+        words, sent = visit.words, SettingsForm(data.text.replace("\r\n", "\n"), data.before)
         try:
             _read(source.folder, sent.text)
         except InputError as error:  # with the text, so that nobody has to type it again
@@ -92,20 +92,20 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """Replace prices in the settings' file."""
         copy = await source.copy()
         typed = {name: str(value) for name, value in (await request.form()).items()}
-        shown, settings = _shown(source.folder), read_settings(source.folder / SETTINGS)
-        text = with_prices(shown.text, settings, typed, _unbilled(copy.office))
+        shown, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
+        text = with_prices(shown.text, settings, typed, _find_unbilled_day(copy.office))
         _read(source.folder, text)
-        return begin(visit_of(request).words, Changed(text, typed.get("before", "")))
+        return begin(visit_of(request).words, SettingsForm(text, typed.get("before", "")))
 
     @post("/settings/sender")
     async def save_sender(request: Request[Any, Any, Any]) -> Response[Any]:
         """Replace the community's address, tax number and account."""
         typed = {name: str(value) for name, value in (await request.form()).items()}
-        shown, settings = _shown(source.folder), read_settings(source.folder / SETTINGS)
+        shown, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
         text = with_sender(shown.text, settings.sender, typed)
-        return begin(visit_of(request).words, Changed(text, typed.get("before", "")))
+        return begin(visit_of(request).words, SettingsForm(text, typed.get("before", "")))
 
-    def begin(words: Words, sent: Changed) -> Response[Any]:
+    def begin(words: Words, sent: SettingsForm) -> Response[Any]:
         def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
             before = office.settings
             office.settings = after = save(office.folder, sent)
@@ -127,7 +127,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def _page(
-    visit: Visit, office: Office, shown: Changed, error: InputError | None = None
+    visit: Visit, office: Office, shown: SettingsForm, error: InputError | None = None
 ) -> Response[Any]:
     words, settings = visit.words, office.settings
     area = tag(
@@ -148,7 +148,9 @@ def _page(
         else form(
             f"{PATH}/prices",
             words("office.settings.save"),
-            price_fields(words, settings.prices, _unbilled(office), _proposed(visit, office)),
+            price_fields(
+                words, settings.prices, _find_unbilled_day(office), _propose_day(visit, office)
+            ),
             before,
         ),
         tag("p", words("office.settings.note"), class_="note"),
@@ -170,7 +172,7 @@ def _page(
     )
 
 
-def _unbilled(office: Office) -> date | None:
+def _find_unbilled_day(office: Office) -> date | None:
     """Return the first day without a document, or None while there are no readings."""
     day = first_unbilled_day(office)
     if day > FIRST_DATE:
@@ -179,7 +181,7 @@ def _unbilled(office: Office) -> date | None:
     return settings.days_of(settings.period(known[0]))[0] if known else None
 
 
-def _proposed(visit: Visit, office: Office) -> date:
+def _propose_day(visit: Visit, office: Office) -> date:
     """Return the next first day of a billing period: energy used before it keeps its price.
 
     A community without documents begins with its first readings.
@@ -192,13 +194,13 @@ def _proposed(visit: Visit, office: Office) -> date:
     return today if today == first else last + timedelta(days=1)
 
 
-def _shown(folder: Path) -> Changed:
+def _read_form(folder: Path) -> SettingsForm:
     data = (folder / SETTINGS).read_bytes()
-    return Changed(data.decode("utf-8-sig").replace("\r\n", "\n"), _hash(data))
+    return SettingsForm(data.decode("utf-8-sig").replace("\r\n", "\n"), _hash(data))
 
 
-def save(folder: Path, sent: Changed) -> Settings:
-    """Replace the settings' file; return what it says.
+def save(folder: Path, sent: SettingsForm) -> Settings:
+    """Replace the settings file and return the new settings.
 
     Raises:
         InputError: the text has mistakes.
@@ -208,10 +210,10 @@ def save(folder: Path, sent: Changed) -> Settings:
     old = path.read_bytes()
     if _hash(old) != sent.before:
         raise PageError("office.settings.meanwhile")
-    found = _read(folder, sent.text)
+    settings = _read(folder, sent.text)
     ending = "\r\n" if b"\r\n" in old else "\n"
     write_atomically(path, sent.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
-    return found
+    return settings
 
 
 def _read(folder: Path, text: str) -> Settings:
