@@ -507,7 +507,7 @@ def test_nothing_is_imported_while_documents_wait_for_their_numbers(
 ) -> None:
     """A correction would change bills whose documents are written already."""
     month(office)
-    monkeypatch.setattr("gridpact.community.periods.issuing._make_task", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.periods.issue._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     path = day_file(office.folder.parent, FIRST, sun=0.5)

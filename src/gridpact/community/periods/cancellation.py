@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.periods.issue import issue_bills
 from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, plans, require_issued
-from gridpact.community.periods.issuing import issue_bills
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

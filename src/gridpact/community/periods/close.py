@@ -15,6 +15,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import documents_of, list_billed_fees
+from gridpact.community.periods.issue import issue_bills
 from gridpact.community.periods.issue_log import (
     Numbering,
     issued_documents,
@@ -22,7 +23,6 @@ from gridpact.community.periods.issue_log import (
     read_bills,
     require_issued,
 )
-from gridpact.community.periods.issuing import issue_bills
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days

@@ -34,7 +34,7 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
-from gridpact.community.periods.rendering import repair_bics
+from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 
@@ -164,7 +164,7 @@ def send_letters(
     mail, sender = office.settings.mail, _sender_of(office)
     folder = office.folder / DOCUMENTS / period
     messages = [_message(office, folder, letter) for letter in letters]
-    with _connected(mail, password, sender[2]) as server:
+    with _connect(mail, password, sender[2]) as server:
         for letter, message in zip(letters, messages, strict=True):
             message["From"] = Address(office.settings.name, *sender.groups())
             message["Date"], message["Message-ID"] = now, make_msgid(domain=sender[2])
@@ -217,7 +217,7 @@ def send_text(
         message.add_attachment(
             attachment.read_bytes(), "application", "pdf", filename=attachment.name
         )
-    with _connected(office.settings.mail, password, sender[2]) as server:
+    with _connect(office.settings.mail, password, sender[2]) as server:
         on_connected()
         server.send_message(message)
 
@@ -278,7 +278,7 @@ def _log_in(server: SMTP, user: str, password: str) -> None:
 
 
 @contextmanager
-def _connected(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
+def _connect(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
     """Connect to the mail server, with TLS unless it runs on this machine."""
     tls, encrypted = create_default_context(), mail.port == ENCRYPTED_PORT
     text = f"see [mail] in {SETTINGS} and the password, which --password-file names"

@@ -20,8 +20,8 @@ from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import documents_of
+from gridpact.community.periods.issue import total_nano
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN
-from gridpact.community.periods.issuing import total_nano
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

@@ -354,3 +354,16 @@ def test_a_replaced_key_is_asked_for(own):
         page = office.get("/office/settings")
         answer = press(office, page, "Save all", text=(own / SETTINGS).read_text(encoding="utf-8"))
     assert "start it again" in words_of(answer)
+
+
+def test_a_restored_backup_stops_closing_cancelling_and_bank_files(own, tmp_path):
+    copy, _ = back_up(own, tmp_path / "usb", datetime.combine(TODAY, time(2), UTC))
+    with clicking(copy) as office:
+        pages = [
+            office.get("/office/closing/2026-11/preview"),
+            ended(office, office.post("/office/closing/2026-11")),
+            ended(office, office.post("/office/documents/2026-0001/cancel")),
+            ended(office, office.post("/office/payments/files")),
+        ]
+    for page in pages:
+        assert "Last document: 2026-0002" in words_of(page)

@@ -85,7 +85,7 @@ def test_closing_again_bills_what_was_taken_back(
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
     cancel(office, "2026-0001", key, TODAY)
     join(office, f"Name;Zählpunkt;Richtung;Ort\nAda Moser;{ADA};Verbrauch;Graz\n{SUNS}")
-    monkeypatch.setattr("gridpact.community.periods.issuing._make_task", lambda *_: 1 / 0)
+    monkeypatch.setattr("gridpact.community.periods.issue._make_task", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", key, TODAY)
     monkeypatch.undo()

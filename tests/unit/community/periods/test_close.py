@@ -11,7 +11,7 @@ from tests.support.community_folder import ADA, SUN, TODAY, join, month
 
 from gridpact.community import clock
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods import issuing, rendering
+from gridpact.community.periods import issue, pdf_files
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, drafts
 from gridpact.community.periods.issue_log import issued_documents
@@ -91,15 +91,13 @@ def test_a_bic_with_spaces_is_compacted(office):
 def test_a_failed_cancellation_uses_no_number(office, monkeypatch):
     run_close(office)
     before = read_files(office.folder)
-    monkeypatch.setattr(rendering, "write_pdf", lambda *_: 1 / 0)
+    monkeypatch.setattr(pdf_files, "write_pdf", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert read_files(office.folder) == before
 
 
-@pytest.mark.parametrize(
-    "step", ["issuing._make_task", "issuing.write_list", "rendering._move_files"]
-)
+@pytest.mark.parametrize("step", ["issue._make_task", "issue.write_list", "pdf_files._move_files"])
 def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypatch, step):
     with monkeypatch.context() as patch:
         patch.setattr(f"gridpact.community.periods.{step}", lambda *_: 1 / 0)
@@ -111,9 +109,9 @@ def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypat
 
 
 def test_missing_files_are_written_again_and_each_pdf_is_rendered_once(office, monkeypatch):
-    rendered, write_pdf = [], rendering.write_pdf
+    rendered, write_pdf = [], pdf_files.write_pdf
     monkeypatch.setattr(
-        rendering, "write_pdf", lambda *args: rendered.append(1) or write_pdf(*args)
+        pdf_files, "write_pdf", lambda *args: rendered.append(1) or write_pdf(*args)
     )
     paths = run_close(office)
     assert (run_close(office), len(rendered)) == (paths, 2)
@@ -132,8 +130,8 @@ def test_documents_that_were_issued_without_a_pdf_recover(office, monkeypatch):
     invoice = replace(invoice, seller=replace(invoice.seller, bic="ABCD AT WW"))
     bills = [structs.replace(first, documents=[invoice]), second]
     with monkeypatch.context() as patch:
-        patch.setattr(rendering, "_render", lambda *_: b"")
-        paths = issuing.issue_bills(office, PERIOD, bills, unlock(office.folder / KEY))
+        patch.setattr(pdf_files, "_render", lambda *_: b"")
+        paths = issue.issue_bills(office, PERIOD, bills, unlock(office.folder / KEY))
     shutil.rmtree(paths[0].parent)
     with pytest.raises(InputError, match="Sun GmbH, town"):
         run_close(office)

@@ -331,7 +331,7 @@ def test_a_password_with_an_umlaut_is_sent_as_utf8(start, mechanism):
     server = start()
     server.auth, server.password = f"250 AUTH {mechanism}", "für-den-Test§"
     mail = Mail("127.0.0.1", server.server_address[1], USER)
-    with sending._connected(mail, server.password, "a.example") as connection:
+    with sending._connect(mail, server.password, "a.example") as connection:
         assert connection.noop()[0] == 250
-    with pytest.raises(InputError, match="535 wrong"), sending._connected(mail, "ö", "a.example"):
+    with pytest.raises(InputError, match="535 wrong"), sending._connect(mail, "ö", "a.example"):
         pass

@@ -268,7 +268,7 @@ def cancel(
     page, period = cancel_document(
         office, number, open_key(office, passphrase_file), clock.today(office.settings)
     )
-    typer.echo(f"{number} is taken back by {page}")
+    typer.echo(f"{number} is cancelled by {page}")
     for item, cents, sent, file, *_ in dues(office):
         if sent and number in item.documents:
             what = "collection" if cents > 0 else "payout"
@@ -278,7 +278,7 @@ def cancel(
             typer.echo(f"  if the bank does not have that file yet, run `{run}` now")
             typer.echo("  else `pay` settles the difference once the bank has booked it")
     again = command_line("close", folder, period)
-    typer.echo(f"when what was wrong is corrected, `{again}` writes a new one")
+    typer.echo(f"correct the data, then `{again}` issues a replacement")
     output.print_documents(office, {number, page.stem}, period=period, file=page)
 
 

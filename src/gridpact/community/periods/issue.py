@@ -16,7 +16,7 @@ from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.periods.issue_log import DOCUMENTS, PLAN, exclude_forgotten, read_bills
-from gridpact.community.periods.rendering import stage_pdfs
+from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Bill
