@@ -74,7 +74,8 @@ class BillLines:
     ) -> tuple[list[BillLine], list[BillLine]]:
         """Split an open bill into the lines that are due in a period and those to defer."""
         first_day, _ = self._calendar.days_of(period)
-        due, deferred = [], []
+        due: list[BillLine] = []
+        deferred: list[BillLine] = []
         for line in self._read(member, name):
             day = _day_of(line)
             day_period = self._calendar.name_period(day)

@@ -66,7 +66,8 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         copy = shutil.copytree(folder, Path(scratch, "office"), ignore=ignore)
         office = Office(copy, settings, dict(store.entries()))
         bills = list(_rebuild(store, office, BillLines(store, office, closed), period, issue_date))
-    write_list(path, sorted(bills, key=lambda bill: bill.first_number))
+    bills.sort(key=lambda bill: bill.first_number)
+    write_list(path, bills)
     return path
 
 
