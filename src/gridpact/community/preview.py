@@ -95,8 +95,9 @@ def preview(  # noqa: PLR0913 (the options of the command)
         InputError: all that is wrong with the table or with the files.
     """
     zone, profile = parse_zone(time_zone), profile or get_shipped_profile("AT")
-    members, own_language, unused = read_members(table, profile.country, profile)
-    translator = Translator(language or own_language, profile.country, profile.currency)
+    member_table = read_members(table, profile.country, profile)
+    members, unused = member_table.members, member_table.unused
+    translator = Translator(language or member_table.language, profile.country, profile.currency)
     check_language(translator.language, "--language")
     rules = rules_for(members, key, zone)
     paid, got = _shared_prices(members, prices)
@@ -121,6 +122,7 @@ def preview(  # noqa: PLR0913 (the options of the command)
     readings, about_files, remarks = read_meter_files(
         listed(files, besides=table), members, time_zone, form or {}
     )
+    remarks += map(str, member_table.warnings)
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
         counts = counted(len(deviations), "reading")

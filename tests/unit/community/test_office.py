@@ -226,7 +226,7 @@ def test_an_unfinished_month_names_what_is_missing(office: Office) -> None:
 
 def test_somebody_who_is_missing_in_the_table_is_asked_for(office: Office) -> None:
     before = (office.folder / "office.sqlite").read_bytes()
-    with pytest.raises(InputError, match="Sun GmbH: not in the table"):
+    with pytest.raises(InputError, match="Sun GmbH is not in the table"):
         join(office, TABLE.rsplit("\n", 2)[0] + "\n")
     assert (office.folder / "office.sqlite").read_bytes() == before
 
@@ -241,7 +241,8 @@ def test_a_mistyped_metering_point_is_told(office: Office) -> None:
     new = ADA[:-1] + "7"
     told = f"Ada Moser; metering point removed: {ADA}; metering point added: {new}"
     assert (update.joined, update.changed) == (["Ben Kern"], [told])
-    assert update.remarks == [
+    assert "settled without the readings of Ada Moser" in str(update.remarks[-1])
+    assert update.remarks[:-1] == [
         "columns that are not used: Telefon",
         f"no readings so far, while others have some: Ada Moser, {new}",
     ]
@@ -339,7 +340,7 @@ def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
     join(office, f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n{SUNS}")
     close(office, "2026-11", key, TODAY)
     before = dict(office.entries)
-    with pytest.raises(InputError, match=r"possible from 2027-03-01[\s\S]*owes 28.80 EUR"):
+    with pytest.raises(InputError, match=r"after 1.March 2027[\s\S]*balance of .€28.80"):
         forget(office, "Ada Moser", key)
     assert office.entries == before
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)

@@ -87,6 +87,13 @@ def write_database(folder: Path) -> Iterator[sqlite3.Connection]:
         archive_json_files(folder)
 
 
+def compact_database(folder: Path) -> None:
+    """Rewrite the database, since SQLite can leave copies of moved rows in a page's free space."""
+    with _explain_errors(folder), closing(_open(folder, "BEGIN")) as db:
+        db.execute("COMMIT")
+        db.execute("VACUUM")
+
+
 def _is_migrated(folder: Path) -> bool:
     has_revision = (folder / REVISION).exists()  # read first, as a migration writes it last
     if (folder / DATABASE).exists():

@@ -8,6 +8,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.mandates import save_mandates, select_mandates
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Party
 from gridpact.community.membership.types import Holding, Member, Person, key_of
 
@@ -24,7 +25,7 @@ CREATE TABLE members (
     vat_status TEXT NOT NULL,
     account_holder TEXT NOT NULL,   -- empty: the member's name
     mandate_last_used TEXT,         -- the last direct debit before gridpact
-    number TEXT NOT NULL,           -- the member number on invoices
+    number TEXT NOT NULL UNIQUE CHECK (number != ''),  -- the member number on invoices
     name TEXT NOT NULL,
     street TEXT NOT NULL,
     extra TEXT NOT NULL,
@@ -101,6 +102,11 @@ def select_members(db: Connection) -> list[Person]:
 def save_members(db: Connection, people: Sequence[Person]) -> None:
     """Store all members. A member's row is updated in place, because invoices refer to it."""
     db.execute("DELETE FROM metering_points")
+    # Members without invoices may swap numbers, and SQLite checks uniqueness after each row.
+    db.executemany(
+        "UPDATE members SET number = char(0) || id WHERE id = ? AND number != ?",
+        ((person.id, person.member.party.id) for person in people),
+    )
     for position, person in enumerate(people):
         member = person.member
         keys = person.public_key, person.sealed_key
@@ -117,6 +123,23 @@ def save_members(db: Connection, people: Sequence[Person]) -> None:
                 (person.id, key_of(holding.point), *values),
             )
     save_mandates(db, people)
+
+
+def erase_member(db: Connection, member_id: str) -> None:
+    """Remove a member's personal data. Its id and number stay, so that neither is used again."""
+    texts = ("public_key", "sealed_key", "account_holder", *_PARTY_FIELDS)
+    blanks = ", ".join(f"{name} = ''" for name in texts)
+    db.execute(
+        f"UPDATE members SET {blanks}, vat_status = ?, mandate_last_used = NULL WHERE id = ?",  # noqa: S608
+        (DEFAULT_STATUS, member_id),
+    )
+    db.execute("DELETE FROM metering_points WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
+    db.execute(
+        "UPDATE sepa_items SET route = ''"
+        " WHERE reference IN (SELECT reference FROM payment_references WHERE member_id = ?)",
+        (member_id,),
+    )
 
 
 def _read_holding(row: Row) -> Holding:

@@ -8,12 +8,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import Batch, Payment, complete_item, open_items
+from gridpact.community.database import repairs
 from gridpact.community.database.bank import import_payments
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
-from gridpact.community.json_lists import read_list
-from gridpact.community.membership.types import Person
+from gridpact.community.invoicing.types import Party
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.membership.types import Member, Person
+from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message
@@ -37,15 +40,27 @@ def import_json_files(db: Connection, folder: Path) -> None:
     Raises:
         InputError: a file is damaged.
     """
-    save_members(db, read_list(folder / MEMBERS, Person))
+    people = repairs.separate_members(read_list(folder / MEMBERS, Person))
     bills = [
         (path.parent.name, bill)
         for path in folder.glob("documents/*/issued.json")
         for bill in read_list(path, ClosedBill)
     ]
-    for period, bill in sorted(bills, key=lambda pair: pair[1].first_number):
+    bills.sort(key=lambda pair: pair[1].first_number)
+    bills = repairs.cancel_duplicate_bills(bills, people)
+    if people:
+        country = read_settings(folder / "community.toml").country
+        people = [repairs.set_country(person, country) for person in people]
+    people = repairs.fix_member_numbers(people, bills)
+    save_members(db, people)
+    for period, bill in bills:
         insert_bill(db, period, bill)
-    items = open_items(document for _, bill in bills for document in bill.documents)
+    numbers = {person.id: person.member.party.id for person in people}
+    items = open_items(
+        repairs.with_member_number(document, numbers[bill.member])
+        for _, bill in bills
+        for document in bill.documents
+    )
     for batch in _read_batches(folder):
         completed = (complete_item(item, items.get(item.reference)) for item in batch.items)
         insert_batch(db, replace(batch, items=tuple(completed)))
@@ -70,8 +85,10 @@ def check_issued_files(folder: Path, entries: Mapping[str, Entry]) -> None:
         problems.append(Problem(str(folder / MEMBERS), text))
     for period, expected in sorted(numbers.items()):
         path = folder / "documents" / period / "issued.json"
-        stored = {bill.issued_as(period): bill.first_number for bill in read_list(path, ClosedBill)}
-        if expected.items() <= stored.items():
+        stored = {
+            (bill.issued_as(period), bill.first_number) for bill in read_list(path, ClosedBill)
+        }
+        if expected.items() <= stored:
             continue
         if path.exists():
             fault = Message(
@@ -102,6 +119,24 @@ def archive_json_files(folder: Path) -> None:
             if not (copy := folder / ARCHIVE / path.name).exists():
                 write_atomically(copy, path.read_bytes(), OWNER_ONLY)
             path.unlink()
+
+
+def erase_archived_member(folder: Path, member_id: str) -> None:
+    """Remove a member from the archived list, or from the list that is about to be archived."""
+    for path in (folder / MEMBERS, folder / ARCHIVE / MEMBERS):
+        if path.is_file():
+            people = read_list(path, Person)
+            blank = Member(Party(id=member_id, name=""), ())
+            # The entry stays, so that the ids which the import gave are found again.
+            write_list(
+                path,
+                [
+                    Person(stored.id, "", "", blank) if imported.id == member_id else stored
+                    for stored, imported in zip(
+                        people, repairs.separate_members(people), strict=True
+                    )
+                ],
+            )
 
 
 def _read_batches(folder: Path) -> list[Batch]:

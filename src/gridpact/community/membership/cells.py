@@ -1,4 +1,4 @@
-"""Read cells of a member table. Each function returns None for text that it cannot read."""
+"""Parsers for the cells of a member table. Each returns None for text that it cannot read."""
 
 from __future__ import annotations
 
@@ -20,30 +20,30 @@ from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES
 POINT_RULE = "all its digits, in a column of text"
 DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"
 
-Ways = tuple[bool, bool]
-"""Whether a metering point takes energy, and whether it feeds in."""
+Directions = tuple[bool, bool]
+"""Whether a metering point consumes, and whether it feeds in."""
 
 
-def point_in(text: str) -> str | None:
-    """Read a metering point; None of a long number that a spreadsheet has rounded."""
+def parse_point(text: str) -> str | None:
+    """Read a metering point, unless a spreadsheet has rounded it to a number such as 1.2E+32."""
     return None if re.fullmatch(r"\d([.,]\d+)?E\+?\d+", text, re.IGNORECASE) else text
 
 
-def ways_in(text: str) -> Ways | None:
-    """Tell whether energy is taken, and whether it is fed in."""
+def parse_directions(text: str) -> Directions | None:
+    """Read a direction: consumption, generation or both."""
     roles = {role_in(word) for word in re.split(r"[\W_]+", text)} - {""}
     if not roles:
         return (True, True) if text.casefold() in {"prosumer", "beides", "both"} else None
     return not roles.isdisjoint({"import", "load"}), not roles.isdisjoint({"export", "pv"})
 
 
-def day_in(text: str) -> date | None:
-    """Read a day; None where it can be two, such as 3/4/2026."""
+def parse_day(text: str) -> date | None:
+    """Read a date, unless it is ambiguous like 3/4/2026."""
     import polars as pl
 
-    if re.fullmatch(r"[34]\d{4}(\.0+)?", text):  # as spreadsheets count days
+    if re.fullmatch(r"[34]\d{4}(\.0+)?", text):  # a spreadsheet's serial date
         return date(1899, 12, 30) + timedelta(days=int(text[:5]))
-    if text.startswith("0000-"):  # as eegfaktura writes a day that is not known
+    if text.startswith("0000-"):  # eegfaktura's unknown date
         return FIRST_DATE
     if re.match(r"(2[2-9]|9)\d\d-", text):
         return LAST_DATE  # 2999-12-31 stands for no end
@@ -52,23 +52,23 @@ def day_in(text: str) -> date | None:
     return datetime.fromtimestamp(seconds.pop(), UTC).date() if len(seconds) == 1 else None
 
 
-def ppm_in(text: str) -> int | None:
-    """Read a percentage in millionths; a cell of 50 % may hold 0.5, and one of 100 % holds 1."""
-    value = _number(text.replace("%", ""))
+def parse_ppm(text: str) -> int | None:
+    """Read a percentage as millionths. A number up to 1 without "%" is a fraction."""
+    value = parse_number(text.replace("%", ""))
     if value is None or not 0 <= value <= WHOLE_PERCENT * ONE:
         return None
     factor = WHOLE_PPM if value <= ONE and "%" not in text else WHOLE_PPM // WHOLE_PERCENT
     return floor_divide(value * factor + ONE // 2, ONE)
 
 
-def percent_in(text: str) -> int | None:
+def parse_percent(text: str) -> int | None:
     """Read a participation factor, a whole percentage above 0."""
-    percent, rest = divmod(ppm_in(text) or 0, WHOLE_PPM // WHOLE_PERCENT)
+    percent, rest = divmod(parse_ppm(text) or 0, WHOLE_PPM // WHOLE_PERCENT)
     return percent if percent and not rest else None
 
 
 def describe_prices(profile: TaxProfile) -> str:
-    """Describe the prices that `price_in` accepts."""
+    """Describe the prices that `parse_price` accepts."""
     limit = f"{_get_max_price(profile):g} {profile.currency}"
     return f"0 to {limit} per kWh, or cents in a column 'Preis ct/kWh'"
 
@@ -77,24 +77,30 @@ def _get_max_price(profile: TaxProfile) -> float:
     return max(HIGHEST_PRICES.get(profile.currency, 0), profile.max_price / 100)
 
 
-def price_in(text: str, *, cents: bool = False, profile: TaxProfile | None = None) -> int | None:
+def parse_price(text: str, *, cents: bool = False, profile: TaxProfile | None = None) -> int | None:
     """Read a price per kWh, in the currency or in cents, as millionths; by default in euros.
 
-    >>> price_in("0,12 €/kWh"), price_in("12.5 ct"), price_in("12")
+    >>> parse_price("0,12 €/kWh"), parse_price("12.5 ct"), parse_price("12")
     (120000, 125000, None)
     """
     text = re.sub(r"/?\s*kwh$", "", text.casefold()).strip()
     profile = profile or get_shipped_profile("AT")
     units = "€|eur" if profile.currency == "EUR" else profile.currency.casefold()
-    value = _number(re.sub(rf"({units}|ct)$", "", text))
+    value = parse_number(re.sub(rf"({units}|ct)$", "", text))
     factor = MICRO_PER_CURRENCY // 100 if cents or text.endswith("ct") else MICRO_PER_CURRENCY
     micro = -1 if value is None else floor_divide(value * factor, ONE)
     return micro if 0 <= micro <= _get_max_price(profile) * MICRO_PER_CURRENCY else None
 
 
-def _number(text: str) -> int | None:
+def parse_number(text: str) -> int | None:
     """Read a number with a decimal comma or point, in units of `ONE`."""
     return parse_odd(text.replace(",", "."), ".")
+
+
+def parse_business_role(text: str) -> bool | None:
+    """Read eegfaktura's business role: True for a business, False for a private person."""
+    word = text.casefold().removeprefix("eeg_")
+    return {"business": True, "firma": True, "privat": False, "private": False}.get(word)
 
 
 def parse_country(text: str) -> str | None:
@@ -118,8 +124,8 @@ def _index_countries() -> dict[str, str]:
     return codes
 
 
-def iban_in(text: str) -> str | None:
-    """Read an IBAN without its spaces; None where its check digits are wrong."""
+def parse_iban(text: str) -> str | None:
+    """Read an IBAN with valid check digits, and remove its spaces."""
     from stdnum import iban
 
     return iban.compact(text) if iban.is_valid(text) else None

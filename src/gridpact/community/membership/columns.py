@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from gridpact.community.membership.cells import ways_in
+from gridpact.community.membership.cells import parse_business_role, parse_directions
 from gridpact.energy.metering.directions import role_in
 
 if TYPE_CHECKING:
-    from gridpact.community.membership.cells import Ways
+    from gridpact.community.membership.cells import Directions
     from gridpact.energy.tables.reader import MeterTable
 
 COLUMNS = {
@@ -52,10 +52,14 @@ COLUMNS = {
         ("last direct debit", "last collection", "mandate last used"),
     ),
     "vat": (("ust status", "umsatzsteuer", "steuerstatus"), ("vat status", "vat")),
-    "vat_id": (("ust", "uid", "uid nummer", "ust idnr", "ust id"), ("vat id", "vat number")),
+    "vat_id": (
+        ("ust", "uid", "uid nummer", "ust idnr", "ust id", "umsatzsteuernr", "uid nr"),
+        ("vat id", "vat number"),
+    ),
+    "role": (("businessrole", "teilnahme als"), ("businessrole", "business role")),
     "tax_number": (("steuernr", "steuernummer"), ("tax number",)),
 }
-"""German and English names of each column; the first one that is in the table counts."""
+"""German and English names of each column; the first that the table has is used."""
 LANDMARKS = [name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())]
 """Columns by which the header is found."""
 _KIND = re.compile(r"(art|typ|type|kind)\b")
@@ -66,10 +70,10 @@ _POINT = re.compile(
     r"z(?:ä|ae)hlpunkt(?:s?(?:nummer|bezeichnung|nr)|e|s)?|metering ?point(?:s|id)?"
     r"|\bpoint\b|\bzp\b"
 )
-_FILLING = re.compile(
+_FILLER = re.compile(
     r"\b(?:für|der|den|die|des|for|of|the|nr|nummer|no|number|id|\d|zähler|meter)\b"
 )
-"""Words that say nothing more beside those for a metering point and a direction."""
+"""Filler words in the name of a column of metering points."""
 _GERMAN = re.compile(r"z(?:ä|ae)hl|\bzp\b|bezug|verbrauch|entnahme|einspeis|erzeug|liefer")
 _POINT_NUMBER = re.compile(r"[A-Z]{2}\d[\dA-Z]{20,}", re.IGNORECASE)
 
@@ -78,63 +82,69 @@ class TableColumns(NamedTuple):
     """Columns of a member table."""
 
     names: dict[str, str]
-    """By the keys of `COLUMNS`."""
-    points: dict[str, Ways]
+    """Column names by the keys of `COLUMNS`."""
+    points: dict[str, Directions]
     """Columns such as "Zählpunkt Bezug", with metering points of one direction."""
     language: Literal["de", "en"]
-    """Of most names."""
+    """Language of most column names."""
 
 
 def columns_of(table: MeterTable) -> TableColumns:
     """Find the columns that a table has."""
-    points = {name: ways for name in table.header if (ways := _ways_of_points(table, name))}
+    points = {
+        name: directions
+        for name in table.header
+        if (directions := _find_point_directions(table, name))
+    }
     plain = {plain_name(name): name for name in reversed(table.header) if name not in points}
-    found = {}
+    names = {}
     german = sum(1 if _GERMAN.search(name.casefold()) else -1 for name in points)
     for key, (in_german, in_english) in COLUMNS.items():
-        name = next((each for each in (*in_german, *in_english) if each in plain), None)
+        name = next((alias for alias in (*in_german, *in_english) if alias in plain), None)
         if name is not None:
-            found[key] = plain[name]
+            names[key] = plain[name]
             german += (name in in_german) - (name in in_english)
-    if "first" in found and "last" not in found and "name" in found:
-        found["last"] = found.pop("name")
-    if "direction" not in found:
-        known = {*found.values(), *points}
+    if "first" in names and "last" not in names and "name" in names:
+        names["last"] = names.pop("name")
+    if "role" in names and None in map(parse_business_role, _sample_cells(table, names["role"])):
+        del names["role"]  # "Teilnahme als" can also say "Verbraucher"
+    if "direction" not in names:
+        known = {*names.values(), *points}
         others = (name for name in table.header if name not in known)
-        if way := next((name for name in others if _has_directions(table, name)), ""):
-            found["direction"] = way
-    if points and (point := found.pop("point", "")) and len(set(points.values())) == 1:
+        if direction := next((name for name in others if _has_directions(table, name)), ""):
+            names["direction"] = direction
+    if points and (point := names.pop("point", "")) and len(set(points.values())) == 1:
         takes, gives = next(iter(points.values()))
         points = {point: (gives, takes), **points}  # "Zählpunkt" beside "Zählpunkt Einspeisung"
-    return TableColumns(found, points, "de" if german > 0 else "en")
+    return TableColumns(names, points, "de" if german > 0 else "en")
 
 
-def _ways_of_points(table: MeterTable, name: str) -> Ways | None:
-    """Return the direction of metering points in a column; None where it has no such ones."""
+def _find_point_directions(table: MeterTable, name: str) -> Directions | None:
+    """Return the direction of a column of metering points, or None for any other column."""
     text = re.sub(r"feed\W?in\b", "feedin", name.casefold().replace("_", " "))
     if _KIND.search(text):
         return None
-    words = re.findall(r"[^\W_]+", _FILLING.sub(" ", _POINT.sub(" ", text)))
-    ways = set(map(ways_in, words))
-    if ways not in ({(True, False)}, {(False, True)}):
+    words = re.findall(r"[^\W_]+", _FILLER.sub(" ", _POINT.sub(" ", text)))
+    directions = set(map(parse_directions, words))
+    if directions not in ({(True, False)}, {(False, True)}):
         return None
     if not _POINT.search(text):  # "Bezug" can be an amount too
-        cells = {re.sub(r"[\W_]", "", cell) for cell in _cells(table, name)}
+        cells = {re.sub(r"[\W_]", "", cell) for cell in _sample_cells(table, name)}
         if not cells or not all(map(_POINT_NUMBER.fullmatch, cells)):
             return None
-    return ways.pop()
+    return directions.pop()
 
 
 def _has_directions(table: MeterTable, name: str) -> bool:
-    """Tell whether a column such as "Art" or "Bezug/Einspeisung" says consumption or generation."""
+    """Check whether a column such as "Art" or "Bezug/Einspeisung" holds directions."""
     if not (_KIND.search(plain_name(name)) or role_in(name)):
         return False
-    cells = _cells(table, name)
-    return bool(cells) and all(map(ways_in, cells))
+    cells = _sample_cells(table, name)
+    return bool(cells) and all(map(parse_directions, cells))
 
 
-def _cells(table: MeterTable, name: str) -> set[str]:
-    """Return what the first rows have in a column."""
+def _sample_cells(table: MeterTable, name: str) -> set[str]:
+    """Return a column's distinct values in the first rows."""
     place = table.header.index(name)
     return {row[place].strip() for row in table.sample if len(row) > place} - {""}
 

@@ -1,310 +1,234 @@
-"""Read a community's member table, which has a row for each metering point or for each member.
+"""Reader of a community's member table, which has a row per metering point or per member.
 
-It may come from a spreadsheet, in German or English, or from eegfaktura. Errors are collected and
-raised together, each with its row.
+The table is a German or English spreadsheet, or an export of eegfaktura. All problems are collected
+and raised together, each with its row.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
-from functools import partial
 from itertools import pairwise
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.invoicing import Mandate, Party
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
-from gridpact.community.membership.cells import (
-    DAY_RULE,
-    POINT_RULE,
-    day_in,
-    describe_prices,
-    iban_in,
-    parse_country,
-    percent_in,
-    point_in,
-    ppm_in,
-    price_in,
-    ways_in,
-)
+from gridpact.community.membership import cells
 from gridpact.community.membership.columns import LANDMARKS, columns_of, plain_name
-from gridpact.community.membership.types import Holding, Member, State, key_of
+from gridpact.community.membership.grouping import ADDRESS, find_row, group_rows
+from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
+from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
 from gridpact.core.errors import InputError, Problem, shown
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.energy.tables.problems import Complaints
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows
-from gridpact.markets.sharing.rules import WHOLE_PERCENT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Sequence
     from pathlib import Path
 
-    from gridpact.community.membership.cells import Ways
+DIRECT_DEBIT = {"core", "lastschrift", "sepa lastschrift", "einzug", "direct debit"}
+"""Payment methods that are collected. With any other, including B2B, the member transfers."""
 
-ONCE = ("email", "iban", "bic", "debit", "mandate", "signed", "vat", "vat_id", "tax_number")
-"""Columns in which all rows of a member agree, or are empty."""
-COLLECTED = {"core", "lastschrift", "sepa lastschrift", "einzug", "direct debit"}
-"""Ways of payment that are direct debits. With others, B2B among them, a member transfers."""
-STATES: dict[State, str] = {
-    "requested": "angefragt, requested, angemeldet, anmeldung, neu, new, init, approved",
-    "awaiting consent": "zustimmung ausstehend, awaiting consent, pending",
-    "active": "aktiv, active, activated, registered",
-    "refused": "abgelehnt, refused, rejected, invalid, aborted",
-    "left": "ausgetreten, left, inaktiv, inactive, revoked, archived",
-}
-"""Words for the state of a metering point in member tables, those of eegfaktura among them."""
-_LEFT_OUT = "[###"
-"""Beginning of the rows in eegfaktura's template that are not about members."""
-_SUMS = {"summe", "gesamt", "total"}
-"""Words that mark a row as a sum."""
 
-Value = TypeVar("Value")
+class TableEntry(NamedTuple):
+    """A member as the table describes it. Member number and mandate reference may be empty."""
+
+    member: Member
+    line: int
+    """The member's first row."""
+    place: str
+    """File and row, for messages."""
 
 
 class MemberTable(NamedTuple):
     """Contents of a member table."""
 
-    members: list[Member]
+    entries: list[TableEntry]
     language: Literal["de", "en"]
-    """Language of most of its columns."""
+    """Language of most column names."""
     unused: list[str]
-    """Names of columns that are not read."""
+    """Names of the columns that are not read."""
+    warnings: list[Message]
+    """Skipped rows, and cells that could have been meant differently."""
+
+    @property
+    def members(self) -> list[Member]:
+        """The members with the numbers that a new community would assign."""
+        members = [entry.member for entry in self.entries]
+        numbers = count_unused_numbers(member.party.id for member in members)
+        return [member.with_number(member.party.id or next(numbers)) for member in members]
 
 
-def read_members(path: Path, country: str = "AT", profile: TaxProfile | None = None) -> MemberTable:
-    """Read a member table. `country` is the community's, for rows that name none.
+def read_members(
+    path: Path, country: str = "AT", profile: TaxProfile | None = None, *, has_vat_id: bool = True
+) -> MemberTable:
+    """Read a member table.
 
-    `profile` gives the words for VAT statuses and the currency. The default, Austria's, has the
-    words of all shipped profiles.
-
+    Args:
+        country: the community's, for rows that name none.
+        profile: gives the currency and the words for VAT statuses; Austria's by default.
+        has_vat_id: whether the community has the VAT id that reverse charge requires.
     Raises:
-        InputError: all that is wrong with it.
+        InputError: every problem of the table.
     """
     profile = profile or get_shipped_profile("AT")
     table = open_table(path, landmarks=LANDMARKS)
-    names, points, language = columns_of(table)
-    columns = names | {name: name for name in points}
+    names, point_columns, language = columns_of(table)
+    columns = names | {name: name for name in point_columns}
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
         message = "has no column with names of members; name one 'Name'; its columns: "
         raise InputError([Problem(path.name, message + header)])
     complaints = Complaints(path.name, table.place)
-    frame = filled_rows(table, list(columns.values()), complaints)
-    rows = (
-        _Row(
-            line,
-            dict(zip(columns, map(str.strip, cells), strict=True)),
-            columns,
-            complaints,
-            profile,
-        )
-        for line, *cells in frame.iter_rows()
-        if not any(cell.startswith(_LEFT_OUT) or cell.casefold() in _SUMS for cell in cells)
-    )
-    members = _Rows(complaints, points).members(rows, country)
-    if not members and not complaints.count:
+    rows, skipped, warnings = [], [], []
+    for line, *texts in filled_rows(table, list(columns.values()), complaints).iter_rows():
+        row = Row(line, dict(zip(columns, map(str.strip, texts), strict=True)), columns, complaints)
+        if row.is_filler(point_columns):
+            skipped.append(str(line))
+        else:
+            rows.append(row)
+    if skipped:
+        text = ", ".join(skipped)
+        warnings.append(Message("Skipped as totals or instructions: row {rows}", rows=text))
+    for key in ("percent", "share"):
+        warnings += mark_percentages(rows, key, is_text=table.place == "line")
+    reader = _MemberReader(country, profile, has_vat_id, warnings)
+    entries, terms = [], defaultdict(list)
+    for name, group in group_rows(rows):
+        holdings = []
+        for row in group:
+            for holding in read_holdings(row, name, point_columns, profile):
+                holdings.append(holding)
+                if holding.takes_part:
+                    terms[key_of(holding.point)].append((holding, name, row))
+        line = group[0].line
+        entries.append(TableEntry(reader.read(name, group, holdings), line, complaints.place(line)))
+    for point_terms in terms.values():
+        _check_overlaps(point_terms)
+    if not entries and not complaints.count:
         complaints.note_file("has no members; give a row for each metering point")
     if complaints.count:
         problems = complaints.problems()
-        if "point" not in columns and not points and any(len(one.holdings) > 1 for one in members):
+        has_points = "point" in columns or point_columns
+        if not has_points and any(len(point_terms) > 1 for point_terms in terms.values()):
             message = "has no column with metering points, which members with several rows need"
-            named = f"name one 'Zählpunkt' or 'metering point'; its columns: {header}"
-            problems.insert(0, Problem(path.name, f"{message}; {named}"))
+            remedy = f"name one 'Zählpunkt' or 'metering point'; its columns: {header}"
+            problems.insert(0, Problem(path.name, f"{message}; {remedy}"))
         raise InputError(problems)
     unused = [name for name in table.header if name not in columns.values()]
-    return MemberTable(members, language, unused)
+    return MemberTable(entries, language, unused, warnings)
 
 
-@dataclass(frozen=True, slots=True)
-class _Row:
-    """The cells of a row by the keys of `COLUMNS`."""
-
-    line: int
-    cells: Mapping[str, str]
-    columns: Mapping[str, str]
-    complaints: Complaints
-    profile: TaxProfile
-
-    def text(self, key: str) -> str:
-        """Return a cell, empty where the table has no such column."""
-        return self.cells.get(key, "")
-
-    def read(
-        self, key: str, value_in: Callable[[str], Value | None], empty: Value, rule: str
-    ) -> Value:
-        """Read a cell, and note one that is wrong."""
-        text = self.text(key)
-        value = value_in(text) if text else empty
-        if value is None and text:
-            what = f"{self.columns[key]} {shown(text)} is not allowed"
-            self.complaints.note(self.line, f"{what}; allowed: {rule}; correct it")
-        return empty if value is None else value
+def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
+    """Report rows that hold one metering point on the same day."""
+    ordered = sorted(terms, key=lambda term: (term[0].first_day, term[2].line))
+    for (earlier, owner, earlier_row), (later, name, row) in pairwise(ordered):
+        if earlier.last_day < later.first_day:
+            continue
+        place = f"{row.complaints.unit} {earlier_row.line}"
+        if earlier.point == owner == name:
+            row.reject(f"{name} has no metering point, here and in {place}; add them")
+            continue
+        whose = f"{owner} and {name} both have it" if owner != name else f"{name} has it twice"
+        since = "" if later.first_day == FIRST_DATE else f" from {later.first_day} on"
+        message = f"{later.point}: {whose}{since}, see {place}"
+        row.reject(f"{message}; give one a last day and the other a first")
 
 
-class _Rows:
-    """Reads rows into members, notes what is wrong and goes on."""
+class _MemberReader:
+    """Reads a member's own details, which may be in any of its rows."""
 
-    def __init__(self, complaints: Complaints, points: Mapping[str, Ways]) -> None:
-        self._complaints, self._points = complaints, points
-        self._held: dict[str, list[tuple[Holding, str, int]]] = defaultdict(list)
+    def __init__(
+        self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]
+    ) -> None:
+        self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
+        self._statuses = {
+            plain_name(word): status
+            for status, rule in profile.vat.items()
+            for word in (*rule.words, status)
+        }
 
-    def members(self, rows: Iterable[_Row], country: str) -> list[Member]:
-        """Put the rows of each member together, in the order of the table."""
-        found: defaultdict[str, list[tuple[_Row, Holding]]] = defaultdict(list)
-        name = ""
-        for row in rows:
-            own = " ".join(filter(None, (row.text("first"), row.text("last")))) or row.text("name")
-            name = own or name  # below a member's first row the name is often left out
-            if not name:
-                self._complaints.note(row.line, "has no name; write whose metering point it is")
-                continue
-            for holding in self._holdings(row, name):
-                found[name].append((row, holding))
-                if holding.takes_part:
-                    self._held[key_of(holding.point)].append((holding, name, row.line))
-        for held in self._held.values():
-            self._check_hands(sorted(held, key=lambda each: each[0].first_day))
-        return [
-            _member(name, place, country, *zip(*rows_of_one, strict=True))
-            for place, (name, rows_of_one) in enumerate(found.items(), 1)
-        ]
+    def read(self, name: str, rows: Sequence[Row], holdings: Sequence[Holding]) -> Member:
+        """Return the member that these rows describe."""
 
-    def _check_hands(self, held: Sequence[tuple[Holding, str, int]]) -> None:
-        """Refuse a metering point that two rows have on the same day."""
-        for (one, owner, before), (other, name, line) in pairwise(held):
-            if one.last_day < other.first_day:
-                continue
-            place = f"{self._complaints.unit} {before}"
-            if one.point == owner == name:
-                message = f"{name} has no metering point, here and in {place}; add them"
-                self._complaints.note(line, message)
-                continue
-            whose = f"{owner} and {name} both have it" if owner != name else f"{name} has it twice"
-            since = "" if other.first_day == FIRST_DATE else f" from {other.first_day} on"
-            message = f"{other.point}: {whose}{since}, see {place}"
-            self._complaints.note(line, f"{message}; give one a last day and the other a first")
+        def text(key: str) -> str:
+            return find_row(rows, key).text(key)
 
-    def _holdings(self, row: _Row, name: str) -> list[Holding]:
-        """Read a row's metering points; the columns in which they are say their directions."""
-        common = self._holding(row, name)
-        found: dict[str, tuple[str, bool, bool]] = {}
-        for column, (takes, gives) in self._points.items():
-            if not row.text(column):
-                continue
-            point = row.read(column, point_in, name, POINT_RULE)
-            if (takes and not common.takes) or (gives and not common.gives):
-                said = f"{row.columns['direction']} {shown(row.text('direction'))}"
-                message = f"{said} contradicts {column!r}, which has {point}; correct one of them"
-                self._complaints.note(row.line, message)
-            _, took, gave = found.get(key_of(point), (point, False, False))
-            found[key_of(point)] = point, took or takes, gave or gives
-        # A share is of what the community generates, so only one metering point gets it.
-        sharing = next((point for point, takes, _ in found.values() if takes), "")
-        return [
-            replace(
-                common,
-                point=point,
-                takes=takes,
-                gives=gives,
-                share_ppm=common.share_ppm if point == sharing else 0,
-            )
-            for point, takes, gives in found.values()
-        ] or [common]
-
-    def _holding(self, row: _Row, name: str) -> Holding:
-        ways = row.read("direction", ways_in, (True, True), "consumption, generation, or both")
-        first_day = row.read("from", day_in, FIRST_DATE, DAY_RULE)
-        last_day = row.read("to", day_in, LAST_DATE, DAY_RULE)
-        if last_day < first_day:
-            message = f"{name} leaves on {last_day}, before joining on {first_day}; correct a day"
-            self._complaints.note(row.line, message)
-        active: State = "active"
-        state = row.read("state", _state_in, active, ", ".join(STATES.values()))
-        if state == "left" and last_day == LAST_DATE:
-            message = (
-                f"{name} has left, but no last day is given; write it in a column 'bis' or 'to'"
-            )
-            self._complaints.note(row.line, message)
-        in_cents = "ct" in row.columns.get("price", "").casefold()
-        price = partial(price_in, cents=in_cents, profile=row.profile)
-        return Holding(
-            point=row.read("point", point_in, name, POINT_RULE),
-            state=state,
-            takes=ways[0],
-            gives=ways[1],
-            first_day=first_day,
-            last_day=last_day,
-            percent=row.read(
-                "percent", percent_in, WHOLE_PERCENT, "a whole number from 1 to 100 %"
+        home = find_row(rows, *ADDRESS)
+        party = Party(
+            id=text("id"),
+            name=name,
+            street=" ".join(filter(None, (home.text("street"), home.text("number")))),
+            post_code=home.text("postcode"),
+            town=home.text("town"),
+            country=home.read("country", cells.parse_country, self._country, "AT, DE, CH, …"),
+            vat_id=text("vat_id"),
+            tax_number=text("tax_number"),
+            iban=find_row(rows, "iban").read(
+                "iban", cells.parse_iban, "", "an IBAN with all its digits"
             ),
-            share_ppm=row.read("share", ppm_in, 0, "0 to 100 %"),
-            tariff=row.text("tariff"),
-            price_micro_per_kwh=row.read("price", price, None, describe_prices(row.profile)),
+            bic=text("bic"),
+            email=text("email"),
+        )
+        last_used = find_row(rows, "last_used").read(
+            "last_used", cells.parse_day, FIRST_DATE, cells.DAY_RULE
+        )
+        active = tuple(holding for holding in holdings if holding.takes_part)
+        return Member(
+            party,
+            active,
+            self._read_mandate(party, rows),
+            self._read_vat_status(party, rows, delivers=any(holding.gives for holding in active)),
+            tuple(holding for holding in holdings if not holding.takes_part),
+            text("holder"),
+            last_used if last_used > FIRST_DATE else None,
         )
 
+    def _read_mandate(self, party: Party, rows: Sequence[Row]) -> Mandate | None:
+        signed = find_row(rows, "signed").read(
+            "signed", cells.parse_day, FIRST_DATE, cells.DAY_RULE
+        )
+        if signed == FIRST_DATE:
+            return None
+        method = find_row(rows, "debit").text("debit")
+        if party.iban and ("debit" not in rows[0].cells or plain_name(method) in DIRECT_DEBIT):
+            return Mandate(find_row(rows, "mandate").text("mandate"), signed)
+        self._warnings.append(
+            Message(
+                "{name} has a mandate date but pays by transfer. A direct debit needs an IBAN "
+                "and, if the table has payment methods, the method CORE.",
+                name=party.name,
+            )
+        )
+        return None
 
-def _state_in(text: str) -> State | None:
-    return next(
-        (one for one, words in STATES.items() if plain_name(text) in words.split(", ")), None
-    )
-
-
-def _member(
-    name: str, place: int, country: str, rows: Sequence[_Row], holdings: Sequence[Holding]
-) -> Member:
-    """Read what any of a member's rows says about it, besides the metering points."""
-
-    def row_with(*keys: str) -> _Row:
-        return next((row for row in rows if any(map(row.text, keys))), rows[0])
-
-    def text(key: str) -> str:
-        return row_with(key).text(key)
-
-    for key in ONCE:
-        first = row_with(key)
-        for row in rows:
-            if row.text(key) and key_of(row.text(key)) != key_of(first.text(key)):
-                what = f"{name} has {row.columns[key]} {shown(row.text(key))}"
-                other = f"{shown(first.text(key))} in {row.complaints.unit} {first.line}"
-                remedy = "correct one, or tell two members apart by their names"
-                row.complaints.note(row.line, f"{what}, but {other}; {remedy}")
-                break
-    number = text("id") or str(place)
-    home = row_with("street", "number", "postcode", "town")
-    party = Party(
-        id=number,
-        name=name,
-        street=" ".join(filter(None, (home.text("street"), home.text("number")))),
-        post_code=home.text("postcode"),
-        town=home.text("town"),
-        country=row_with("country").read("country", parse_country, country, "a code such as AT"),
-        vat_id=text("vat_id"),
-        tax_number=text("tax_number"),
-        iban=row_with("iban").read("iban", iban_in, "", "an IBAN with all its digits"),
-        bic=text("bic"),
-        email=text("email"),
-    )
-    signed = row_with("signed").read("signed", day_in, FIRST_DATE, DAY_RULE)
-    last_used = row_with("last_used").read("last_used", day_in, FIRST_DATE, DAY_RULE)
-    collected = "debit" not in rows[0].cells or plain_name(text("debit")) in COLLECTED
-    mandate = None
-    if collected and party.iban and signed > FIRST_DATE:
-        mandate = Mandate(text("mandate") or number, signed)
-    vat_words = {
-        plain_name(word): status
-        for status, rule in rows[0].profile.vat.items()
-        for word in (*rule.words, status)
-    }
-    status = row_with("vat").read(
-        "vat", lambda word: vat_words.get(plain_name(word)), DEFAULT_STATUS, ", ".join(vat_words)
-    )
-    return Member(
-        party,
-        tuple(one for one in holdings if one.takes_part),
-        mandate,
-        status,
-        tuple(one for one in holdings if not one.takes_part),
-        text("holder"),
-        last_used if last_used > FIRST_DATE else None,
-    )
+    def _read_vat_status(self, party: Party, rows: Sequence[Row], *, delivers: bool) -> str:
+        row = find_row(rows, "vat")
+        if row.text("vat"):
+            rule = ", ".join(self._statuses)
+            return row.read(
+                "vat", lambda word: self._statuses.get(plain_name(word)), DEFAULT_STATUS, rule
+            )
+        is_business = cells.parse_business_role(find_row(rows, "role").text("role"))
+        if not delivers or not (is_business or party.vat_id):
+            return DEFAULT_STATUS  # the status matters only on credit notes
+        if is_business and party.vat_id and self._has_vat_id and "business" in self._statuses:
+            self._warnings.append(
+                Message(
+                    "{name} is a business with a VAT id, so its credit notes use reverse charge. "
+                    "If that is wrong, enter its status in a column 'USt-Status' or 'VAT status'.",
+                    name=party.name,
+                )
+            )
+            return self._statuses["business"]
+        self._warnings.append(
+            Message(
+                "{name} is a business or has a VAT id, but has no VAT status, so its credit notes "
+                "are those of a private person. Enter the status in a column 'USt-Status' or "
+                "'VAT status'.",
+                name=party.name,
+            )
+        )
+        return DEFAULT_STATUS

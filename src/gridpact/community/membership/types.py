@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
 from datetime import date
+from itertools import count
 from typing import Literal
 
 import msgspec
@@ -34,23 +36,23 @@ class Holding:
     """Share of the community's generation, for keys with fixed shares."""
     tariff: str = ""
     price_micro_per_kwh: int | None = None
-    """Price of shared energy; None: the tariff's."""
+    """Price of shared energy, or None for the price of the tariff."""
 
     @property
     def takes_part(self) -> bool:
-        """Tell whether it has days that are billed: it is active or has left."""
+        """Whether its days are billed, which they are if it is active or has left."""
         return self.state in {"active", "left"}
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A member with its metering points, and with what its documents need."""
+    """A member with its metering points and its details for invoices and payments."""
 
     party: Party
     holdings: tuple[Holding, ...]
     """Metering points that take part on some days."""
     mandate: Mandate | None = None
-    """For direct debits; None: the member pays by transfer."""
+    """The direct debit mandate, or None if the member pays by transfer."""
     vat: str = DEFAULT_STATUS
     """VAT status, for its credit notes."""
     outside: tuple[Holding, ...] = ()
@@ -70,24 +72,41 @@ class Member:
         """Return all its metering points, whether they take part or not."""
         return (*self.holdings, *self.outside)
 
+    def with_number(self, number: str) -> Member:
+        """Return the member with a member number, which is also the default mandate reference."""
+        mandate = self.mandate
+        if mandate and not mandate.reference:
+            mandate = replace(mandate, reference=number)
+        return replace(self, party=replace(self.party, id=number), mandate=mandate)
+
 
 class Person(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A member with its number on the ledger."""
+    """A member with its permanent pseudonym and its key on the ledger."""
 
     id: str
     public_key: str
-    """Hexadecimal."""
+    """Public key in hexadecimal; empty after erasure."""
     sealed_key: str
-    """Seed of its key, sealed for the office's key, in Base64; empty if only the member has it, or
-    was forgotten."""
+    """The key's seed in Base64, sealed for the office; empty if only the member has the key."""
     member: Member
 
     @property
     def is_forgotten(self) -> bool:
-        """Tell whether the member was forgotten, and only its number is left."""
+        """Whether the member was erased, which leaves only its id and member number."""
         return not self.public_key
 
 
+def normalize_number(number: str) -> str:
+    """Return a member number for comparison; spreadsheets drop the zeros of "007"."""
+    return re.sub(r"^0+(?=\d)", "", number.casefold())
+
+
+def count_unused_numbers(used: Iterable[str]) -> Iterator[str]:
+    """Yield the member numbers after the highest numeric one in use."""
+    numeric = (int(number) for number in used if re.fullmatch(r"[0-9]{1,18}", number))
+    return map(str, count(max(numeric, default=0) + 1))
+
+
 def key_of(point: str) -> str:
-    """Write a metering point or another cell without marks and capitals, to compare it."""
+    """Return a metering point or another cell without punctuation and case, for comparison."""
     return re.sub(r"[\W_]", "", point.casefold())

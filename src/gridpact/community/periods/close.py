@@ -12,6 +12,7 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import documents_of, list_billed_fees
@@ -26,7 +27,7 @@ from gridpact.community.periods.issue_log import (
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
-from gridpact.community.readings.staleness import require_current
+from gridpact.community.readings.staleness import find_stale_days, require_current
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -69,7 +70,9 @@ def close(
     office.finish(key)
     bills = drafts(office, period, today, issue_date)
     paths = issue_bills(office, period, bills, key, progress)
-    end_days(office, key, issue_date or today)
+    # New bills were drafted from current days. Otherwise a stale day must not become final.
+    if bills or not find_stale_days(office, read_people(office.folder)):
+        end_days(office, key, issue_date or today)
     return paths
 
 
@@ -92,6 +95,7 @@ def drafts(
         )
         raise InputError([Problem("--date", text)])
     if not require_issued(office, period):
+        require_enrolled(office, read_people(office.folder))
         return []  # the stored bills are completed first
     is_closed = bool(read_bills(office, period))
     if not is_closed:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import ClosedBill, select_bills, select_last_serial
+from gridpact.community.database.repairs import with_member_number
 from gridpact.community.invoicing.types import Document
 from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
@@ -43,10 +44,16 @@ class MemberDocument(NamedTuple):
 
 
 def issued_documents(office: Office) -> list[MemberDocument]:
-    """Return all documents, ordered by period."""
+    """Return all documents, ordered by period, each with its member's permanent number.
+
+    Version 0.1 printed row numbers, which changed with the table; `plans` has the printed ones.
+    """
+    with read_database(office.folder) as db:
+        closed = select_bills(db)
+        numbers = dict(db.execute("SELECT id, number FROM members").fetchall())
     return [
-        MemberDocument(period, bill.member, document)
-        for period, bills in plans(office).items()
+        MemberDocument(period, bill.member, with_member_number(document, numbers[bill.member]))
+        for period, bills in closed.items()
         for bill in bills
         for document in bill.documents
     ]

@@ -84,8 +84,13 @@ class Letter(NamedTuple):
 
 
 def address_of(party: Party) -> str:
-    """Return a party's e-mail address, or an empty text if it is invalid."""
-    address = party.email.strip()
+    """Return the first of a party's e-mail addresses, or an empty text if it is invalid."""
+    local_part, _, domain = re.split("[;,]", party.email)[0].strip().partition("@")
+    try:
+        # Python implements IDNA 2003, which would turn ß into ss and so name another domain.
+        address = f"{local_part}@{domain if 'ß' in domain else domain.encode('idna').decode()}"
+    except UnicodeError:
+        return ""
     return address if _ADDRESS.fullmatch(address) else ""
 
 

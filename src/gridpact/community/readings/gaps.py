@@ -37,13 +37,13 @@ def silent_days(office: Office, people: Sequence[Person], new: Collection[date] 
         new: days of readings that are about to be written.
     """
     read = {day for _, day in _points_read(office)}.union(new)
-    holdings = [held for one in people for held in one.member.holdings]
+    holdings = [holding for person in people for holding in person.member.holdings]
     return [
         day
         for day in days_with_readings(office, new)
         if day not in read
         and settled_day(office, day) is None
-        and any(held.first_day <= day <= held.last_day for held in holdings)
+        and any(holding.first_day <= day <= holding.last_day for holding in holdings)
     ]
 
 
@@ -73,7 +73,7 @@ def spans_of(waiting: Mapping[date, list[str]]) -> Iterator[tuple[date, date, li
     """Return first and last day of each span that lacks readings of the same members."""
     days = enumerate(sorted(waiting))
     for (_, names), run in groupby(
-        days, lambda each: (each[1] - timedelta(days=each[0]), waiting[each[1]])
+        days, lambda pair: (pair[1] - timedelta(days=pair[0]), waiting[pair[1]])
     ):
         (_, first), *others = run
         if names:
@@ -83,26 +83,24 @@ def spans_of(waiting: Mapping[date, list[str]]) -> Iterator[tuple[date, date, li
 def not_yet_active(people: Sequence[Person]) -> Iterator[str]:
     """List the metering points that await the member's consent or the grid operator's answer."""
     waiting: defaultdict[str, list[str]] = defaultdict(list)
-    for one in people:
-        for held in one.member.outside:
-            waiting[held.state].append(f"{one.member.name}, {held.point}")
+    for person in people:
+        for holding in person.member.outside:
+            waiting[holding.state].append(f"{person.member.name}, {holding.point}")
     waiting.pop("refused", None)
     yield from (f"{state}: {'; '.join(points)}" for state, points in sorted(waiting.items()))
 
 
 def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
     """List metering points without any reading on days on which others have some."""
-    points: defaultdict[str, set[str]] = defaultdict(set)
-    days = set()
-    for (member, day), seen in _points_read(office).items():
-        points[member] |= seen
-        days.add(day)
+    read = _points_read(office)
+    points = {point for day_points in read.values() for point in day_points}
+    days = {day for _, day in read}
     return [
-        f"{one.member.name}, {held.point}"
-        for one in people
-        for held in one.member.holdings
-        if point_id(held.point) not in points[one.id]
-        and any(held.first_day <= day <= held.last_day for day in days)
+        f"{person.member.name}, {holding.point}"
+        for person in people
+        for holding in person.member.holdings
+        if point_id(holding.point) not in points
+        and any(holding.first_day <= day <= holding.last_day for day in days)
     ]
 
 
@@ -110,7 +108,7 @@ def _points_read(office: Office) -> dict[tuple[str, date], set[str]]:
     """Return the metering points with readings, by member and day."""
     return {
         (key.split("/")[1], date.fromisoformat(key.split("/")[3])): {
-            each.point for each in entry.value.points
+            readings.point for readings in entry.value.points
         }
         for key, entry in office.entries.items()
         if isinstance(entry.value, DayEnergy)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem, Translatable
 
 PROBLEMS_SHOWN = 50
 """Problems of one file that are listed; the rest is counted."""
@@ -28,7 +28,7 @@ class Complaints:
         """How messages name a line."""
         return f"{self.file}:{line}" if self.unit == "line" else f"{self.file} {self.unit} {line}"
 
-    def note(self, line: int, message: str) -> None:
+    def note(self, line: int, message: str | Translatable) -> None:
         """Note a problem in one line.
 
         Raises:

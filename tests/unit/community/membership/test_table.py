@@ -116,7 +116,7 @@ def test_a_metering_point_changes_hands(tmp_path: Path) -> None:
         (f"ada;{HUBER};2026-11-02;2026-11-01;;", "leaves on 2026-11-01, before joining"),
         (
             f"ada;{HUBER};;;120;",
-            "participation '120' is not allowed; allowed: a whole number from 1 to 100 %",
+            "participation '120 %' is not allowed; allowed: a whole number from 1 to 100 %",
         ),
         (f"ada;{HUBER};;;0;", "participation '0' is not allowed"),
         (f"ada;{HUBER};;;12.5;", "a whole number from 1 to 100"),
@@ -155,7 +155,7 @@ def test_what_is_said_about_a_member_may_be_in_any_of_its_rows(tmp_path: Path) -
     assert georg.mandate == Mandate("1", date(2026, 10, 1))
     with pytest.raises(InputError, match=r"csv:3: USt-Status 'Landwirtt' is not allowed"):
         read(tmp_path, head + home + roof.replace("wirt", "wirtt"))
-    told = r"csv:3: Georg has USt-Status 'Landwirt', but 'privat' in line 2; correct one"
+    told = r"csv:3: Georg has USt-Status 'Landwirt', but 'privat' in row 2. Correct one"
     with pytest.raises(InputError, match=told):
         read(tmp_path, head + home.replace(";;\n", ";privat;\n") + roof)
 
@@ -281,3 +281,68 @@ def test_other_columns_of_one_direction_are_no_metering_points(
     assert found.unused == [name]
     (home,) = found.members[0].holdings
     assert (home.point, home.takes, home.gives) == (HUBER, True, True)
+
+
+def read_table(folder, text, *arguments, **options):
+    path = folder / "members.csv"
+    path.write_text(text, encoding="utf-8")
+    return read_members(path, *arguments, **options)
+
+
+def test_no_row_is_dropped_or_merged_silently(tmp_path):
+    text = (
+        "Mitgliedsnummer;Name;Zählpunkt;Tarif;Teilnahmefaktor (%)\n"
+        "1;Josef Huber;AT001;;\n2;Josef Huber;AT002;;\n3;Total;AT003;;\n4;Eva;AT004;Gesamt;\n"
+        "5;Ida;AT005;;1\n;Summe;5;;\n"
+    )
+    table = read_table(tmp_path, text)
+    assert [member.party.id for member in table.members] == list("12345")
+    assert table.members[4].holdings[0].percent == 1
+    assert list(map(str, table.warnings)) == [
+        "Skipped as totals or instructions: row 7",
+        "Column Teilnahmefaktor (%) is read as percentages, so 1 in row 6 means 1 %.",
+    ]
+    with pytest.raises(InputError, match="csv:8: has no name"):
+        read_table(tmp_path, text + "6;;AT006;;\n")
+    with pytest.raises(InputError, match="csv:3: Josef Huber has another number in row 2"):
+        read_table(tmp_path, text.replace("Mitgliedsnummer", "Nr."))
+
+
+@pytest.mark.parametrize(
+    ("values", "shares_ppm", "warnings"),
+    [([0.5, 0.01], [500_000, 10_000], 0), ([99, 1], [990_000, 10_000], 1), ([1, 0], [10**6, 0], 1)],
+)
+def test_the_whole_column_tells_percentages_from_fractions(tmp_path, values, shares_ppm, warnings):
+    path = tmp_path / "members.xlsx"
+    with Workbook(path) as book:
+        sheet = book.add_worksheet()
+        sheet.write_column(0, 0, ["Name", "Ada", "Ben"])
+        sheet.write_column(0, 1, ["Anteil (%)", *values])
+    table = read_members(path)
+    assert [member.holdings[0].share_ppm for member in table.members] == shares_ppm
+    assert len(table.warnings) == warnings
+
+
+def test_country_account_holder_and_last_debit_are_read(tmp_path):
+    text = "Name;Land;Kontoinhaber;Letzte Lastschrift\nAda;;Hof GmbH;01.10.2026\nBen;Schweiz;;\n"
+    ada, ben = read_table(tmp_path, text, "DE").members
+    assert (ada.party.country, ben.party.country) == ("DE", "CH")
+    assert (ada.account_holder, ada.mandate_last_used) == ("Hof GmbH", date(2026, 10, 1))
+
+
+@pytest.mark.parametrize(
+    ("columns", "vat_id", "has_vat_id", "status", "warning"),
+    [
+        ("teilnahme als;Ust.", "ATU13585627", True, "reverse_charge", "use reverse charge"),
+        ("BusinessRole;UmsatzsteuerNr", "ATU13585627", False, "private", "no VAT status"),
+        ("BusinessRole;UmsatzsteuerNr", "", True, "private", "no VAT status"),
+    ],
+)
+def test_a_business_of_eegfaktura_gets_a_status_or_a_question(
+    tmp_path, columns, vat_id, has_vat_id, status, warning
+):
+    text = f"Name;Richtung;{columns}\nDach GmbH;GENERATION;Business;{vat_id}\n"
+    table = read_table(tmp_path, text, has_vat_id=has_vat_id)
+    (member,) = table.members
+    assert (member.vat, member.party.vat_id, table.unused) == (status, vat_id, [])
+    assert warning in str(table.warnings[0])

@@ -108,7 +108,7 @@ def members(
     dry_run: DryRun = False,
     as_json: Json = False,
 ) -> None:
-    """Read a member table: register new members, and change the terms of others.
+    """Read a member table: register new members, update others and settle affected days again.
 
     Example: `gridpact community members sonnfeld members.xlsx`
     """
@@ -124,8 +124,8 @@ def members(
     for line in (*(f"! {remark}" for remark in update.remarks), *update.corrections):
         typer.echo(line)
     if not (update.joined or update.changed):
-        days = counted(len(update.tasks), "settled day")
-        typer.echo(f"new common price for {days}" if update.tasks else "nothing has changed")
+        days = counted(update.settled_days, "day")
+        typer.echo(f"settles {days} again" if update.tasks else "nothing has changed")
     if dry_run:
         typer.echo(DRY_RUN)
     else:
@@ -328,12 +328,12 @@ def status(
 def forget(
     command: typer.Context,
     folder: Folder,
-    name: Annotated[str, typer.Argument(help="The member's, as in the member table.")],
+    name: Annotated[str, typer.Argument(help="Name or number of the member.")],
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Remove a member that has left and paid: readings, bill lines, address, keys.
+    """Erase a member who has left and paid: readings, bill lines, address and keys.
 
-    Possible about 90 days after its last day (`correction_days`), and after one more `close`.
+    This is possible after the first `close` once `correction_days` have passed since the last day.
 
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """

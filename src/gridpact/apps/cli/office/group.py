@@ -150,9 +150,9 @@ def try_(
 
 
 def _price(option: str, text: str, profile: TaxProfile) -> int:
-    from gridpact.community.membership.cells import price_in
+    from gridpact.community.membership.cells import parse_price
 
-    found = price_in(text, profile=profile)
+    found = parse_price(text, profile=profile)
     if found is None:
         allowed = f"{profile.currency} per kWh, such as 0.12, or cents, such as 12ct"
         message = f"{text!r} is no price; allowed: {allowed}"

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from gridpact.apps.web.words import Words
-    from gridpact.core.errors import Problem
+    from gridpact.core.errors import Problem, Translatable
 
 NAMES_MAX = 4
 """Of members that a sentence names."""
@@ -63,12 +63,14 @@ def bullets(texts: Iterable[str], **attributes: str | bool) -> Html:
     return tag("ul", *rows, **attributes) if rows else Html()
 
 
-def reasons(words: Words, said: Iterable[Problem | str], **attributes: str | bool) -> Html:
+def reasons(
+    words: Words, said: Iterable[Problem | Translatable | str], **attributes: str | bool
+) -> Html:
     """List what commands say too."""
     return bullets((reason(words, one) for one in said), **attributes)
 
 
-def told(words: Words, title: str, texts: Sequence[str]) -> Html:
+def told(words: Words, title: str, texts: Sequence[Problem | Translatable | str]) -> Html:
     """List remarks under a title; nothing without remarks."""
     return tag("section", tag("h2", words(title)), reasons(words, texts)) if texts else Html()
 

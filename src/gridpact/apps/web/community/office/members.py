@@ -26,6 +26,7 @@ from gridpact.apps.web.request_context import visit_of
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
@@ -78,7 +79,7 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         words, (path, *_) = visit.words, uploads.paths(key)
         found = await sync_to_thread(update_of, copy.office, path)
-        changes = found.joined or found.changed
+        changes = found.joined or found.changed or found.tasks
         return page(
             visit,
             words("office.preview"),
@@ -97,7 +98,11 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             found = update_of(office, path)
             apply_update(office, found, own)
             uploads.remove(key)
-            done = tag("p", words("office.applied")) if found.joined or found.changed else Html()
+            done = (
+                tag("p", words("office.applied"))
+                if found.joined or found.changed or found.tasks
+                else Html()
+            )
             return joined(done, _what(words, found))
 
         workplace.jobs.begin(words("office.members.applying"), PATH, work)
@@ -109,12 +114,13 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 def _row(words: Words, person: Person, account: Account | None, today: date) -> Html:
     points = [one for one in person.member.points if one.last_day >= today]
     former = [one for one in person.member.points if one.last_day < today]
+    number = words.translator.gettext("Member number {number}", number=person.member.party.id)
     key = "again" if account else "invite"
     return tag(
         "li",
         tag("h2", person.member.name),
         button(words(f"office.invitation.{key}"), f"{PATH}/{person.id}/invitation", quiet=True),
-        bullets(_point(words, one) for one in points),
+        bullets([number, *(_point(words, one) for one in points)]),
         tag(
             "details",
             tag("summary", words("office.members.former")),
@@ -138,7 +144,12 @@ def _point(words: Words, one: Holding) -> Html:
 def _what(words: Words, found: Update) -> Html:
     """Say what a member table changes."""
     if not (found.joined or found.changed):
-        return tag("p", words("office.members.nothing"))
+        if not found.tasks:
+            return tag("p", words("office.members.nothing"))
+        text = Message(
+            "Settles {count} day again.", "Settles {count} days again.", count=found.settled_days
+        )
+        return joined(tag("p", words.translator.render(text)), corrected(words, found.changes))
     return joined(
         *(
             tag(

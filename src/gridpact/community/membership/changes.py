@@ -1,0 +1,172 @@
+"""Descriptions of what a member table changes, and warnings for the treasurer."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.membership.terms import split_by_price
+from gridpact.community.membership.types import key_of
+from gridpact.community.office import MARKET, SETTINGS
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.markets.sharing.days.types import CommunityDay
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.membership.types import Holding, Member, Person
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+
+_PARTY_FIELDS = (
+    *("street", "post_code", "town", "country", "email"),
+    *("iban", "bic", "vat_id", "tax_number"),
+)
+
+
+def describe_differences(before: Member, after: Member) -> str:
+    """Describe changes of name, metering points and other columns, each preceded by "; "."""
+    parts = [f"{before.name} before"] if before.name != after.name else []
+    old, new = _index_points(before), _index_points(after)
+    for key, holdings in (old | new).items():
+        point = holdings[0].point
+        for was, now in zip(old.get(key, ()), new.get(key, ()), strict=False):
+            old_terms = _describe_terms(was)
+            changes = [
+                f"{label}{old_terms[label]} before, {value} now"
+                for label, value in _describe_terms(now).items()
+                if value != old_terms[label]
+            ]
+            if changes:
+                parts.append(f"{point}: {', '.join(changes)}")
+        if added := len(new.get(key, ())) - len(old.get(key, ())):
+            parts.append(f"metering point {'added' if added > 0 else 'removed'}: {point}")
+    old_details = _list_details(before)
+    if labels := [key for key, value in _list_details(after).items() if value != old_details[key]]:
+        parts.append(f"other {', '.join(labels)}")
+    return "".join(f"; {part}" for part in parts)
+
+
+def _index_points(member: Member) -> dict[str, list[Holding]]:
+    points = defaultdict(list)
+    for holding in sorted(member.points, key=lambda holding: holding.first_day):
+        points[key_of(holding.point)].append(holding)
+    return dict(points)
+
+
+def _list_details(member: Member) -> dict[str, object]:
+    return {name.replace("_", " "): getattr(member.party, name) for name in _PARTY_FIELDS} | {
+        "member number": member.party.id,
+        "account holder": member.account_holder,
+        "mandate": (member.mandate, member.mandate_last_used),
+        "VAT status": member.vat,
+    }
+
+
+def _describe_terms(holding: Holding) -> dict[str, object]:
+    price = holding.price_micro_per_kwh
+    directions = {"consumption": holding.takes, "generation": holding.gives}
+    return {
+        "": holding.state,
+        "first day ": "none" if holding.first_day == FIRST_DATE else holding.first_day,
+        "last day ": "none" if holding.last_day == LAST_DATE else holding.last_day,
+        "tariff ": holding.tariff or "none",
+        "price ": "none" if price is None else f"{cents_text(price)} ct/kWh",
+        "participation ": f"{holding.percent} %",
+        "share ": f"{holding.share_ppm / 10_000:g} %",
+        "direction ": " and ".join(name for name, applies in directions.items() if applies),
+    }
+
+
+def warn_about_past_days(
+    office: Office, before: Mapping[str, Member], people: Sequence[Person]
+) -> Iterator[Message]:
+    """Warn about changes that settling again cannot apply to the days before."""
+    final_days = sorted(
+        date.fromisoformat(key.rpartition("/")[2])
+        for key, entry in office.entries.items()
+        if key.startswith(f"day/{MARKET}/")
+        and isinstance(entry.value, CommunityDay)
+        and entry.value.ended
+    )
+    open_days = office.open_days()
+    for person in people:
+        old, new = before[person.id].holdings if person.id in before else (), person.member.holdings
+        if old == new:
+            continue
+        if days := [day for day in final_days if _list_terms(old, day) != _list_terms(new, day)]:
+            yield Message(
+                "The change to {name} is not applied to the days from {first} to {last}, because "
+                "they can no longer be corrected.",
+                name=person.member.name,
+                first=days[0],
+                last=days[-1],
+            )
+    directions = defaultdict(list)
+    for member in before.values():
+        for holding in member.holdings:
+            directions[key_of(holding.point)].append(holding)
+    for person in people:
+        for holding in person.member.holdings:
+            if any(
+                (holding.takes > was.takes or holding.gives > was.gives)
+                and any(_is_held(holding, day) and _is_held(was, day) for day in open_days)
+                for was in directions[key_of(holding.point)]
+            ):
+                yield Message(
+                    "{point} has a new direction. Import its meter files again, so that it is "
+                    "billed for the settled days too.",
+                    point=holding.point,
+                )
+
+
+def _is_held(holding: Holding, day: date) -> bool:
+    return holding.first_day <= day <= holding.last_day
+
+
+def _list_terms(holdings: Sequence[Holding], day: date) -> set[tuple[object, ...]]:
+    return {
+        (key_of(holding.point), holding.takes, holding.gives, holding.percent, holding.share_ppm)
+        for holding in holdings
+        if _is_held(holding, day)
+    }
+
+
+def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[str]:
+    """Describe how members pay, and warn about tariffs that may be mistakes."""
+    debited = [member for member in members if member.mandate]
+    if debited and not settings.sender.creditor_id:
+        yield f"no direct debits: {SETTINGS} has no creditor_id, so all members transfer"
+    elif debited:
+        yield f"{len(debited)} of {len(members)} members pay by direct debit"
+    tariffs = {holding.tariff for member in members for holding in member.holdings} - {""}
+    if unpriced := sorted(tariffs - settings.tariffs.keys()):
+        yield f"tariffs at the common price, as {SETTINGS} has none: {', '.join(unpriced)}"
+    if unknown := sorted(settings.tariffs.keys() - tariffs):
+        yield f"tariffs that no member has: {', '.join(unknown)}"
+    yield from _warn_below_cost(settings, members)
+
+
+def _warn_below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[str]:
+    """Name consumers who pay less for shared energy than a producer gets for it."""
+
+    def get_latest_price(holding: Holding, common: int) -> int:
+        return [common, *(price for _, price in split_by_price(holding, settings))][-1]
+
+    holdings = [(member, holding) for member in members for holding in member.holdings]
+    shared, delivered = settings.prices.on(LAST_DATE)
+    highest = max(
+        (get_latest_price(holding, delivered) for _, holding in holdings if holding.gives),
+        default=0,
+    )
+    low = {
+        f"{holding.tariff or member.name} pays {cents_text(paid)}"
+        for member, holding in holdings
+        if holding.takes and (paid := get_latest_price(holding, shared)) < highest
+    }
+    if low:
+        text = f"{'; '.join(sorted(low))} ct/kWh, while others get up to {cents_text(highest)}"
+        yield f"{text}: the community pays the difference"
