@@ -1,6 +1,6 @@
-"""What members and the community owe each other, from documents and the payments that came in.
+"""Bank rows, payments, SEPA batches, and the open items that follow from documents and payments.
 
-Whoever calls keeps payments and batches: both are plain data, and what is open follows from them.
+Payments and batches are plain data, which the caller stores.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class BankRow:
     cents: int
     """Positive: the community received it."""
     text: str
-    """All that the bank says about it: names, IBANs, references."""
+    """The bank's whole description: names, IBANs, references."""
     bank_id: str = ""
     """The bank's own number of the movement, where the file has one."""
     reason: str = ""
@@ -81,7 +81,7 @@ class Payment:
 
     row: BankRow
     parts: tuple[tuple[str, int], ...] = ()
-    """Reference and cents, with the row's sign. What is left of the row is a fee of the bank."""
+    """Reference and cents, with the row's sign. The rest of the row is a bank charge."""
     batch: str = ""
     """Id of the batch that the bank booked as this row."""
 
@@ -114,7 +114,7 @@ class Batch:
     """When the bank carries it out."""
     items: tuple[BatchItem, ...]
     file: str = ""
-    """Name of the file that holds it, for whoever keeps files."""
+    """Name of the file that holds it."""
 
     @property
     def cents(self) -> int:
@@ -134,17 +134,17 @@ class OpenItem:
     """When the last of them is due."""
     mandate: Mandate | None = None
     owed_cents: int
-    """What the documents ask for. Positive: from the member; negative: from the community."""
+    """Total of the documents. Positive: from the member; negative: from the community."""
     paid_cents: int = 0
-    """What was paid of it, with the same meaning of signs."""
+    """Amount paid, with the same signs."""
 
     @property
     def open_cents(self) -> int:
-        """What is still to be paid. After too much was paid the sign is the other one."""
+        """The amount still to be paid; an overpayment reverses its sign."""
         return self.owed_cents - self.paid_cents
 
     def after(self, cents: int) -> OpenItem:
-        """Return the item with some more paid."""
+        """Return the item after a further payment."""
         return replace(self, paid_cents=self.paid_cents + cents)
 
 

@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
+from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.database.bank import (
     Entry,
     State,
@@ -27,7 +28,7 @@ FOLDER = "payments"
 
 
 def entries_of(office: Office) -> dict[int, Entry]:
-    """Return all bank entries and write-offs by id, whatever their state."""
+    """Return all bank entries and write-offs by id, in any state."""
     with read_database(office.folder) as db:
         return select_entries(db)
 
@@ -51,8 +52,8 @@ def batches_of(office: Office) -> list[Batch]:
 
 
 def account_items(office: Office) -> list[OpenItem]:
-    """Return what members and the community owe each other, by reference."""
-    documents = (one.document for one in issued_documents(office))
+    """Return the item of every payment reference, including settled ones."""
+    documents = (issued.document for issued in issued_documents(office))
     return list(open_items(documents, payments_of(office)).values())
 
 
@@ -104,65 +105,72 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
 
 
 def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
-    """Return what a member paid for a reference, and what the bank has yet to collect for it.
+    """Return the cents paid on a reference, and those that the bank has yet to collect for it.
 
     Both are negative where the member gets money.
     """
     payments = payments_of(office)
-    paid = (cents for one in payments for name, cents in one.parts if name == reference)
+    paid = (cents for payment in payments for name, cents in payment.parts if name == reference)
     sent, _ = underway(reference, batches_of(office), payments)
     return sum(paid), sum(cents for _, cents in sent)
 
 
 def to_replace(office: Office) -> dict[str, str]:
-    """Return the periods of cancelled documents without a new one, by reference.
+    """Return the periods of cancelled documents without a replacement, by reference.
 
-    No money moves for them: the new document may ask for most of it again.
+    No money moves for them, since the replacement may ask for most of it again.
     """
     known = plans(office)
     return {old.reference: period for period in known for _, old in list_unreplaced(known, period)}
 
 
 class Due(NamedTuple):
-    """What a member owes, + , or gets for a document."""
+    """An open amount of an item: either its part of one SEPA file, or the rest."""
 
     item: OpenItem
     cents: int
+    """Positive: the member owes it."""
     sent: date | None
-    """When the bank carries it out; None where nothing is on its way."""
+    """Date on which the bank executes it; None if it is in no SEPA file."""
     file: str = ""
-    """Name of the file for the bank that has it."""
+    """Name of that SEPA file."""
     waits_for: str = ""
-    """Period to be closed again before money moves, as its document was cancelled."""
+    """Period that must be closed again before money moves, because the document was cancelled."""
     needs_confirmation: bool = False
     """Whether the amount is an overpayment whose refund nobody has confirmed."""
 
 
 def dues(office: Office) -> Iterator[Due]:
-    """Return all that is open, apart from what was sent to the bank."""
-    batches, payments = batches_of(office), payments_of(office)
-    booked = {one.batch for one in payments}
-    waiting = {part.reference for one in batches if one.id not in booked for part in one.items}
-    files = {(one.reference, b.day, one.cents): b.file for b in batches for one in b.items}
+    """Yield all open amounts, separating those that were sent to the bank."""
+    batches = batches_of(office)
+    attempts = trace_attempts(batches, payments_of(office))
+    files = {(part, batch.day): batch.file for batch in batches for part in batch.items}
     held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
     for item in account_items(office):
-        if item.open_cents or item.reference in waiting:  # it may be cancelled since
-            sent, _ = underway(item.reference, batches, payments)
-            name = item.reference
-            yield from (Due(item, cents, day, files[name, day, cents]) for day, cents in sent)
-            if rest_cents := item.open_cents - sum(cents for _, cents in sent):
-                yield Due(item, rest_cents, None, "", held.get(name, ""), name in unconfirmed)
+        reference, rest_cents = item.reference, item.open_cents
+        for attempt in attempts.get(reference, ()):
+            if not attempt.is_booked:  # even if the item was cancelled or paid otherwise since
+                rest_cents -= attempt.item.cents
+                yield Due(item, attempt.item.cents, attempt.day, files[attempt.item, attempt.day])
+        if rest_cents:
+            needs_confirmation = rest_cents < 0 and reference in unconfirmed
+            yield Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)
 
 
 def open_lines(office: Office, today: date) -> Iterator[str]:
-    """Say what each member owes or gets, all together and by document."""
+    """Yield each member's open amounts as lines of text, in total and by document."""
+
+    def describe(cents: int) -> str:
+        verb = "gets" if cents < 0 else "owes"
+        return f"{verb} {abs(cents) / 100:,.2f} {office.settings.currency}"
+
     members: dict[str, list[Due]] = {}
     for due in dues(office):
         members.setdefault(due.item.member.id, []).append(due)
     for own in members.values():
         name = own[-1].item.member.name
         if len(own) > 1:
-            yield f"{name} {_owes(sum(one.cents for one in own))} together:"
+            yield f"{name} {describe(sum(due.cents for due in own))} together:"
         for item, cents, sent, _, period, needs_confirmation in own:
             when = f"due {'since' if item.due < today else 'on'} {item.due}"
             if period:
@@ -171,12 +179,9 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = "overpaid: confirm the refund with `community pay --refund`"
             elif sent:
                 when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
-                when += ", not booked so far" * (sent < today)
+                if sent < today:
+                    when += ", not booked so far"
             number = item.documents[-1]
             first = item.documents[0]
             paid_as = f", paid as {first}" if number != first else ""
-            yield f"{' ' if len(own) > 1 else name} {_owes(cents)}, {number}{paid_as}, {when}"
-
-
-def _owes(cents: int) -> str:
-    return f"{'gets' if cents < 0 else 'owes'} {abs(cents) / 100:,.2f} EUR"
+            yield f"{' ' if len(own) > 1 else name} {describe(cents)}, {number}{paid_as}, {when}"

@@ -4,6 +4,8 @@ from dataclasses import replace
 from datetime import date, timedelta
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 from tests.unit.community.banking.books import IBANS, document, member
 
 from gridpact.community.banking import BankRow, Batch, BatchItem, Payment, match
@@ -99,3 +101,26 @@ def test_match_takes_neither_a_date_nor_a_batch_id_for_a_reference():
     assert dict(payment.parts[0] for payment in matches.payments) == {FIRST: 1007, SECOND: 1131}
     assert len(matches.unmatched) == 1
     assert match([TOTAL], DOCUMENTS, matches.payments, [BATCH]).known == 1
+
+
+@given(
+    st.lists(st.tuples(st.integers(0, 2), st.sampled_from([500, 1007]), st.integers(0, 1))),
+    st.lists(st.tuples(st.integers(0, 2), st.integers(0, 2), st.booleans()), max_size=5),
+)
+def test_overlapping_downloads_in_two_formats_yield_each_transaction_once(transfers, downloads):
+    scanner, stored, covered = Matcher(DOCUMENTS, [], []).scanner, {}, set()
+    for first, last, is_camt in downloads:
+        rows = [
+            row(cents, f"Ustrd {DOCUMENTS[payer].number}", day, bank_id=f"B{n}", iban=IBANS[payer])
+            if is_camt
+            else row(cents, f"Gutschrift | {DOCUMENTS[payer].number}", day)
+            for n, (day, cents, payer) in enumerate(transfers)
+            if first <= day <= last
+        ]
+        covered.update(range(first, last + 1))
+        findings = find_duplicates(rows, stored, scanner)
+        for index, bank_row in enumerate(rows):
+            if index not in findings or not findings[index].is_certain:
+                stored[len(stored)] = Payment(bank_row)
+    expected = [(DAY + timedelta(day), cents) for day, cents, _ in transfers if day in covered]
+    assert sorted((each.row.day, each.row.cents) for each in stored.values()) == sorted(expected)

@@ -218,6 +218,9 @@ def test_an_overpayment_is_refunded_only_as_confirmed(treasurer):
     treasurer.write("a.csv", f"01;{ADAS};2026-0001;10,96")
     assert "is overpaid by 10.00 EUR" in treasurer.pay("a.csv")
     assert list_payable() == [96, -160]
+    held = json.loads(treasurer.pay("--json"))
+    assert held["unconfirmed_refunds"] == [{"reference": "RF3120260001", "cents": 1000}]
+    assert held["files"][-1]["summary"].startswith("1 payout, 1.60")
     assert "refund confirmed: 10.00 EUR" in treasurer.pay("--refund 2026-0001")
     assert list_payable() == [-1000, 96, -160]
     treasurer.write("b.csv", f"02;{ADAS};2026-0001;-10,00", f"12;{ADAS};2026-0001;10,00")

@@ -21,6 +21,9 @@ if TYPE_CHECKING:
     from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
 
+Output = tuple[dict[str, object], list[str]]
+"""The result of an action, as JSON and as lines of text."""
+
 
 def _answer(text: str) -> Any:
     """Declare an option that answers a reader's question about an ambiguous statement."""
@@ -131,11 +134,9 @@ def pay(
         data = {"refunds": [output.encode_item(item) for item in items]}
         lines = [*_make_printer(office).format_confirmations(items)]
     elif missing:
-        _take_back(office, missing.name)
-        return
+        data, lines = _take_back(office, missing.name)
     else:
-        _prepare(office)
-        return
+        data, lines = _prepare(office)
     if as_json:
         print_json(data)
     else:
@@ -161,9 +162,7 @@ def _make_printer(office: Office) -> Printer:
     return Printer(account_items(office), office.settings.currency, again)
 
 
-def _report_entries(
-    office: Office, entries: Sequence[Entry], prefix: str, if_empty: str
-) -> tuple[dict[str, object], list[str]]:
+def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_empty: str) -> Output:
     from gridpact.apps.cli.office.pay_report import encode_entry
 
     printer = _make_printer(office)
@@ -171,29 +170,51 @@ def _report_entries(
     return {"entries": [encode_entry(entry) for entry in entries]}, lines or [if_empty]
 
 
-def _prepare(office: Office) -> None:
-    """Write direct debits and payouts, and print the sums of each file."""
+def _prepare(office: Office) -> Output:
+    """Write direct debits and payouts, and report each file and all that is held back."""
+    from gridpact.community.database.bank import PENDING
+    from gridpact.community.payments.balances import entries_of, unconfirmed_refunds
     from gridpact.community.payments.batches import prepare
+    from gridpact.core.text.amounts import counted
 
     written, left_out = prepare(office, datetime.now().astimezone())
-    for problem in left_out:
-        typer.echo(f"! {problem}")
-    for path, what in written.items():
-        typer.echo(f"send to the bank: {path}: {what}")
+    printer, refunds = _make_printer(office), unconfirmed_refunds(office)
+    lines = [*(f"! {problem}" for problem in left_out), *printer.format_refunds(refunds)]
+    if unmatched := sum(entry.state in PENDING for entry in entries_of(office).values()):
+        lines.append(
+            f"! Members may have paid with {counted(unmatched, 'unmatched bank row')}. See"
+        )
+        lines.append(f"  {printer.command} --unmatched")
+    lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
     if not written:
-        typer.echo("no file was written" if left_out else "nothing to collect or to pay")
+        lines.append(
+            "no file was written" if left_out or refunds else "nothing to collect or to pay"
+        )
+    data: dict[str, object] = {
+        "files": [{"path": str(path), "summary": summary} for path, summary in written.items()],
+        "left_out": [str(problem) for problem in left_out],
+        "unconfirmed_refunds": [
+            {"reference": name, "cents": cents} for name, cents in refunds.items()
+        ],
+        "unmatched_count": unmatched,
+    }
+    return data, lines
 
 
-def _take_back(office: Office, file: str) -> None:
-    """Withdraw a file that the bank did not execute, and print the next step."""
+def _take_back(office: Office, file: str) -> Output:
+    """Withdraw a file that the bank did not execute, and name the next step."""
     from gridpact.community.office import command_line
     from gridpact.community.payments.batches import take_back
 
     payments, outdated = take_back(office, file)
-    typer.echo(f"taken back: {file}: {payments}")
     again = command_line("pay", office.folder)
-    typer.echo(f"Do not send this file. `{again}` writes a new one, with new ids.")
+    lines = [
+        f"taken back: {file}: {payments}",
+        f"Do not send this file. `{again}` writes a new one, with new ids.",
+    ]
     for number, period in outdated:
-        typer.echo(f"! {number} says that this money is under way. To correct it, run")
-        typer.echo(f"  {command_line('cancel', office.folder, number)}")
-        typer.echo(f"  {command_line('close', office.folder, period)}")
+        lines.append(f"! {number} says that this money is under way. To correct it, run")
+        lines.append(f"  {command_line('cancel', office.folder, number)}")
+        lines.append(f"  {command_line('close', office.folder, period)}")
+    numbers = [number for number, _ in outdated]
+    return {"withdrawn": file, "summary": payments, "outdated_documents": numbers}, lines

@@ -12,7 +12,7 @@ from gridpact.apps.web.community.office.close import close_button
 from gridpact.apps.web.community.office.components import button_link, counted, read_only
 from gridpact.apps.web.community.office.context import now_of, today_of
 from gridpact.apps.web.community.office.health import health
-from gridpact.apps.web.community.office.payments import postponed
+from gridpact.apps.web.community.office.payments import list_unmatched_tasks
 from gridpact.apps.web.community.office.periods import TO_CLOSE, State, periods_of
 from gridpact.apps.web.community.office.progress import PATH as JOB
 from gridpact.apps.web.community.office.readings import missing
@@ -146,4 +146,4 @@ def _money(visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
                 if cents
             ]
             yield " ".join(said), to_payments
-    yield from postponed(copy, words)
+    yield from list_unmatched_tasks(copy, words)

@@ -1,4 +1,4 @@
-"""Money: files for the bank, what it booked, and what is open."""
+"""Pages of open items and of the SEPA files for the bank."""
 
 from __future__ import annotations
 
@@ -54,15 +54,15 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """List files for the bank and open items, and take the bank's statement."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
-        found = await sync_to_thread(lambda: copy.dues)
-        unmatched = await sync_to_thread(lambda: list(postponed(copy, words)))
-        files = sorted({one.file for one in found if one.file})
+        dues = await sync_to_thread(lambda: copy.dues)
+        unmatched = await sync_to_thread(lambda: list(list_unmatched_tasks(copy, words)))
+        files = sorted({due.file for due in dues if due.file})
         return page(
             visit,
             words("office.payments.title"),
             tag("h2", words("office.payments.for_bank")),
             button(words("office.payments.write"), f"{PATH}/files"),
-            bullets((_file_row(words, name, found) for name in files), class_="files"),
+            bullets((_file_row(words, name, dues) for name in files), class_="files"),
             tag("h2", words("office.payments.from_bank")),
             file_form(
                 words("office.payments.statement"),
@@ -72,14 +72,14 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             *(tag("p", text, " ", step) for text, step in unmatched),
             tag("p", tag("a", words.translator.gettext("Bank entries"), href=ENTRIES)),
             tag("h2", words("office.payments.open")),
-            tag("ul", *(_due_row(words, one, today) for one in found), class_="documents")
-            if found
+            tag("ul", *(_due_row(words, due, today) for due in dues), class_="documents")
+            if dues
             else tag("p", words("office.payments.even")),
         )
 
     @post("/payments/files")
     async def write_files(request: Request[Any, Any, Any]) -> Redirect:
-        """Write files with which the bank collects and pays what is due."""
+        """Write the SEPA files for the open items."""
         visit, copy = visit_of(request), await source.copy()
         words, now = visit.words, now_of(visit, copy)
 
@@ -100,14 +100,14 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that send a file for the bank, take it back, and let go a few cents."""
+    """Make the pages that send a file for the bank, take it back, and write off a remainder."""
     source = workplace.source
 
     @get("/payments/files/{name:str}")
     async def send_file(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
         """Send a file for the bank."""
         folder = source.folder / FOLDER
-        path = next((one for one in folder.glob("*.xml") if one.name == name), None)
+        path = next((file for file in folder.glob("*.xml") if file.name == name), None)
         if path is None:
             raise NotFoundException
         headers = {"content-disposition": f'attachment; filename="{name}"'}
@@ -150,8 +150,8 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         return to_job()
 
     @post("/payments/items/{reference:str}/write-off")
-    async def let_go(request: Request[Any, Any, Any], reference: FromPath[str]) -> Redirect:
-        """Let go the few cents that are left of a document."""
+    async def write_off_item(request: Request[Any, Any, Any], reference: FromPath[str]) -> Redirect:
+        """Write off the remainder of an invoice."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
 
@@ -162,10 +162,10 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         workplace.jobs.begin(words("office.payments.write_off"), PATH, work)
         return to_job()
 
-    return [send_file, ask_to_take_back, take_file_back, let_go]
+    return [send_file, ask_to_take_back, take_file_back, write_off_item]
 
 
-def postponed(copy: Copy, words: Words) -> Iterator[tuple[str, Html]]:
+def list_unmatched_tasks(copy: Copy, words: Words) -> Iterator[tuple[str, Html]]:
     """Yield the number of unmatched bank entries and a link to them, if there are any."""
     if copy.unmatched_count:
         text = counted(words, "todo.unmatched", copy.unmatched_count)
@@ -173,21 +173,21 @@ def postponed(copy: Copy, words: Words) -> Iterator[tuple[str, Html]]:
 
 
 def _bank_link(words: Words, name: str) -> Html:
-    """Link a file for the bank, and say what is in it."""
-    kind = next(one for one in SIGNS if one in name)
+    """Return the link to a SEPA file, with its kind."""
+    kind = next(kind for kind in SIGNS if kind in name)
     link = tag("a", name, href=f"{PATH}/files/{name}", download=True)
     return joined(link, " · ", words(f"office.payments.{kind}"))
 
 
-def _file_row(words: Words, name: str, found: Sequence[Due]) -> Html:
+def _file_row(words: Words, name: str, dues: Sequence[Due]) -> Html:
     """Link a file for the bank, with its sum and a way to take it back."""
-    cents = sum(abs(one.cents) for one in found if one.file == name)
+    cents = sum(abs(due.cents) for due in dues if due.file == name)
     lost = tag("a", words("office.payments.lost"), href=f"{PATH}/files/{name}/lost")
     return joined(_bank_link(words, name), f" {words.writing.money(cents)} · ", lost)
 
 
 def _due_row(words: Words, due: Due, today: date) -> Html:
-    """Say what a member owes or gets for a document, and when."""
+    """Return the list row of an open amount, with its date and buttons."""
     writing, item = words.writing, due.item
     key = "owes" if due.cents > 0 else "gets"
     if due.waits_for:
@@ -201,7 +201,7 @@ def _due_row(words: Words, due: Due, today: date) -> Html:
         when = words(f"office.payments.{late}", writing.day(item.due))
     small = not (due.sent or due.waits_for) and abs(due.cents) <= WRITE_OFF_MAX_CENTS
     address = f"{PATH}/items/{item.reference}/write-off"
-    let_go = button(words("office.payments.write_off"), address, quiet=True)
+    write_off_button = button(words("office.payments.write_off"), address, quiet=True)
     confirm = words.translator.gettext("Confirm the refund")
     refund = button(confirm, f"{PATH}/items/{item.reference}/refund", quiet=True)
     return tag(
@@ -210,5 +210,5 @@ def _due_row(words: Words, due: Due, today: date) -> Html:
         tag("b", words(f"office.payments.{key}", writing.money(abs(due.cents)))),
         tag("span", f"{item.documents[-1]}, {when}"),
         refund if due.needs_confirmation and not due.waits_for else Html(),
-        let_go if small else Html(),
+        write_off_button if small else Html(),
     )
