@@ -6,6 +6,7 @@ row of a file. Two equal payments on one day therefore count twice.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from datetime import timedelta
 from enum import Enum, auto
@@ -262,7 +263,8 @@ def _sum_groups(rows: Mapping[int, BankRow]) -> dict[Hashable, list[int]]:
     """Return the groups of rows that a bank may book as one, by their day and total."""
     groups: dict[Hashable, list[int]] = defaultdict(list)
     for key, row in rows.items():
-        for link in {row.batch_id, row.bank_id, row.place, row.cents > 0} - {""}:
+        line = re.sub(r"\.\d+$", "", row.place)  # the parts of an entry are 7, 7.2, 7.3
+        for link in {row.batch_id, row.bank_id, line, row.cents > 0} - {""}:
             groups[row.day, link].append(key)
     return {
         (rows[keys[0]].day, sum(rows[key].cents for key in keys)): keys

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from heapq import nsmallest
 from itertools import groupby
@@ -81,8 +81,7 @@ def match(
     matcher = Matcher(documents, payments, batches)
     earlier = dict(enumerate(payments))
     fresh: list[BankRow] = []
-    for _, group in groupby(rows, key=lambda row: row.place.rstrip("0123456789")):
-        file = list(group)
+    for file in _split_files(rows):
         duplicates = find_duplicates(file, earlier, matcher.scanner)
         for index, row in enumerate(file):
             duplicate = duplicates.get(index)
@@ -98,6 +97,18 @@ def match(
             unmatched.append(row)
     suggestions = tuple(Unmatched(row, matcher.suggest(row)) for row in unmatched)
     return Matches(tuple(booked), suggestions, len(rows) - len(fresh))
+
+
+def _split_files(rows: Iterable[BankRow]) -> Iterator[list[BankRow]]:
+    """Separate the rows of several files, which may have the same name, by their places."""
+    for _, group in groupby(rows, key=lambda row: row.place.rstrip("0123456789.")):
+        file: list[BankRow] = []
+        for row in group:
+            if row.place and file and row.place == file[0].place and row == file[0]:
+                yield file
+                file = []
+            file.append(row)
+        yield file
 
 
 def booking_order(row: BankRow) -> tuple[int, int]:

@@ -103,6 +103,12 @@ def test_match_takes_neither_a_date_nor_a_batch_id_for_a_reference():
     assert match([TOTAL], DOCUMENTS, matches.payments, [BATCH]).known == 1
 
 
+def test_match_tells_files_of_one_name_apart_but_not_the_parts_of_an_entry():
+    file = [replace(PAID, place=place) for place in ("a.xml:2", "a.xml:2.2")]
+    matches = match(file * 2, DOCUMENTS)
+    assert (len(matches.payments), matches.known) == (2, 2)
+
+
 @given(
     st.lists(st.tuples(st.integers(0, 2), st.sampled_from([500, 1007]), st.integers(0, 1))),
     st.lists(st.tuples(st.integers(0, 2), st.integers(0, 2), st.booleans()), max_size=5),

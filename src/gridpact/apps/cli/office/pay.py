@@ -38,11 +38,11 @@ def pay(
     ] = None,
     meant: Annotated[
         list[str] | None,
-        typer.Option("--for", help="Book an entry on an invoice: E17=2026-0004, or 2026-0004."),
+        typer.Option("--for", metavar="ID=INVOICE", help="Book or move an entry; ID= is optional."),
     ] = None,
     ignored: Annotated[
         list[str] | None,
-        typer.Option("--ignore", help="An entry that is for no invoice: E17 or statement.csv:7."),
+        typer.Option("--ignore", metavar="ID", help="An entry for no invoice: E17 or july.csv:7."),
     ] = None,
     duplicates: Annotated[
         list[str] | None,
@@ -58,7 +58,7 @@ def pay(
     ] = None,
     waived: Annotated[
         list[str] | None,
-        typer.Option("--write-off", help="Write off up to 1.00 that remains on an invoice."),
+        typer.Option("--write-off", metavar="INVOICE", help="Write off a remainder of up to 1.00."),
     ] = None,
     missing: Annotated[
         Path | None,
