@@ -188,10 +188,15 @@ def _warn_of_duplicate(words: Words, similar: Entry) -> Html:
 
 def _describe(words: Words, entry: Entry) -> Html:
     row = entry.row
-    text = "".join(character if character.isprintable() else " " for character in row.text)
     heading = f" · {words.writing.day(row.day)} · {entry.label}"
     amount = tag("b", words.writing.money(row.cents))
-    return joined(amount, heading, tag("span", text, class_="note") if row.place else Html())
+    return joined(amount, heading, tag("span", _quote(entry), class_="note"))
+
+
+def _quote(entry: Entry) -> str:
+    """Return the bank's text without control characters; a write-off has none."""
+    text = "" if entry.state is State.WRITE_OFF else entry.row.text
+    return "".join(character if character.isprintable() else " " for character in text)
 
 
 def _list_booked(words: Words, office: Office) -> Html:
@@ -200,8 +205,9 @@ def _list_booked(words: Words, office: Office) -> Html:
     rows = [
         tag(
             "li",
-            tag("span", _describe(words, entry)),
             tag("span", _name_booking(words, entry, items)),
+            tag("b", words.writing.money(entry.row.cents)),
+            tag("span", f"{words.writing.day(entry.row.day)} · {entry.label} {_quote(entry)}"),
             button(
                 words.translator.gettext("Undo"), f"{PATH}/entries/{entry.label}/undo", quiet=True
             ),
