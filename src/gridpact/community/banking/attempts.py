@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One item of a batch, and what the statements say about it."""
+    """An item of a batch, with its booking and return on the statements."""
 
     item: BatchItem
     day: date
@@ -63,10 +63,15 @@ def _pair(
     return attempts
 
 
+def sum_underway(attempts: Iterable[Attempt]) -> int:
+    """Return the cents that were sent to the bank and are not booked yet."""
+    return sum(attempt.item.cents for attempt in attempts if not attempt.is_booked)
+
+
 def underway(
     reference: str, batches: Iterable[Batch], payments: Iterable[Payment]
 ) -> tuple[list[tuple[date, int]], dict[str, str]]:
-    """Return what was sent for a reference and is not booked yet, and what was returned.
+    """Return a reference's transactions that are not booked yet, and its returns.
 
     Returns:
         The dates and cents that are under way. And for each mandate or IBAN that was used, the

@@ -54,7 +54,7 @@ def sepa_files(
     batches: Sequence[Batch],
     created: datetime,
 ) -> SepaFiles:
-    """Collect what members with a mandate owe, and transfer what the community owes, when due.
+    """Write direct debits for members with a mandate, and payouts, for their due dates.
 
     Nothing is sent twice. A returned amount is sent again after insufficient funds, and otherwise
     only with another mandate or IBAN, as every return costs a fee.
@@ -76,7 +76,7 @@ def sepa_files(
     for transaction in transactions:
         groups[transaction.day, transaction.sequence].append(transaction)
     blocks = [
-        PaymentBlock(batch_of(created.date(), day, (each.batch_item for each in group)), group)
+        PaymentBlock(batch_of(created.date(), day, (entry.batch_item for entry in group)), group)
         for (day, _), group in sorted(groups.items())
     ]
     return write_files(community, blocks, created, left_out)

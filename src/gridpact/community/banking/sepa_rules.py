@@ -1,4 +1,4 @@
-"""Rules of the SEPA schemes: which orders the bank accepts, on which day and with what details."""
+"""Rules of the SEPA schemes: valid accounts and mandates, dates, amendments and returns."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from stdnum import iban
 from stdnum.eu import at_02
 
+from gridpact.community.banking.attempts import sum_underway
 from gridpact.community.banking.items import BatchItem
 from gridpact.community.banking.sepa_xml import Amendment, Transaction, to_latin
 from gridpact.core.errors import InputError, Problem
@@ -46,7 +47,7 @@ class Order:
     """An open amount to collect or to pay out."""
 
     item: OpenItem
-    """With the account and mandate to use. Amounts that are under way count as paid."""
+    """The item, with the account and mandate to use. Amounts that are under way count as paid."""
     history: Sequence[Attempt]
     """Earlier debits under the same mandate or, for a payout, all transactions of the account."""
     end_to_end_id: str
@@ -55,8 +56,8 @@ class Order:
 
 
 def deduct_underway(item: OpenItem, attempts: Iterable[Attempt]) -> OpenItem | None:
-    """Return an item less what the bank has yet to book, or None if nothing can be sent for it."""
-    sent_cents = sum(attempt.item.cents for attempt in attempts if not attempt.is_booked)
+    """Return an item less the amounts under way, or None if nothing can be sent for it."""
+    sent_cents = sum_underway(attempts)
     rest = item.after(sent_cents)
     # Money is not sent back for a transaction that may still fail.
     if not item.open_cents or not rest.open_cents or rest.open_cents * sent_cents < 0:

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking import batch_of
-from gridpact.community.banking.attempts import trace_attempts
+from gridpact.community.banking.attempts import sum_underway, trace_attempts
 from gridpact.community.database.batches import (
     delete_batches,
     insert_batch,
@@ -48,7 +48,7 @@ def files_for_bank(office: Office, now: datetime) -> SepaFiles:
 
 
 def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Problem]]:
-    """Write the files with which the bank collects and pays what is open.
+    """Write the files with direct debits and payouts for the open amounts.
 
     Batches are committed before their file appears, so no file is ever unknown to the office. If a
     crash came in between, they are planned again: with the same ids, but with today's dates and
@@ -168,13 +168,13 @@ def _find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[s
             moved_cents[reference] += cents
     attempts = trace_attempts(batches_of(office), payments)
     issued = issued_documents(office)
-    cancelled = {each.document.cancels for each in issued}
+    cancelled = {document.cancels for _, _, document in issued}
     for period, _, document in issued:
         reference = document.reference
         if reference in references and document.sent_cents and document.number not in cancelled:
-            sent = (each.item.cents for each in attempts.get(reference, ()) if not each.is_booked)
+            sent_cents = sum_underway(attempts.get(reference, ()))
             sign = 1 if document.kind == "invoice" else -1
-            actual_cents = sign * (moved_cents[reference] + sum(sent))
+            actual_cents = sign * (moved_cents[reference] + sent_cents)
             if (document.paid_cents + document.sent_cents - actual_cents) * document.sent_cents > 0:
                 yield document.number, period
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from stdnum import iban
 
-from gridpact.community.banking.attempts import Attempt, trace_attempts
+from gridpact.community.banking.attempts import Attempt, sum_underway, trace_attempts
 from gridpact.community.banking.items import Batch, BatchItem
 from gridpact.community.banking.sepa import SepaFiles, write_files
 from gridpact.community.banking.sepa_rules import (
@@ -157,8 +157,8 @@ def _explain_cancelled(
     items: Sequence[OpenItem], attempts: Attempts, periods: Mapping[str, str]
 ) -> Iterator[Problem]:
     for item in items:
-        sent = (each.item.cents for each in attempts.get(item.reference, ()) if not each.is_booked)
-        if item.reference in periods and item.open_cents != sum(sent):
+        sent_cents = sum_underway(attempts.get(item.reference, ()))
+        if item.reference in periods and item.open_cents != sent_cents:
             text = Message(
                 "The document was cancelled, and no money moves until it is replaced. "
                 "Close {period} again.",
@@ -208,7 +208,7 @@ def _hold_payouts(
     ]
     if (earliest := min(awaited, key=lambda item: item.due, default=None)) is None:
         return list(transactions), []
-    ready = [each for each in transactions if each.sequence or each.item.due < earliest.due]
+    ready = [entry for entry in transactions if entry.sequence or entry.item.due < earliest.due]
     if len(ready) == len(transactions):
         return ready, []
     text = Message(

@@ -1,10 +1,12 @@
 """What the office collects and pays: current accounts, mandate histories, returns and timing."""
 
 from dataclasses import replace
+from datetime import date
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace as replace_field
+from tests.released.community import copy_private
 from tests.support.community_folder import join
 from tests.support.sepa_office import (
     ADA_IBAN,
@@ -21,10 +23,16 @@ from tests.support.sepa_office import (
     edit_members,
 )
 
+from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
+from gridpact.community.invoicing import Mandate
 from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.erasure import forget
+from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, batches_of
+from gridpact.community.periods.close import end_days
+from gridpact.node.signer.keyfile import unlock
 
 SWISS_PROFILE = Path(__file__).parents[4] / "examples/tax-profiles/switzerland.toml"
 TURKISH_IBAN = "TR330006100519786457841326"
@@ -157,6 +165,27 @@ def test_a_returned_payout_waits_for_another_account(june):
     assert not Run(june, 8, 3).entries("payout")
     edit_members(june, (SUN_IBAN, NEW_IBAN))
     assert Run(june, 8, 4).texts("CdtrAcct/Id/IBAN", "payout") == [NEW_IBAN] * 2
+
+
+def test_a_released_folder_continues_its_mandates(tmp_path):
+    folder = copy_private(Path(__file__).parents[3] / "released/583b1d35/community", tmp_path / "c")
+    with read_database(folder / "sonnfeld") as db:
+        (debit,) = select_batches(db)[0].items
+        assert (Mandate(debit.route, debit.signed), debit.iban) in select_mandate_versions(db)["m1"]
+
+
+def test_erasing_a_member_removes_the_mandates_but_not_the_batches(june):
+    collect_june(june)
+    close_month(june, 7)
+    july = Run(june, 8, 3)
+    book_entries(june, "2026-08-17", july.entries() + july.entries("payout"))
+    key, before = unlock(june.folder / KEY), batches_of(june)
+    end_days(june, key, date(2026, 12, 1))
+    forget(june, "Ada Moser", key)
+    with read_database(june.folder) as db:
+        assert list(select_mandate_versions(db)) == ["m3"]
+    assert batches_of(june) == before
+    assert not Run(june, 12, 1).problems
 
 
 def test_no_debit_is_written_more_than_14_days_ahead(june):

@@ -69,9 +69,9 @@ def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
     money = writing.money(-due.cents)
     if due.sent is not None:
         return words("papers.payout", money, writing.day(due.sent))
-    # As payouts do: by name, since a document has the IBAN of its day.
-    ibans = {one.member.name: one.member.party.iban for one in copy.members}
-    if copy.booked_until is not None and not ibans.get(item.member.name, item.member.iban):
+    # Payouts go to the current account, which may differ from the one on the document.
+    ibans = {one.member.party.id: one.member.party.iban for one in copy.members}
+    if copy.booked_until is not None and not ibans.get(item.member.id, item.member.iban):
         return words("papers.no_iban", money)
     if paper.kind == "invoice":
         return words("papers.back", money)
