@@ -28,9 +28,9 @@ class Records:
 
     settings: Settings
     journal: list[JournalRow]
-    """In order of day, then of posting."""
+    """All postings, in order of day."""
     documents: dict[str, MemberDocument]
-    """By number, in the order of issue."""
+    """All documents by number, in the order of issue."""
     entries: dict[str, Entry]
     """Bank and cash entries, by voucher."""
     parties: dict[str, Party]
