@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.books.records import charges_vat
+from gridpact.community.database import bank
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.journal import Account
 from gridpact.community.database.other_entries import (
@@ -15,7 +16,7 @@ from gridpact.community.database.other_entries import (
     reverse_cash_entry,
     save_category,
     select_balances,
-    select_entries,
+    select_vouchers,
 )
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.other_entries import Entry
     from gridpact.community.office import Office
 
-EntryState = Literal["income", "cost", "neutral", "unassigned", "reversed"]
+EntryState = Literal["income", "cost", "neutral", "unassigned", "possible_duplicate", "reversed"]
 _STATES: dict[Account, EntryState] = {
     Account.SUSPENSE: "unassigned",
     Account.NEUTRAL: "neutral",
@@ -67,10 +68,11 @@ def list_entries(records: Records) -> list[EntryRow]:
     rows = []
     for voucher, entry in records.entries.items():
         states = [state for account, state in _STATES.items() if balances[voucher, account]]
-        if states or entry.is_reversed:
-            state = states[0] if states else "reversed"
+        if entry.is_reversed or entry.is_possible_duplicate:
+            states = ["reversed" if entry.is_reversed else "possible_duplicate"]
+        if states:
             details = entry.category, entry.vat_permille, entry.text
-            rows.append(EntryRow(voucher, entry.day, entry.cents, state, *details))
+            rows.append(EntryRow(voucher, entry.day, entry.cents, states[0], *details))
     return rows
 
 
@@ -82,7 +84,7 @@ def add_cash_entry(office: Office, day: date, cents: int, text: str, category: C
     """
     _check_category(office, category)
     with write_database(office.folder) as db:
-        for entry in select_entries(db).values():
+        for entry in select_vouchers(db).values():
             if (entry.day, entry.cents, entry.text, entry.is_reversed) == (day, cents, text, False):
                 message = Message(
                     "This entry has the same day, amount and text. "
@@ -98,7 +100,7 @@ def categorize_entry(office: Office, voucher: str, category: Category) -> None:
     """Set or change the category of a bank or cash entry.
 
     Raises:
-        InputError: the entry is unknown, reversed or a member's payment.
+        InputError: the entry is unknown, reversed, a possible duplicate or a member's payment.
     """
     _check_category(office, category)
     with write_database(office.folder) as db:
@@ -106,9 +108,13 @@ def categorize_entry(office: Office, voucher: str, category: Category) -> None:
         balances = select_balances(db, entry)
         if not any(balances[account] for account in _STATES):
             text = Message(
-                "This entry is booked to an invoice or was reversed, so it has no category."
+                "This entry pays an invoice, may be a duplicate or was reversed. "
+                "It takes no category."
             )
             raise InputError([Problem(voucher, text)])
+        if balances[Account.SUSPENSE]:  # a category also says that it pays no invoice
+            old = bank.select_entries(db)[int(voucher[1:])]
+            bank.save_entry(db, old, replace(old, state=bank.State.IGNORED))
         _save(db, entry, category)
 
 
@@ -125,14 +131,14 @@ def reverse_entry(office: Office, voucher: str) -> None:
         if entry.keys[0] is not None:
             text = Message(
                 "Only cash entries can be reversed. "
-                "Change the booking of a bank entry with `gridpact community pay`."
+                "Undo the booking of a bank entry with `gridpact community pay --undo`."
             )
             raise InputError([Problem(voucher, text)])
         reverse_cash_entry(db, entry)
 
 
 def _find_entry(db: Connection, voucher: str) -> Entry:
-    if entry := select_entries(db).get(voucher):
+    if entry := select_vouchers(db).get(voucher):
         return entry
     text = Message("Entry not found. `gridpact community entry list` shows the vouchers.")
     raise InputError([Problem(voucher, text)])

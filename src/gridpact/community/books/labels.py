@@ -46,6 +46,7 @@ STATES = {
     "cost": Message("cost"),
     "neutral": Message("neutral"),
     "unassigned": Message("unassigned"),
+    "possible_duplicate": Message("possible duplicate"),
     "reversed": Message("reversed"),
 }
 VAT_SIDES = {"sales": Message("Sales"), "purchases": Message("Purchases")}

@@ -9,7 +9,7 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_bills
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.members import select_members
-from gridpact.community.database.other_entries import select_entries
+from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -63,7 +63,7 @@ def read_records(office: Office) -> Records:
     """Read the snapshot in one transaction."""
     with read_database(office.folder) as db:
         bills = [(period, bill) for period, group in select_bills(db).items() for bill in group]
-        people, journal, entries = select_members(db), select_journal(db), select_entries(db)
+        people, journal, entries = select_members(db), select_journal(db), select_vouchers(db)
     documents = {
         document.number: MemberDocument(period, bill.member, document)
         for period, bill in sorted(bills, key=lambda item: item[1].first_number)

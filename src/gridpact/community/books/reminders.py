@@ -85,7 +85,11 @@ def _list_overdue(
     totals: dict[str, int] = defaultdict(int)
     for row in overdue:
         totals[row.member] += row.open_cents
-    unassigned = {entry.cents for entry in list_entries(records) if entry.state == "unassigned"}
+    unassigned = {
+        entry.cents
+        for entry in list_entries(records)
+        if entry.state in {"unassigned", "possible_duplicate"}
+    }
     # A member who transfers what the next SEPA file collects or sets off would pay twice.
     planned = set()
     if overdue and office.settings.general_profile.sepa:

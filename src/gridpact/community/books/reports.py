@@ -122,6 +122,14 @@ def _list_notes(result: YearResult, currency: str) -> list[Message]:
                 amount=Money(result.suspense_cents * NANO_PER_CENT, currency),
             )
         )
+    if result.possible_duplicates:
+        notes.append(
+            Message(
+                "{count} bank entry may be a duplicate and is not in the books yet.",
+                "{count} bank entries may be duplicates and are not in the books yet.",
+                count=result.possible_duplicates,
+            )
+        )
     if cents := result.from_earlier_years_cents:
         notes.append(
             Message(

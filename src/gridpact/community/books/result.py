@@ -71,6 +71,8 @@ class YearResult:
     suspense_cents: int
     """Unassigned money at the end of the year; positive if it was received."""
     suspense_entries: int
+    possible_duplicates: int
+    """Number of bank entries that stay out of the books until a person decides."""
     vat: list[VatRow]
     vat_payable_cents: int
     """Output VAT less deductible input VAT; negative for a refund."""
@@ -111,6 +113,10 @@ def compute_result(records: Records, year: int) -> YearResult:
         ),
         suspense_cents=sum(suspense.values()),
         suspense_entries=sum(cents != 0 for cents in suspense.values()),
+        possible_duplicates=sum(
+            entry.is_possible_duplicate and entry.day.year <= year
+            for entry in records.entries.values()
+        ),
         vat=vat,
         vat_payable_cents=payable_cents + lost_cents,
         balances=_compute_balances(records, year),

@@ -68,7 +68,9 @@ def format_table(table: Table, translator: Translator, currency: str) -> str:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     aligns = [str.rjust if is_numeric else str.ljust for is_numeric in table.numeric_columns]
     lines = [
-        "  ".join(align(cell, width) for align, cell, width in zip(aligns, row, widths, strict=True)).rstrip()
+        "  ".join(
+            align(cell, width) for align, cell, width in zip(aligns, row, widths, strict=True)
+        ).rstrip()
         for row in rows
     ]
     return "\n".join([format_cell(table.title, translator, currency), *lines])

@@ -145,6 +145,7 @@ def save_entry(db: Connection, old: Entry | None, new: Entry) -> None:
     db.executemany("DELETE FROM refunds WHERE reference = ?", [part[:1] for part in changed])
     _reverse_postings(db, new.id, day)
     db.execute("DELETE FROM bookings WHERE entry_id = ?", (new.id,))
+    db.execute("DELETE FROM categories WHERE entry_id = ?", (new.id,))
     parts = [(new.id, *part) for part in new.payment.parts]
     db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
     for debit, credit, cents, reference in postings:

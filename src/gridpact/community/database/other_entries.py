@@ -44,6 +44,8 @@ class Entry(NamedTuple):
     vat_permille: int
     is_return: bool
     is_reversed: bool
+    is_possible_duplicate: bool
+    """Such a bank entry is not in the journal until a person decides."""
 
     @property
     def keys(self) -> tuple[int | None, int | None]:
@@ -52,12 +54,13 @@ class Entry(NamedTuple):
         return (number, None) if self.voucher[0] == "E" else (None, number)
 
 
-def select_entries(db: Connection) -> dict[str, Entry]:
+def select_vouchers(db: Connection) -> dict[str, Entry]:
     """Return all bank and cash entries, by voucher."""
     rows = db.execute(
-        "SELECT 'E' || id, day, cents, text, category, vat_permille, reason != '', 0"
+        "SELECT 'E' || id, day, cents, text, category, vat_permille, reason != '', 0,"
+        " state = 'possible_duplicate'"
         " FROM bank_entries LEFT JOIN categories ON entry_id = id UNION ALL"
-        " SELECT 'C' || id, day, cents, text, category, vat_permille, 0, is_reversed"
+        " SELECT 'C' || id, day, cents, text, category, vat_permille, 0, is_reversed, 0"
         " FROM cash_entries LEFT JOIN categories ON cash_entry_id = id ORDER BY day"
     )
     return {

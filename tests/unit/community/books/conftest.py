@@ -56,7 +56,7 @@ class Community:
     def import_statement(self, *rows):
         path = self.folder.parent / "statement.csv"
         path.write_text("\n".join(["Buchungsdatum;Text;Betrag", *rows]) + "\n", "utf-8")
-        assert self.call("pay", path).code in {0, 1}
+        self.run("pay", path)
 
     def edit_settings(self, old, new):
         path = self.folder / "community.toml"

@@ -24,6 +24,23 @@ def test_a_cash_entry_is_added_recategorized_and_reversed(community):
     assert "already reversed" in community.call("entry reverse", "C1").err
 
 
+def test_a_bank_entry_is_in_suspense_until_it_has_a_category(community):
+    community.import_statement("20.01.2025;Förderung;+600,00", "21.01.2025;Software;-600,00")
+    report = community.json("books", 2025)
+    assert (report["suspense_entries"], report["suspense_cents"]) == (2, 0)
+    assert "2 bank entries" in community.run("books", 2025)
+    assert summarize(community) == ({}, 0, 0)
+    community.run("entry categorize", "E5", "Grants")
+    community.run("entry categorize", "E6", "Software", "--vat", "20")
+    assert summarize(community) == ({"Grants": 60000, "Software": -50000}, 10000, -10000)
+    assert "incomplete" not in community.run("books", 2025)
+    community.run("pay", "--undo", "E6")
+    assert summarize(community) == ({"Grants": 60000}, 60000, 0)
+    assert community.json("books", 2025)["suspense_cents"] == -60000
+    entry = community.json("entry list")["entries"][-1]
+    assert (entry["state"], entry["category"]) == ("unassigned", "")
+
+
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -33,7 +50,7 @@ def test_a_cash_entry_is_added_recategorized_and_reversed(community):
         (("entry add", "Rent", "--cost", "1", "--date", "2025-02-02"), "future"),
         (("entry add", " ", "--cost", "1"), "Give a category"),
         (("entry add", "Rent", "--cost", "1", "--vat", "20", "--neutral"), "no VAT"),
-        (("entry categorize", "E1", "Rent"), "booked to an invoice"),
+        (("entry categorize", "E1", "Rent"), "pays an invoice"),
         (("entry categorize", "E99", "Rent"), "not found"),
         (("entry reverse", "E1"), "Only cash"),
     ],

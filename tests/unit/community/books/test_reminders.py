@@ -45,6 +45,11 @@ def test_a_cancelled_invoice_is_not_reminded(community):
     assert set(remind(community)[0]) == {"2024-0001", "2025-0005", "2025-0007", "2025-0010"}
 
 
+def test_an_unassigned_payment_of_the_same_amount_holds_a_reminder_back(community):
+    community.import_statement("20.01.2025;Strom;+215,47")
+    assert remind(community)[1] == {"2025-0006": "unassigned_payment"}
+
+
 def test_a_direct_debit_is_not_reminded_before_or_after_it_is_sent(empty):
     header, ada, *others = MEMBERS.splitlines()
     table = [f"{header};Mandatsdatum", f"{ada};01.11.2024", *(f"{row};" for row in others)]

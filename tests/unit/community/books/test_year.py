@@ -9,6 +9,8 @@ from pypdf import PdfReader
 from tests.released.community import PASSPHRASE, copy_private
 from tests.unit.community.books.conftest import build
 
+from gridpact.community.invoicing.tax_profile import PROFILES
+
 
 def rows_of(report, key, *columns):
     return [tuple(row[column] for column in columns) for row in report[key]]
@@ -55,6 +57,26 @@ def test_account_statements_carry_the_balance_into_the_new_year(community):
     lines = [("invoice", 21547), ("cancellation", -811), ("invoice", 811)]
     assert read("m2", 2025) == (811, lines, 22358)
     assert "No member" in community.call("account", "Eve", 2025).err
+
+
+def test_an_undone_booking_leaves_no_line(community):
+    community.run("pay", "--undo", "E2")
+    report = community.json("account", "m3", 2024)
+    assert rows_of(report, "lines", "kind") == [("invoice",), ("credit_note",), ("payout",)]
+    assert report["closing_cents"] == community.json("books", 2024)["suspense_cents"] == 120
+
+
+def test_a_written_off_rest_is_a_cost(community):
+    reference = community.invoices()["2025-0006"]["reference"]
+    community.import_statement(f"20.01.2025;{reference};+215,00")
+    community.run("pay", "--for", "E5=2025-0006")
+    community.run("pay", "--write-off", "2025-0006")
+    assert community.invoices()["2025-0006"]["state"] == "written_off"
+    assert community.json("books", 2025)["result_cents"] == 4764 - 47
+    assert rows_of(community.json("account", "m2", 2025), "lines", "kind", "cents")[-2:] == [
+        ("payment", -21500),
+        ("write_off", -47),
+    ]
 
 
 def test_producer_statements_omit_fees_and_net_cancellations(community):
@@ -115,6 +137,19 @@ def test_one_command_writes_the_year_and_keeps_text_as_text(community, tmp_path)
     (out / "accounts/notes.pdf").write_text("mine")
     assert "other files" in community.call("books", 2025, "--out", out).err
     assert (out / "accounts/notes.pdf").exists()
+
+
+def test_documents_use_the_language_and_currency_of_the_community(community, tmp_path):
+    profile = (PROFILES / "at.toml").read_text("utf-8")
+    profile = profile.replace('"EUR"', '"CHF"').replace("sepa = true", "sepa = false")
+    (community.folder / "tax.toml").write_text(profile, "utf-8")
+    community.edit_settings('language = "de"', 'language = "en"\ntax_profile = "tax.toml"')
+    community.edit_settings('"EUR"', '"CHF"')
+    assert community.json("books", 2025, "--out", tmp_path / "books")["currency"] == "CHF"
+    assert ",Energy sold,178.56," in (tmp_path / "books/journal.csv").read_text("utf-8")
+    community.run("remind")
+    letter = read_pdf(community.folder / "reminders/reminder-0001.pdf")
+    assert "Total CHF113.00" in letter.replace("CHF ", "CHF")
 
 
 def test_books_of_a_released_folder(empty, tmp_path, monkeypatch):
