@@ -19,9 +19,7 @@ import pytest
 from tests.support.community_folder import ADA, BEN, SUN, join, take, with_sender
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.office import Office, create
-from gridpact.community.settings import example
-from gridpact.markets.sharing.rules import SharingKey
+from gridpact.community.office import Office
 
 ADA_IBAN, SUN_IBAN = "AT483200000012345864", "AT026000000001349870"
 MEMBERS = f"""\
@@ -64,9 +62,10 @@ class Community:
         path.write_text(path.read_text("utf-8").replace(old, new), "utf-8")
 
 
-def build(community, vat="standard", members=MEMBERS):
-    settings = with_sender(example("Sonnfeld", "Europe/Vienna", "de"))
-    create(community.folder, settings, SharingKey.DYNAMIC, None)
+def build(community, vat="standard", members=MEMBERS, options=()):
+    community.run("init", "--name", "Sonnfeld", "--unsealed", *options)
+    settings = community.folder / "community.toml"
+    settings.write_text(with_sender(settings.read_text("utf-8")), "utf-8")
     community.edit_settings("delivered = 12", "delivered = 10")
     community.edit_settings("fee_per_month = 0", "fee_per_month = 1")
     community.edit_settings('vat = "small_business"', f'vat = "{vat}"')

@@ -139,17 +139,16 @@ def test_one_command_writes_the_year_and_keeps_text_as_text(community, tmp_path)
     assert (out / "accounts/notes.pdf").exists()
 
 
-def test_documents_use_the_language_and_currency_of_the_community(community, tmp_path):
+def test_documents_use_the_language_and_currency_of_the_community(empty, tmp_path):
     profile = (PROFILES / "at.toml").read_text("utf-8")
     profile = profile.replace('"EUR"', '"CHF"').replace("sepa = true", "sepa = false")
-    (community.folder / "tax.toml").write_text(profile, "utf-8")
-    community.edit_settings('language = "de"', 'language = "en"\ntax_profile = "tax.toml"')
-    community.edit_settings('"EUR"', '"CHF"')
-    assert community.json("books", 2025, "--out", tmp_path / "books")["currency"] == "CHF"
-    assert ",Energy sold,178.56," in (tmp_path / "books/journal.csv").read_text("utf-8")
-    community.run("remind")
-    letter = read_pdf(community.folder / "reminders/reminder-0001.pdf")
-    assert "Total CHF113.00" in letter.replace("CHF ", "CHF")
+    (tmp_path / "tax.toml").write_text(profile, "utf-8")
+    build(empty, options=("--language", "en", "--tax-profile", tmp_path / "tax.toml"))
+    assert empty.json("books", 2024, "--out", tmp_path / "books")["currency"] == "CHF"
+    assert ",Energy sold,5.76," in (tmp_path / "books/journal.csv").read_text("utf-8")
+    empty.run("remind")
+    letter = read_pdf(empty.folder / "reminders/reminder-0001.pdf")
+    assert "Total CHF4.66" in letter.replace("CHF ", "CHF")
 
 
 def test_books_of_a_released_folder(empty, tmp_path, monkeypatch):
