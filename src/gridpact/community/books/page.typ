@@ -58,7 +58,7 @@
     )
   } else {
     block(breakable: false, above: 10mm, below: 10mm, grid(
-      columns: (auto, 1fr), column-gutter: 4mm,
+      columns: (auto, 1fr), column-gutter: if part.code != "" { 4mm } else { 0mm },
       if part.code != "" { image(bytes(part.code), format: "svg", width: 27mm, alt: part.lines.first()) },
       lines(part.lines),
     ))

@@ -148,7 +148,7 @@ def test_documents_use_the_language_and_currency_of_the_community(empty, tmp_pat
     assert ",Energy sold,5.76," in (tmp_path / "books/journal.csv").read_text("utf-8")
     empty.run("remind")
     letter = read_pdf(empty.folder / "reminders/reminder-0001.pdf")
-    assert "Total CHF4.66" in letter.replace("CHF ", "CHF")
+    assert "Total 4.66 CHF" in letter
 
 
 def test_books_of_a_released_folder(empty, tmp_path, monkeypatch):
