@@ -22,6 +22,7 @@ from gridpact.community.database.reminders import (
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.mail import address_of, send_text
+from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Translator
@@ -113,10 +114,11 @@ def issue_reminders(office: Office, records: Records, reminders: list[Reminder])
     """Write the letters and record them.
 
     Raises:
-        InputError: a letter cannot be rendered; nothing was changed.
+        InputError: a letter cannot be rendered, or the folder is an unconfirmed backup.
     """
     if not reminders:
         return
+    require_confirmed_restore(office)  # a backup lacks later payments and reminders
     known_until = booked_until(office)
     letters = [write_pdf(office, compose_reminder(records, r, known_until)) for r in reminders]
     make_folder(office.folder / FOLDER)
@@ -135,6 +137,7 @@ def send_reminders(
     Raises:
         InputError: the mail server cannot be used. The remaining reminders stay unsent.
     """
+    require_confirmed_restore(office)
     with read_database(office.folder) as db:
         reminders = select_reminders(db)
     overdue = _list_overdue(office, records, today)

@@ -2,6 +2,7 @@
 
 from datetime import date, timedelta
 from email import message_from_bytes, policy
+from pathlib import Path
 
 import pytest
 from tests.unit.community.books.conftest import MEMBERS, build
@@ -48,6 +49,12 @@ def test_a_cancelled_invoice_is_not_reminded(community):
 def test_an_unassigned_payment_of_the_same_amount_holds_a_reminder_back(community):
     community.import_statement("20.01.2025;Strom;+215,47")
     assert remind(community)[1] == {"2025-0006": "unassigned_payment"}
+
+
+def test_a_restored_backup_reminds_nobody(community, tmp_path):
+    community.folder = Path(community.json("backup", tmp_path / "backups")["backup"])
+    assert "is a backup" in community.call("remind").err
+    assert not (community.folder / "reminders").exists()
 
 
 def test_a_direct_debit_is_not_reminded_before_or_after_it_is_sent(empty):
