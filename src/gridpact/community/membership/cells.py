@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, date, datetime, timedelta
-from functools import cache
+from functools import cache, lru_cache
 
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.core.model import IntervalLabel
@@ -37,6 +37,7 @@ def parse_directions(text: str) -> Directions | None:
     return not roles.isdisjoint({"import", "load"}), not roles.isdisjoint({"export", "pv"})
 
 
+@lru_cache(maxsize=4096)  # a table repeats few dates, and parsing one takes milliseconds
 def parse_day(text: str) -> date | None:
     """Read a date, unless it is ambiguous like 3/4/2026."""
     import polars as pl

@@ -100,6 +100,7 @@ def drafts(
     is_closed = bool(read_bills(office, period))
     if not is_closed:
         _require_settled(office, period, issue_date)
+        _require_no_stranded_corrections(office, period)
     with office.ledger() as store:
         draft = draft_replacements if is_closed else _draft_bills
         bills = list(draft(store, office, period, issue_date))
@@ -147,6 +148,21 @@ def _require_settled(office: Office, period: str, today: date) -> None:
             text = "days that never come are filled from the week before; import with --estimate"
             problems.append(Problem(period, text))
         raise InputError(problems)
+
+
+def _require_no_stranded_corrections(office: Office, period: str) -> None:
+    """Refuse to skip a period that has no days of its own but has received corrections.
+
+    Such a period looks empty, so nobody would come back to close it.
+    """
+    settings, first_day = office.settings, office.settings.days_of(period)[0]
+    billed = {key.split("/")[2] for key in office.entries if key.startswith("bill/")}
+    for name in sorted(billed - office.issued_periods()):
+        if name not in settings.calendar or settings.days_of(name)[1] >= first_day:
+            continue
+        if all(settled_day(office, day) is None for day in days_between(*settings.days_of(name))):
+            text = Message("It has corrections that are on no invoice yet. Close it first.")
+            raise InputError([Problem(name, text)])
 
 
 def days_to_settle(office: Office, people: Sequence[Person], period: str) -> list[date]:

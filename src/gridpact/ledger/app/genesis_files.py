@@ -7,6 +7,7 @@ values, so spaces and key order in the file do not matter.
 from __future__ import annotations
 
 import json
+from functools import cache
 from typing import Any, get_args, get_origin
 
 import msgspec
@@ -148,9 +149,14 @@ def _to_json_value(value: object) -> object:
     return value.hex() if isinstance(value, bytes) else value
 
 
+@cache  # resolving the annotations is slow, and each opening of a ledger needs them
+def _list_fields(struct: type[Wire]) -> tuple[msgspec.structs.FieldInfo, ...]:
+    return msgspec.structs.fields(struct)
+
+
 def _fields(value: object, struct: type[Wire]) -> list[object]:
     """Turn an object with field names into the list that the struct is encoded as."""
-    fields = msgspec.structs.fields(struct)
+    fields = _list_fields(struct)
     names = {field.name for field in fields}
     if not isinstance(value, dict) or set(value) != names:
         actual = sorted(value) if isinstance(value, dict) else type(value).__name__
