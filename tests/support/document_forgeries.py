@@ -465,6 +465,11 @@ def another_month(sent: Sent, chance: Random) -> None:
 
 
 @forgery
+def a_currency_that_is_none(sent: Sent, chance: Random) -> None:
+    sent.xml = sent.xml.replace(">EUR<", ">euro<")
+
+
+@forgery
 def an_invoice_that_is_no_xml(sent: Sent, chance: Random) -> None:
     sent.xml = sent.xml[:-20]
 
