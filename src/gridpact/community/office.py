@@ -1,7 +1,7 @@
-"""A community's folder: settings, key, ledger. Whoever holds the key writes, everybody may check.
+"""A community's folder with its settings, key, database and ledger.
 
-One party, `office`, registers members, reports what meters saw, settles days and issues documents.
-Everything lies in the ledger, so a command that was interrupted is run again.
+A single party, `office`, registers members, reports readings, settles days and issues documents.
+Anyone can audit the ledger, and an interrupted command is completed by running it again.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
 OFFICE, MARKET = "office", "community"
 INTERVAL_S = 900
 AT_ONCE = 5_000
-"""Transactions that go into the ledger together; with their barrier they fit one block."""
+"""Maximum number of transactions per write, so that they fit one block with their barrier."""
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
 _LIMITS = Limits(
     envelope_bytes=4096, payload_bytes=250_000, block_transactions=10_000, slots_per_phase=4096
@@ -65,11 +65,11 @@ class Task(NamedTuple):
     body: Wire
     payload: Wire | None
     what: str
-    """What it does, for the message if it is refused."""
+    """Description of the transaction, for the error message if it is rejected."""
 
 
 def command_line(name: str, folder: Path, *more: object) -> str:
-    """Write a command of `gridpact community` for a message, ready to be pasted into a shell."""
+    """Format a `gridpact community` command for a message, quoted for the shell."""
     return shlex.join(["gridpact", "community", name, str(folder), *map(str, more)])
 
 
@@ -81,7 +81,7 @@ def create(
     finish: Callable[[Path], None] = lambda _: None,
     profile: Path | None = None,
 ) -> None:
-    """Make a community's folder, whole or not at all.
+    """Create a community's folder atomically.
 
     Args:
         settings: text of its `community.toml`.
@@ -133,7 +133,7 @@ def check_currency(settings: Settings, currency: str) -> None:
 
 @contextmanager
 def alone(folder: Path) -> Iterator[None]:
-    """Keep other commands from changing a community; a lock of a killed one ends with it.
+    """Lock a community against other commands. The lock ends with the process that holds it.
 
     Raises:
         InputError: another command is at work.
@@ -147,16 +147,16 @@ def alone(folder: Path) -> Iterator[None]:
 
 @dataclass(slots=True)
 class Office:
-    """A community as its ledger has it."""
+    """A community's settings and the current state of its ledger."""
 
     folder: Path
     settings: Settings
     entries: dict[str, Entry]
-    """The state."""
+    """The ledger's state, by key."""
     sharing_key: str = ""
     """Name of the key by which energy is shared."""
     genesis_hash: bytes = b""
-    """Name of the ledger in signatures."""
+    """The ledger's identifier in signatures."""
     genesis_rules: int = RULES_VERSION
     """Version of the rules with which the ledger started."""
 
@@ -181,7 +181,7 @@ class Office:
 
     @property
     def public_key(self) -> bytes:
-        """Of the office."""
+        """The office's public key."""
         return public_key(self.folder / KEY)
 
     def open_days(self) -> list[date]:
@@ -198,7 +198,7 @@ class Office:
         )
 
     def issued_periods(self) -> set[str]:
-        """Return the billing periods of which documents are out; cancellations have none."""
+        """Return the billing periods that are closed."""
         found = {key.split("/")[2] for key in self.entries if key.startswith("issued/")}
         return set(filter(self.settings.calendar.__contains__, found))
 
@@ -228,7 +228,7 @@ class Office:
         key: SigningKey,
         progress: Callable[[int, int], None] | None = None,
     ) -> None:
-        """Put transactions into the ledger, and let them take effect.
+        """Submit transactions and a barrier at which they take effect.
 
         Args:
             tasks: in order. Those that do not fit one block go in several, each whole; then a crash
@@ -262,9 +262,9 @@ class Office:
             self._write([upgrade], Author(OFFICE, key.sign))
 
     def finish(self, key: SigningKey) -> None:
-        """Let take effect what an interrupted command has left waiting.
+        """Apply the transactions that an interrupted command left pending.
 
-        Whoever compares the state with what it should be asks for this first, or would do it twice.
+        Call this before comparing the state with its target, or a change would be planned twice.
         """
         if any(name.startswith("claim/") for name in self.entries):
             self._write([], Author(OFFICE, key.sign))

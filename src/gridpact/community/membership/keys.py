@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 
 
 def holds_own_key(office: Office, person: Person) -> bool:
-    """Tell whether the ledger says that a member alone has its key."""
-    held = office.value(member_key_key(person.id, MARKET), MemberKey)
-    return held is not None and bool(held.own)
+    """Check whether the ledger records that only the member holds its key."""
+    stored = office.value(member_key_key(person.id, MARKET), MemberKey)
+    return stored is not None and bool(stored.own)
 
 
 def replace_member_key(
@@ -47,7 +47,7 @@ def replace_member_key(
 
     Args:
         name: of the member; also its number or e-mail address.
-        public_key: of the key that the member holds itself; None makes one for the office to hold.
+        public_key: the member's own key, or None for a new key that the office holds.
         key: of the office.
     Raises:
         InputError: no such member, or it has not joined the ledger yet.
@@ -61,34 +61,34 @@ def replace_member_key(
         new = with_new_key(person, office.public_key)
     else:
         new = with_own_key(person, public_key)
-    people = [new if one is person else one for one in people]
+    people = [new if other is person else other for other in people]
     write_people(office.folder, people)
     office.finish(key)
-    office.write([_setting(new)], key)
+    office.write([_plan_key_change(new)], key)
     return new
 
 
 def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
-    """Return the transactions that give registered members the keys that the list says.
+    """Return the transactions that give registered members the keys stored in the database.
 
     A key that a member has rotated by itself since the last one stays.
     """
     tasks = []
-    for one in people:
-        party = office.value(party_key(one.id), Party)
-        if party is None or one.is_forgotten:
+    for person in people:
+        party = office.value(party_key(person.id), Party)
+        if party is None or person.is_forgotten:
             continue
-        held = office.value(member_key_key(one.id, MARKET), MemberKey)
-        if _wanted(one) != (held or MemberKey(party.public_key, 0)):
-            tasks.append(_setting(one))
+        stored = office.value(member_key_key(person.id, MARKET), MemberKey)
+        if _get_target_key(person) != (stored or MemberKey(party.public_key, 0)):
+            tasks.append(_plan_key_change(person))
     return tasks
 
 
-def _wanted(person: Person) -> MemberKey:
+def _get_target_key(person: Person) -> MemberKey:
     return MemberKey(bytes.fromhex(person.public_key), int(not person.sealed_key))
 
 
-def _setting(person: Person) -> Task:
-    wanted = _wanted(person)
+def _plan_key_change(person: Person) -> Task:
+    wanted = _get_target_key(person)
     body = SetMemberKey(MARKET, person.id, wanted.public_key, wanted.own, 0)
     return Task(Kind.MEMBER_KEY, body, None, f"key of {person.member.name}")

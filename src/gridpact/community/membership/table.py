@@ -14,7 +14,7 @@ from gridpact.community.invoicing import Mandate, Party
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
 from gridpact.community.membership import cells
 from gridpact.community.membership.columns import LANDMARKS, columns_of, plain_name
-from gridpact.community.membership.grouping import ADDRESS, find_row, group_rows
+from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
 from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
 from gridpact.core.errors import InputError, Problem, shown

@@ -1,4 +1,4 @@
-"""Find missing readings, and metering points that are not active yet."""
+"""Reports on missing readings and on metering points that are not active yet."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def silent_days(office: Office, people: Sequence[Person], new: Collection[date] 
 
 
 def waiting_days(office: Office, people: Sequence[Person], days: Sequence[date]) -> Iterator[str]:
-    """Write a sentence for each span of these days that cannot be settled for lack of readings."""
+    """Describe each span of these days that cannot be settled for lack of readings."""
     read = {day for _, day in _points_read(office)}
     waiting = settling(office, people, days, {}).waiting
     yield from in_spans(
@@ -59,7 +59,7 @@ def waiting_days(office: Office, people: Sequence[Person], days: Sequence[date])
 def in_spans(
     waiting: Mapping[date, list[str]], verbs: tuple[str, str] = ("waits for", "wait for")
 ) -> Iterator[str]:
-    """Write a sentence for each span of days that lack readings of the same members.
+    """Describe each span of days that lack readings of the same members.
 
     Args:
         verbs: for one day and for several.

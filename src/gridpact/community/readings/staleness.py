@@ -50,8 +50,8 @@ def require_current(office: Office, period: str) -> None:
         text = Message(
             "Members, prices or readings have changed since {first} was settled. "
             "Read the member table again to settle it anew: {command}",
-            "Members, prices or readings have changed since {count} days from {first} on were "
-            "settled. Read the member table again to settle them anew: {command}",
+            "Members, prices or readings have changed since {count} days were settled, starting "
+            "with {first}. Read the member table again to settle them anew: {command}",
             count=len(complete),
             first=complete[0],
             command=command_line("members", office.folder, "FILE"),

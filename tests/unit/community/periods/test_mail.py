@@ -25,12 +25,13 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import ClosedBill, insert_bill
+from gridpact.community.invoicing import Party
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods import mail as sending
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
-from gridpact.community.periods.mail import letters_of, send_letters
+from gridpact.community.periods.mail import address_of, letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
@@ -335,3 +336,16 @@ def test_a_password_with_an_umlaut_is_sent_as_utf8(start, mechanism):
         assert connection.noop()[0] == 250
     with pytest.raises(InputError, match="535 wrong"), sending._connect(mail, "ö", "a.example"):
         pass
+
+
+@pytest.mark.parametrize(
+    ("cell", "address"),
+    [
+        ("b@example.org; c@example.org", "b@example.org"),
+        ("anna@müller.example", "anna@xn--mller-kva.example"),
+        ("anna@straße.example", ""),
+        ("anna@example..org", ""),
+    ],
+)
+def test_the_first_address_of_a_cell_is_used_with_an_ascii_domain(cell, address):
+    assert address_of(Party(id="1", name="Anna", email=cell)) == address

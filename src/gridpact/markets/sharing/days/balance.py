@@ -1,4 +1,4 @@
-"""What must balance on a settled day, computed from the state alone."""
+"""The audit's check that a settled day balances, computed from the state alone."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from gridpact.markets.sharing.days.types import CommunityDay, MemberDay
 
 
 def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
-    """Return, in words, where energy that members shared has not two sides.
+    """Describe each day on which members received more or less energy than they delivered.
 
     Args:
         keys: that changed. Days with a split of the grid operator are the operator's word.
     """
-    found = []
+    violations = []
     for key in keys:
         entry = state.entries.get(key)
         day = entry.value if entry is not None else None
@@ -22,13 +22,13 @@ def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
             continue
         points = [
             point
-            for held in state.group(f"member-{key}")
-            for value in (state.entries[held].value,)
+            for member_key in state.group(f"member-{key}")
+            for value in (state.entries[member_key].value,)
             if isinstance(value, MemberDay)
             for point in value.points
         ]
         got_wh = sum(point.allocated_wh for point in points)
         sold_wh = sum(point.sold_wh for point in points)
         if not got_wh == sold_wh == sum(day.shared_wh):
-            found.append(f"{key}: members got {got_wh} Wh of each other and gave {sold_wh}")
-    return found
+            violations.append(f"{key}: members got {got_wh} Wh of each other and gave {sold_wh}")
+    return violations

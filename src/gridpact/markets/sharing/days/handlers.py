@@ -1,4 +1,4 @@
-"""The table of a community's transactions, and what the state keeps of them."""
+"""The table of a community's transactions and state entries."""
 
 from __future__ import annotations
 

@@ -45,7 +45,8 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
         BillLine(0, LineKind.HANDLING_FEE, 0, charge.text, 0, 0, charge.amount_nano)
         for charge in payload.charges
     ]
-    for into in (draft.fork(), draft):  # an amount may be too large: see `settling`
+    # An overflow only shows after lines were written, so a scratch copy goes first.
+    for into in (draft.fork(), draft):
         postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
         postings.enter(body.participant, 0, lines)
         postings.close()

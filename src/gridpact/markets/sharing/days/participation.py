@@ -1,4 +1,4 @@
-"""Who takes part in a community, who holds members' keys, and what metering points see."""
+"""Transactions for a community's memberships, member keys and daily readings."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from gridpact.markets.sharing.rules import SharingRules, rule_problems, sharing_
 
 
 def is_community(rules: Rules, name: str) -> bool:
-    """Tell whether a market shares by a key; others are unknown to what is done here."""
+    """Check whether a market exists and allocates energy by a sharing key."""
     market = rules.markets.get(name)
     return market is not None and isinstance(market.rules, SharingRules)
 
@@ -44,7 +44,7 @@ def terms_of(draft: Draft, market: Market) -> SharingRules:
 
 
 def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
-    """Ask for other terms. Refusals: UNKNOWN_MARKET."""
+    """Request new terms for a member. Refusals: UNKNOWN_MARKET."""
     known = is_community(call.rules, body.market)
     return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
 
@@ -73,7 +73,7 @@ def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
 
 
 def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
-    """Replace the key, and note who holds the new one.
+    """Replace the key and record its custody.
 
     Orders and contracts of all markets need a meter, so whoever has one trades with its own key,
     which no operator may replace. The same goes for validators and all others with a role.
@@ -99,7 +99,7 @@ def enter_member_key(draft: Draft, _: str, body: SetMemberKey) -> None:
 
 
 def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
-    """Keep the latest version of what a member's metering points saw.
+    """Store the latest version of a member's readings for a day.
 
     Refusals: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
     """

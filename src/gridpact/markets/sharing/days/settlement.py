@@ -1,4 +1,4 @@
-"""A day of a community: split interval by interval, booked with one line a side and member."""
+"""Settlement of a community's day: split by interval, and booked by member, side and price."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ class Split(NamedTuple):
     """A day's energy, by metering point and in all."""
 
     points: dict[str, PointDay]
-    """Of those that take part."""
+    """Totals of the participating metering points."""
     taken_wh: list[int]
-    """Sum over them in each interval."""
+    """Their total consumption in each interval."""
     given_wh: list[int]
     shared_wh: list[int]
-    """What members got of each other."""
+    """The energy that members shared in each interval."""
     intervals: dict[str, Registers]
     """The energies of `points` before they are summed."""
 
@@ -95,7 +95,7 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
 
 
 def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
-    """Book a day, or what has changed of it since it was booked, on the period's bills.
+    """Book a day on the period's bills, or only the differences if it was settled before.
 
     Refusals: DAY_ENDED, READINGS_MISSING, RANGE_WRONG when metering points saw other numbers of
     intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
@@ -104,7 +104,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     known = draft.get(day_key(body.market, body.day), CommunityDay)
     if known is not None and known.ended:
         return Verdict.DAY_ENDED
-    energies = _held(draft, "energy", body.market, body.day, DayEnergy)
+    energies = _read_by_member(draft, "energy", body.market, body.day, DayEnergy)
     seen = {one.point: one for held in energies.values() for one in held.points}
     split = split_day(terms_of(draft, market), body.day, seen, stated=bool(body.stated))
     if isinstance(split, Verdict):
@@ -112,7 +112,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE
     if must_balance and not _is_balanced(draft, body, energies, split):
         return Verdict.DAY_UNBALANCED
-    before = _held(draft, "member-day", body.market, body.day, MemberDay)
+    before = _read_by_member(draft, "member-day", body.market, body.day, MemberDay)
     after = {}
     for owner in sorted({*energies, *before}):
         held = energies.get(owner)
@@ -152,7 +152,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         for owner, lines in changes.items()
     ):
         return Verdict.BILL_ISSUED
-    # An amount may be too large. That shows after lines were written, so try.
+    # An overflow only shows after lines were written, so a scratch copy goes first.
     for into in (draft.fork(), draft):
         postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
         for owner, lines in changes.items():
@@ -256,16 +256,16 @@ def _registers(seen: PointEnergy) -> Registers:
     return Registers(seen.taken_wh, seen.given_wh, seen.allocated_wh, seen.sold_wh)
 
 
-def _held(
+def _read_by_member(
     draft: Draft, what: str, market: str, day: str, wire_type: type[WireType]
 ) -> dict[str, WireType]:
-    """Return what members have of a day under one name, by member."""
+    """Return a day's state entries of one type, by member."""
     keys = sorted(draft.group(f"{what}/{market}/{day}"), key=owner_of)
     return {owner_of(key): draft.require(key, wire_type) for key in keys}
 
 
 def _changes(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
-    """Return the lines to enter: all, or what takes wrong ones back and puts right ones instead."""
+    """Return the lines to book: all of a new day, or reversals and replacements of changed ones."""
     if before is None:
         return now.lines
     times = now.settled - 1
@@ -297,7 +297,7 @@ def end_day(call: Call, body: EndDay, _: None) -> Verdict:
 
 
 def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
-    """Take what members saw on a day out of the state.
+    """Make a day final, and remove its members' readings and results from the state.
 
     Refusals: DAY_ENDED, also of a day that was never settled.
     """

@@ -24,7 +24,7 @@ from gridpact.markets.sharing.rules import Participation, Share
 
 DAY_S = 86_400
 INTERVALS_MAX = 1500
-"""Of a day of 25 hours, each a minute long."""
+"""Maximum number of intervals in a day: 25 hours of one minute each."""
 WINDOWS_MAX = 32
 """Price windows of a day; this many fit a community's envelopes."""
 Day = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
@@ -33,12 +33,12 @@ Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
 
 
 def midnight_s(day: str) -> int:
-    """Return a day as memberships count time: midnight UTC of its date, whatever the zone."""
+    """Return a day in the time scale of memberships: midnight UTC of its date, in any time zone."""
     return (date.fromisoformat(day) - date(1970, 1, 1)).days * DAY_S
 
 
 class PointPrice(Wire, frozen=True):
-    """What the shared energy of a metering point costs or earns, in place of the day's price."""
+    """A metering point's own price for shared energy, which replaces the day's price."""
 
     point: Name
     since_s: Natural
@@ -52,7 +52,7 @@ class Membership(Wire, frozen=True):
     participations: list[Participation]
     shares: list[Share]
     prices: list[PointPrice]
-    """The first that holds counts; none for points with the day's price."""
+    """The first applicable price is used; a metering point without one has the day's price."""
 
 
 class SetMembership(Wire, frozen=True):
@@ -64,7 +64,7 @@ class SetMembership(Wire, frozen=True):
 
 
 class SetMemberKey(Wire, frozen=True):
-    """Replaces the key of a member that has lost it, brings its own or gives that up."""
+    """Replaces a member's key after a loss, or when its custody changes."""
 
     market: Name
     participant: Name
@@ -75,55 +75,54 @@ class SetMemberKey(Wire, frozen=True):
 
 
 class MemberKey(Wire, frozen=True):
-    """What the last `SetMemberKey` said; the party's key differs once the member has rotated it."""
+    """The last key set by `SetMemberKey`. The party's key differs after the member rotates it."""
 
     public_key: PublicKey
     own: Flag
 
 
 class PointEnergy(Wire, frozen=True):
-    """What a metering point saw on a day."""
+    """A metering point's readings for one day."""
 
     point: Name
     taken_wh: Energies
     given_wh: Energies
     allocated_wh: Energies
-    """Part of what was taken that came from the community, as the grid operator says it; empty
-    where it says nothing."""
+    """The part of the consumption that came from the community, if the grid operator states it."""
     sold_wh: Energies
-    """The same of what was given."""
+    """The part of the feed-in that went to the community, if the grid operator states it."""
     estimated: list[Quantity]
-    """Intervals whose energy is no reading."""
+    """Indices of the intervals whose energy is estimated."""
 
 
 class ReportDay(Wire, frozen=True):
-    """All that a member's metering points saw on a day."""
+    """Reports the readings of all metering points of a member for one day."""
 
     market: Name
     participant: Name
     day: Day
     version: PositiveQuantity
-    """Above the last one's."""
+    """The version, which must be higher than the stored one."""
 
 
 class DayEnergy(Wire, frozen=True):
-    """Payload of `ReportDay`, and what the state keeps of it until the day ends."""
+    """Payload of `ReportDay`, which stays in the state until the day ends."""
 
     version: PositiveQuantity
     points: list[PointEnergy]
 
 
 class SettleDay(Wire, frozen=True):
-    """Splits a day's energy and books it; again whenever something of it has changed."""
+    """Splits a day's energy and books it. It is repeated after any change to the day."""
 
     market: Name
     day: Day
     period: Name
     """Bill that the lines go on: `2026-11`."""
     price_micro_per_kwh: Quantity
-    """What members pay for energy of the community."""
+    """The price that consumers pay for shared energy."""
     paid_micro_per_kwh: Quantity
-    """What its producers get; the rest is the community's."""
+    """The price that producers get; the community keeps the difference."""
     stated: Flag
     """1: the grid operator's split counts instead of the market's key."""
     submitted_ms: Natural
@@ -163,24 +162,24 @@ class PointDay(Wire, frozen=True):
     taken_wh: Natural
     given_wh: Natural
     allocated_wh: Natural
-    """Part of what was taken that came from the community."""
+    """The part of the consumption that came from the community."""
     sold_wh: Natural
-    """Part of what was given that went to it."""
+    """The part of the feed-in that went to the community."""
 
 
 class MemberDay(Wire, frozen=True):
-    """What a settled day came to for a member."""
+    """A member's result for a settled day."""
 
     settled: PositiveQuantity
-    """How often."""
+    """The number of times the day was settled."""
     version: Quantity
-    """Of the energies that it follows from; 0 without any."""
+    """The version of the readings that were used, or 0 without readings."""
     lines: list[BillLine]
     points: list[PointDay]
 
 
 class CommunityDay(Wire, frozen=True):
-    """What everybody may know of a settled day, interval by interval."""
+    """The public totals of a settled day, interval by interval."""
 
     taken_wh: Energies
     given_wh: Energies
@@ -190,24 +189,24 @@ class CommunityDay(Wire, frozen=True):
     stated: Flag
     """1: the grid operator split it."""
     ended: Flag
-    """1: nothing of it changes any more."""
+    """1: the day is final."""
 
 
 class Charge(Wire, frozen=True):
-    """An amount on a document that no energy stands for: a fee, a tax, what cents round."""
+    """An amount on a document that is not for energy: a fee, a tax or a rounding difference."""
 
     text: Text
     amount_nano: Int64
-    """+ the member gets it."""
+    """Positive if the member receives it."""
 
 
 class IssuedDocument(Wire, frozen=True):
     """An invoice or a credit note."""
 
     content: Hash
-    """Of the file with what it says."""
+    """The hash of the document's JSON."""
     total_nano: Int64
-    """+ the member gets it."""
+    """Positive if the member receives it."""
 
 
 class IssueDocuments(Wire, frozen=True):
@@ -221,12 +220,12 @@ class IssueDocuments(Wire, frozen=True):
 
 
 class Issued(Wire, frozen=True):
-    """Payload of `IssueDocuments`, and what the state keeps."""
+    """Payload of `IssueDocuments`, which stays in the state."""
 
     first_number: PositiveQuantity
     charges: list[Charge]
     documents: Annotated[list[IssuedDocument], Meta(max_length=4)]
-    """None where all that a bill has is on documents of another period."""
+    """Empty if all lines of the bill are on documents of another period."""
 
 
 class DocumentCount(Wire, frozen=True):
@@ -249,22 +248,22 @@ def membership_key(owner: str, market: str) -> str:
 
 
 def member_key_key(owner: str, market: str) -> str:
-    """Name the key of who holds a member's key; absent while it is that of its registration."""
+    """Name the key of a member's key custody; absent while the registered key applies."""
     return f"member-key/{owner}/{market}"
 
 
 def energy_key(owner: str, market: str, day: str) -> str:
-    """Name the key of what a member's metering points saw on a day."""
+    """Name the key of a member's readings for a day."""
     return f"energy/{owner}/{market}/{day}"
 
 
 def member_day_key(owner: str, market: str, day: str) -> str:
-    """Name the key of what a settled day came to for a member."""
+    """Name the key of a member's result for a settled day."""
     return f"member-day/{owner}/{market}/{day}"
 
 
 def day_key(market: str, day: str) -> str:
-    """Name the key of what everybody may know of a settled day."""
+    """Name the key of a settled day's public totals."""
     return f"day/{market}/{day}"
 
 
