@@ -6,6 +6,7 @@ import io
 import re
 import zipfile
 import zlib
+from collections import Counter
 from pathlib import Path, PurePosixPath
 
 from gridpact.community.banking.items import BankRow, SkippedRow, Statement
@@ -56,13 +57,20 @@ def read_bank_file(path: Path) -> list[BankRow]:
     """Read the booked rows of a statement in euros, in the file's order.
 
     Unlike `read_statements`, this function does not reject dates such as 03/04/2026. It takes the
-    order in which days follow each other, or else the day first.
+    order in which days follow each other, or else the day first. A row that several files of an
+    archive repeat is returned once.
 
     Raises:
         InputError: the file is not a statement, or rows cannot be read with certainty.
     """
-    statements = _read_path(path, ReadOptions(use_defaults=True))
-    return [row for statement in statements for row in statement.rows]
+    rows: dict[tuple[BankRow, int], BankRow] = {}
+    for statement in _read_path(path, ReadOptions(use_defaults=True)):
+        # An archive can report a row in both a statement and a notification.
+        repeats: Counter[BankRow] = Counter()
+        for row in statement.rows:
+            repeats[row] += 1
+            rows.setdefault((row, repeats[row]), row)
+    return list(rows.values())
 
 
 def _read_path(path: Path, options: ReadOptions) -> list[Statement]:

@@ -258,6 +258,13 @@ def test_rejects_an_archive_as_a_whole(tmp_path, monkeypatch, files, words):
         read_bank_file(write_archive(tmp_path / "all.zip", files))
 
 
+def test_a_row_that_two_files_of_an_archive_repeat_is_returned_once(tmp_path):
+    header, row = "Datum;Text;Betrag\n", "02.06.2026;Fee;-1,00\n"
+    files = {"a.csv": header + row, "b.csv": header + row * 2}
+    rows = read_bank_file(write_archive(tmp_path / "all.zip", files))
+    assert [row.place for row in rows] == ["a.csv:2", "b.csv:3"]
+
+
 def test_rejects_nested_and_truncated_archives(tmp_path):
     inner = write_archive(tmp_path / "inner.zip", {"a.csv": SPARKASSE})
     with pytest.raises(InputError, match="nested ZIP"):

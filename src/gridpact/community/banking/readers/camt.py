@@ -114,7 +114,7 @@ def _check_report(report: Element, total_cents: int, name: str, options: ReadOpt
     opening, closing = balances.get("OPBD", balances.get("PRCD")), balances.get("CLBD")
     if opening is None or closing is None:
         return False
-    opening_cents, closing_cents = (_booked(end, name, options) for end in (opening, closing))
+    opening_cents, closing_cents = (_signed_cents(end, name, options) for end in (opening, closing))
     check_balances(opening_cents, total_cents, closing_cents, f"{name}:{closing.sourceline}")
     return True
 
@@ -126,8 +126,12 @@ def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions
         day = date.fromisoformat(written[:10])
     except ValueError:
         raise _invalid(entry, name, "BookgDt", written) from None
-    total = _booked(entry, name, options)
+    total = _signed_cents(entry, name, options)
     sign, currency = _SIGNS[_text(entry, "CdtDbtInd")], options.currency
+    batches = _all(entry, "NtryDtls/Btch")
+    batch_id = (
+        reference_or_empty(_text(batches[0], "PmtInfId", "MsgId")) if len(batches) == 1 else ""
+    )
 
     def row(source: Element, cents: int, charge_cents: int) -> BankRow:
         return BankRow(
@@ -136,7 +140,7 @@ def _read_entry(entry: Element, name: str, owner: set[str], options: ReadOptions
             " | ".join(text for text in dict.fromkeys(_describe(source)) if text not in owner),
             _text(source, ".//Refs/AcctSvcrRef") or _text(entry, "AcctSvcrRef"),
             _text(source, ".//RtrInf/Rsn/Cd"),
-            batch_id=reference_or_empty(_text(entry, "NtryDtls/Btch/PmtInfId", ".//Btch/MsgId")),
+            batch_id=batch_id,
             charge_cents=charge_cents,
         )
 
@@ -231,7 +235,7 @@ def _amounts(element: Element, sign: int, currency: str) -> list[int]:
     return [sign * cents for cents in values if cents is not None]
 
 
-def _booked(element: Element, name: str, options: ReadOptions) -> int:
+def _signed_cents(element: Element, name: str, options: ReadOptions) -> int:
     """Return the signed amount of an entry or a balance, which must be complete."""
     amount = element.find("{*}Amt")
     if amount is None or (cents := _cents(amount)) is None:

@@ -17,7 +17,7 @@ from gridpact.energy.tables.reader import HEAD_ROWS
 
 _ROLES = {name: role for role, names in COLUMNS.items() for name in names}
 _UNIT = re.compile(
-    r"(.+?)(?: in | |\(|\[|_)[(\[ ]*([A-Za-z]{3}|euros?|[€£$]) ?[)\]]?", re.IGNORECASE
+    r"(.+?)(?: in (?![(\[])| |\(|\[|_)[(\[ ]*([A-Za-z]{3}|euros?|[€£$]) ?[)\]]?", re.IGNORECASE
 )
 
 
@@ -99,8 +99,8 @@ def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
 def split_unit(title: str) -> tuple[str, str]:
     """Split a column name into its normalized words and its currency.
 
-    >>> split_unit("Betrag (€)"), split_unit("Umsatz in CHF"), split_unit("Paid out")
-    (('betrag', '€'), ('umsatz', 'CHF'), ('paid out', ''))
+    >>> split_unit("Betrag (€)"), split_unit("Umsatz in CHF"), split_unit("Paid in (EUR)")
+    (('betrag', '€'), ('umsatz', 'CHF'), ('paid in', 'EUR'))
     """
     match = _UNIT.fullmatch(title)
     if match and currencies_of(match[2].upper()):

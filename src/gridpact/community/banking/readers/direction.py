@@ -60,8 +60,8 @@ def sign_amounts(
         # Credit card statements mark only the repayments, and leave spending without a sign.
         doubt = Message("Only some amounts are marked as money in.")
         answered = _use_answer(amounts, options, _question(rows[0], doubt))
-        signs = (amount.sign if (amount := parse_amount(row.cell(column))) else 0 for row in rows)
-        return [abs(cents) if sign else cents for sign, cents in zip(signs, answered, strict=True)]
+        own = (amount.sign if (amount := parse_amount(row.cell(column))) else 0 for row in rows)
+        return [abs(cents) if sign else cents for sign, cents in zip(own, answered, strict=True)]
     if rows and "card" in layout.roles:
         doubt = Message("Credit card statements often show spending as positive.")
         return _use_answer(amounts, options, _question(rows[0], doubt))
