@@ -169,6 +169,18 @@ def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None
     assert "<b>" not in answer.text
 
 
+def test_a_question_about_a_statement_is_answered_in_the_upload_form(office) -> None:
+    files = {"files": ("x.csv", b"Date,Text,Amount\n01/02/2026,Grant,-5.00\n")}
+    question = words_of(ended(office, office.post(STATEMENTS, files=files)))
+    assert "ist mehrdeutig" in question
+    assert "--date-order dmy" in question
+    assert 'name="date_order"' in office.get("/office/payments").text
+    answer = {"date_order": "mdy", "direction": ""}
+    assert "2. Jänner 2026" in words_of(
+        ended(office, office.post(STATEMENTS, files=files, data=answer))
+    )
+
+
 def test_how_files_were_read_is_told_in_german(office, tmp_path) -> None:
     said = words_of(send_files(office, READINGS, day_file(tmp_path, date(2026, 12, 2), ben=True)))
     assert f"{BEN}: Bezug 24,0 kWh, aber kein Zählpunkt, der teilnimmt. Nicht übernommen" in said

@@ -20,7 +20,7 @@ from gridpact.apps.web.community.office.components import (
 )
 from gridpact.apps.web.community.office.context import now_of, today_of
 from gridpact.apps.web.community.office.progress import to_job
-from gridpact.apps.web.community.office.uploads import file_form
+from gridpact.apps.web.community.office.statement_form import statement_form
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.payments.balances import FOLDER
@@ -64,11 +64,7 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             button(words("office.payments.write"), f"{PATH}/files"),
             bullets((_file_row(words, name, dues) for name in files), class_="files"),
             tag("h2", words("office.payments.from_bank")),
-            file_form(
-                words("office.payments.statement"),
-                f"{PATH}/statements",
-                words("office.payments.book_all"),
-            ),
+            statement_form(words, f"{PATH}/statements"),
             *(tag("p", text, " ", step) for text, step in unmatched),
             tag("p", tag("a", words.translator.gettext("Bank entries"), href=ENTRIES)),
             tag("h2", words("office.payments.open")),

@@ -13,6 +13,7 @@ from gridpact.apps.web.community.office.components import button, way_back
 from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.community.office.payments import ENTRIES, PATH
 from gridpact.apps.web.community.office.progress import to_job
+from gridpact.apps.web.community.office.statement_form import read_answers
 from gridpact.apps.web.community.office.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.layout import form, page
 from gridpact.apps.web.request_context import visit_of
@@ -59,9 +60,10 @@ def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """Book uploaded statements."""
         visit, upload = visit_of(request), await uploads.receive(request)
         words, today = visit.words, today_of(visit, await source.copy())
+        answers: dict[str, Any] = read_answers(await request.form())
 
         def work(office: Office, key: SigningKey) -> Html:
-            report = book(office, uploads.paths(upload), key, today)
+            report = book(office, uploads.paths(upload), key, today, **answers)
             uploads.remove(upload)
             return joined(_summarise(words, report), _ask(words, office, report.unmatched))
 

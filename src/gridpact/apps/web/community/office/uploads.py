@@ -102,11 +102,12 @@ def _is_file(sent: object) -> bool:
     return isinstance(sent, UploadFile) and bool(sent.filename)
 
 
-def file_form(label: str, action: str, button: str, *, several: bool = True) -> Html:
+def file_form(label: str, action: str, button: str, *fields: Html, several: bool = True) -> Html:
     """Write a form for files; browsers let people drop files on its field."""
     return tag(
         "form",
         field(label, "files", "file", required=True, multiple=several),
+        *fields,
         tag("button", button),
         action=action,
         method="post",
