@@ -178,11 +178,13 @@ def _facts(document: Document, translator: Translator) -> list[str]:
                 points=", ".join(points),
             )
         )
+    numbers = labels.list_tax_numbers(document.member, translator)
+    is_seller = document.kind == "self_billed"
     if all(line.vat.category != "O" for line in document.lines):
-        numbers = labels.list_tax_numbers(document.member, translator)
         # A seller is identified by all its numbers, a buyer only by its VAT ID.
-        is_seller = document.kind == "self_billed"
         facts.append(" · ".join(numbers.values()) if is_seller else numbers.get("vat_id", ""))
+    elif is_seller:  # EN 16931 bars the VAT ID only from the XML
+        facts.append(numbers.get("vat_id", ""))
     return [fact for fact in facts if fact]
 
 

@@ -254,3 +254,9 @@ def test_one_po_file_adds_a_language(tmp_path, monkeypatch) -> None:
         assert expected in text
     assert "How to pay" in text  # Messages without a translation stay English.
     assert b"Reverse charge" in write_xml(invoice)  # So does wording that the tax profile lacks.
+
+
+def test_a_credit_note_without_vat_shows_the_sellers_vat_id():
+    lines = tuple(replace(line, vat=vat_of("AT", "private")) for line in SELF_BILLED.lines)
+    note = replace(SELF_BILLED, lines=lines, seller=replace(MEMBER, vat_id="ATU13585627"))
+    assert "ATU13585627" in text_of(write_pdf(note))
