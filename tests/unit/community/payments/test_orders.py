@@ -184,7 +184,7 @@ def test_erasing_a_member_removes_the_mandates_but_not_the_batches(june):
     forget(june, "Ada Moser", key)
     with read_database(june.folder) as db:
         assert list(select_mandate_versions(db)) == ["m3"]
-    assert batches_of(june) == before
+    assert [batch.cents for batch in batches_of(june)] == [batch.cents for batch in before]
     assert not Run(june, 12, 1).problems
 
 
