@@ -175,6 +175,8 @@ class Matcher:
         contradicted = bool(members) and not owners <= members
         if not amount and row.net_cents < 0:
             contradicted |= self._is_unexplained(row, *payment.parts[0])
+        elif row.net_cents > 0 and not row.reason:
+            contradicted |= self._may_be_unsigned_payout(*payment.parts[0])
         evidence = Evidence(bool(references), owners <= members, amount, contradicted)
         return payment if rule(evidence) else None
 
@@ -283,6 +285,13 @@ class Matcher:
             return bool(row.reason) and cents - row.net_cents <= RETURN_FEE_MAX_CENTS
         expected = item.open_cents, item.owed_cents, *sent
         return cents in expected or -cents in (*sent, *self._booked[reference])
+
+    def _may_be_unsigned_payout(self, reference: str, cents: int) -> bool:
+        """Return whether money received equals a credit that is unpaid, so that it cannot return.
+
+        A table that omits its signs shows a payout like this. Booking it would double the credit.
+        """
+        return self.items[reference].open_cents == -cents == self.items[reference].owed_cents
 
     def _is_unexplained(self, row: BankRow, reference: str, cents: int) -> bool:
         """Return whether an outgoing row exceeds both the open credit and a return with its fee."""

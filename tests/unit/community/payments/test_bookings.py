@@ -287,3 +287,9 @@ def test_the_next_command_completes_a_booking_that_missed_the_ledger(treasurer):
 def test_a_reference_names_the_invoice_to_cancel(treasurer):
     cancel(treasurer.office, "RF3120260001", unlock(treasurer.folder / KEY), TODAY)
     treasurer.check([0, 96, -160])
+
+
+def test_a_payout_in_a_table_without_signs_is_not_booked_as_money_received(treasurer):
+    treasurer.write("a.csv", f"17;{SUNS};Gutschrift 2026-0003;1,60")
+    assert treasurer.count("a.csv") == {"unmatched": 1}
+    treasurer.check(UNPAID)

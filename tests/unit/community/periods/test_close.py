@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime, timedelta
 import pytest
 from msgspec import structs
 from pypdf import PdfReader
-from tests.support.community_folder import ADA, SUN, TODAY, join, month
+from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, take
 
 from gridpact.community import clock
 from gridpact.community.office import KEY, SETTINGS, Office
@@ -166,3 +166,15 @@ def test_today_is_the_date_in_the_time_zone_of_the_community(tmp_path):
     for zone, expected in (("Europe/Vienna", date(2026, 7, 1)), ("UTC", date(2026, 6, 30))):
         path.write_text(example("Sonnfeld", zone, "en"), "utf-8")
         assert clock.today(read_settings(path), now_s) == expected
+
+
+def test_a_period_that_holds_only_corrections_cannot_be_skipped(office):
+    rows = f"Ada Moser;{ADA};Verbrauch;2026-11-30\nSun GmbH;{SUN};Erzeugung;2026-11-30\n"
+    join(office, f"Name;Zählpunkt;Richtung;bis\n{rows}")
+    run_close(office)
+    take(office, day_file(office.folder.parent, date(2026, 11, 2), sun=0.5))
+    key, today = unlock(office.folder / KEY), date(2027, 2, 1)
+    with pytest.raises(InputError, match="2026-12: It has corrections"):
+        close(office, "2027-01", key, today)
+    assert len(close(office, "2026-12", key, today)) == 2
+    assert close(office, "2027-01", key, today) == []
