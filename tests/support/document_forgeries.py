@@ -9,6 +9,7 @@ import io
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable
+from copy import deepcopy
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -50,6 +51,8 @@ class Sent:
     code: str
     whole: bytes = b""
     """What is sent in place of all that, if anything."""
+    source: dict[str, Any] | None = None
+    """The proof of a further bill that the document draws on."""
 
     @classmethod
     def document(cls, pdf: bytes, code: str) -> Sent:
@@ -60,7 +63,8 @@ class Sent:
     def file(self) -> bytes:
         """Put it together again."""
         proof = json.dumps(self.proof).encode()
-        return self.whole or page_with({PROOF: proof, XML: self.xml.encode()})
+        sources = {"1.source-bill.json": json.dumps(self.source).encode()} if self.source else {}
+        return self.whole or page_with({PROOF: proof, XML: self.xml.encode(), **sources})
 
     @property
     def state(self) -> dict[str, Any]:
@@ -318,6 +322,25 @@ def a_record_with_a_number_beyond_64_bits(sent: Sent, chance: Random) -> None:
 @forgery
 def the_bill_of_another_member(sent: Sent, chance: Random) -> None:
     sent.state["key"] = "bill/m2/2026-11"
+
+
+@forgery
+def a_source_bill_from_another_ledger(sent: Sent, chance: Random) -> None:
+    other = deepcopy(sent)
+    other.rebuild()
+    sent.source = other.proof
+
+
+@forgery
+def a_source_bill_of_another_member(sent: Sent, chance: Random) -> None:
+    other = deepcopy(sent)
+    other.state["key"] = "bill/m2/2026-10"
+    keys = [sent.state["key"].encode(), other.state["key"].encode()]
+    tree = StateMap.empty().updated(dict.fromkeys(keys, sent.content()))
+    for proof, key in zip((sent, other), keys, strict=True):
+        proof.state["path"] = text(encode(tree.prove(key)))
+        proof.put_under(tree.root)
+    sent.source = other.proof
 
 
 @forgery
