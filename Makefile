@@ -12,7 +12,7 @@ FAST := tests/golden $(addprefix tests/unit/,ledger/kernel ledger/rules ledger/s
   markets/auction markets/bilateral markets/requests markets/sharing community/database apps/meter)
 SEEDS ?= 0:200
 SHIPPED := .venv/shipped
-.PHONY: demo test test-fast test-long test-studies lint check bench fuzz explore kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-fast test-long test-studies lint check bench fuzz explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
@@ -34,6 +34,8 @@ fuzz: .venv/.test         ## broken transactions: each refused by name, nothing 
 	$(BIN)/gridpact fuzz --count 100000 $(ARGS)
 explore: .venv/.test     ## properties with other examples each time; `make test` repeats its own
 	$(BIN)/python -m pytest tests/properties tests/unit --hypothesis-profile=random $(ARGS)
+office: .venv/.test       ## random events in a community against a model; SEEDS=0:2000 for more
+	$(BIN)/python -m tests.properties.office_driver $(subst :, ,$(SEEDS))
 kill: .venv/.run          ## a writer killed at random moments, then audited
 	$(BIN)/gridpact kill --rounds 200 $(ARGS)
 chaos: .venv/.run         ## faults on real validators; ARGS="--engine weighted-raft --rounds 20"

@@ -1,0 +1,449 @@
+"""Random sequences of events in a community's office, checked against `office_model`.
+
+`python -m tests.properties.office_driver 0 2000` runs a range of seeds.
+"""
+
+import copy
+import json
+import os
+import re
+import shutil
+import sys
+import tempfile
+import traceback
+from collections import Counter
+from contextlib import ExitStack
+from dataclasses import replace
+from datetime import UTC, date, datetime, time, timedelta
+from pathlib import Path
+from random import Random
+from unittest.mock import patch
+
+from tests.properties import office_model as model
+from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
+
+from gridpact.community import office as office_module
+from gridpact.community.database.connection import read_database
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.registration import apply_update, update_of
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, create
+from gridpact.community.payments import bookings
+from gridpact.community.payments.balances import unconfirmed_refunds
+from gridpact.community.payments.batches import prepare
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.close import close
+from gridpact.community.readings.importer import import_of
+from gridpact.core.errors import InputError
+from gridpact.markets.sharing.rules import SharingKey
+from gridpact.node import audit_ledger
+from gridpact.node.signer.keyfile import unlock
+
+STEPS = 14
+NAMES = ["Ada Moser", "Ben Kern", "Cleo Lang", "Dora Fink", "Eva Roth", "Finn Wolf", "Gus Berg"]
+SETTINGS_TEXT = """
+name = "Model"
+correction_days = 1000
+{options}
+[prices]
+shared = {{{prices}}}
+delivered = {delivered}
+retail = 32
+feed_in = 5
+[sender]
+street = "Platz 1"
+post_code = "4020"
+town = "Linz"
+tax_number = "12 345/6789"
+iban = "AT611904300234573201"
+creditor_id = "AT61ZZZ01234567890"
+"""
+
+
+class Killed(BaseException):
+    """Ends a command at the point where the process is taken to have been killed."""
+
+
+class Sequence:
+    """One community, its model, and a treasurer who follows the messages."""
+
+    def __init__(self, seed, home, counts):
+        self.rng = rng = Random(seed)
+        self.home, self.folder, self.counts = home, home / "community", counts
+        self.today = date(2026, 2, 4)
+        self.with_numbers = rng.random() < 0.6
+        self.options = rng.choice(["", "", "netting = true", "payout_after_collection = true"])
+        self.community = model.Community(
+            members=[model.Member(n, NAMES[n], rng.random() < 0.7) for n in range(1, 5)],
+            holders={(point, day): n for n, point in enumerate(POINTS, 1) for day in DAYS},
+            hourly_wh={
+                (point, day): 9000 if point == PLANT else rng.randrange(100, 2000)
+                for point in POINTS
+                for day in DAYS
+            },
+            price_cents={date(2026, 1, 1): 12},
+        )
+        self.closed_months = 0
+        self.documents = {}
+        self.entries = []
+        """The bank account, including batches that it will execute on a later day."""
+        self.read_until = date.min
+        self.uploaded_files, self.mandates, self.returned = set(), {}, []
+        create(self.folder, self.write_settings(), SharingKey.DYNAMIC, None)
+        self.key = unlock(self.folder / KEY)
+        self.send_table()
+        self.send_readings(DAYS[: rng.randint(1, len(DAYS))])
+
+    # Commands
+
+    def run(self, command):
+        """Run a command on a freshly opened office. One in five is killed and run again."""
+        if self.rng.random() < 0.2:
+            self.kill(command, after_writes=self.rng.randrange(8))
+        return command(Office.open(self.folder))
+
+    def kill(self, command, after_writes):
+        """Keep the folder as it is after some durable writes, so that no cleanup code counts."""
+        snapshot, remaining = self.home / "snapshot", iter(range(after_writes))
+
+        def interrupt_after(function):
+            def wrapper(*arguments):
+                result = function(*arguments)
+                if not snapshot.exists() and next(remaining, None) is None:
+                    shutil.copytree(self.folder, snapshot)
+                    raise Killed
+                return result
+
+            return wrapper
+
+        try:
+            with (
+                patch.object(os, "fsync", interrupt_after(os.fsync)),
+                patch.object(office_module, "send", interrupt_after(office_module.send)),
+            ):
+                command(Office.open(self.folder))
+        except Killed:
+            shutil.rmtree(self.folder)
+            snapshot.rename(self.folder)
+            self.counts["crashes"] += 1
+
+    def write_file(self, name, text):
+        (self.home / name).write_text(text, "utf-8")
+        return self.home / name
+
+    def write_settings(self):
+        prices = ", ".join(f"{day} = {ct}" for day, ct in self.community.price_cents.items())
+        delivered = model.FEED_IN_CENTS
+        return SETTINGS_TEXT.format(options=self.options, prices=prices, delivered=delivered)
+
+    def send_table(self):
+        table = self.community.write_table(self.with_numbers, self.rng)
+        path = self.write_file("members.csv", table)
+        self.run(lambda office: apply_update(office, update_of(office, path), self.key))
+
+    def send_readings(self, days):
+        path = self.write_file("readings.csv", self.community.write_readings(days))
+
+        def import_readings(office):
+            office.write(import_of(office, [path], {}, estimates=False).tasks, self.key)
+
+        self.run(import_readings)
+
+    def send_close(self, month, attempts=4):
+        def close_month(office):
+            close(office, f"2026-{month:02}", self.key, self.today)
+
+        try:
+            self.run(close_month)
+        except InputError as error:
+            self.counts["closes refused"] += 1
+            if "Close it first" in str(error):
+                self.send_close(int(error.problems[0].where[5:]))
+            else:  # readings are missing or days are stale
+                self.send_table()
+                self.send_readings(DAYS)
+            if attempts == 1:
+                raise
+            self.send_close(month, attempts - 1)
+        self.read_documents()
+
+    # Events
+
+    def change_members(self):
+        """Let a member join, leave, take over a metering point or change its name."""
+        rng, community, before = self.rng, self.community, copy.deepcopy(self.community)
+        kind = rng.choice(["join", "leave", "handover", "rename", "sort"])
+        point, days = rng.choice(POINTS), DAYS[rng.randrange(1, len(DAYS)) :]
+        number = rng.choice(community.members).number
+        if kind == "join":
+            number = len(community.members) + 1
+            community.members.append(model.Member(number, self.draw_name(), rng.random() < 0.7))
+        if kind == "rename":
+            community.find_member(number).name = self.draw_name()
+        elif kind == "leave":
+            community.holders |= {(rng.choice(CONSUMERS), day): None for day in days}
+        elif kind != "sort":
+            community.holders |= {(point, day): number for day in days}
+        if {member.number for member in community.members} - set(community.holders.values()):
+            self.community = before  # every member keeps a row in the table
+            return
+        try:
+            self.send_table()
+        except InputError:
+            # Only a table without member numbers can be ambiguous. It must change nothing.
+            assert not self.with_numbers
+            self.community, kind = before, "ambiguous tables"
+        self.counts[kind] += 1
+
+    def draw_name(self):
+        """Return a name, which may be a namesake's if the table has member numbers."""
+        name = self.rng.choice(NAMES)
+        return name if self.with_numbers else f"{name} {self.rng.randrange(10**6)}"
+
+    def correct_readings(self):
+        days = DAYS[(first := self.rng.randrange(len(DAYS))) : first + self.rng.randrange(1, 3)]
+        for day in days:
+            self.community.hourly_wh[self.rng.choice(CONSUMERS), day] = self.rng.randrange(2000)
+        self.send_readings(days)
+
+    def change_price(self):
+        if days := [day for day in DAYS if day.month > self.closed_months]:
+            self.community.price_cents[self.rng.choice(days)] = self.rng.randrange(8, 20)
+            (self.folder / SETTINGS).write_text(self.write_settings(), "utf-8")
+            if self.rng.random() < 0.5:  # or else `close` has to notice
+                self.send_table()
+
+    def close_next_month(self):
+        for month in sorted({int(document["period"][5:]) for document in self.find_unreplaced()}):
+            self.send_close(month)
+        self.closed_months += 1
+        first_open_day = date(2026, self.closed_months + 1, 1)
+        self.today = max(self.today, first_open_day)
+        self.send_close(self.closed_months)
+        self.check_energy(first_open_day - timedelta(days=1))
+
+    def cancel_document(self):
+        cancelled = {document["cancels"] for document in self.documents.values()}
+        numbers = [n for n, document in self.documents.items() if not document["cancels"]]
+        if numbers := [number for number in numbers if number not in cancelled]:
+            number = self.rng.choice(numbers)
+            self.run(lambda office: cancel(office, number, self.key, self.today))
+            self.read_documents()
+            self.counts["cancellations"] += 1
+            if self.rng.random() < 0.6:
+                self.send_close(int(self.documents[number]["period"][5:]))
+
+    def write_sepa_files(self):
+        if self.rng.random() < 0.5:
+            refunds = list(unconfirmed_refunds(Office.open(self.folder)))
+            self.run(lambda office: bookings.confirm_refunds(office, refunds))
+        self.run(lambda office: prepare(office, datetime.combine(self.today, time(9), UTC)))
+        for path in sorted(set(self.folder.glob("payments/*.xml")) - self.uploaded_files):
+            self.uploaded_files.add(path)
+            for batch in model.read_sepa_file(path.read_bytes()):
+                assert all(entry.batch != batch.batch for entry in self.entries), "id used twice"
+                for transaction in batch.transactions:
+                    self.check_order(transaction)
+                # The bank executes nothing in the past, which a statement may have covered.
+                self.entries.append(replace(batch, day=max(batch.day, self.today + timedelta(1))))
+        self.today += timedelta(days=self.rng.choice([1, 16]))
+
+    def transfer(self):
+        """Let a member pay an invoice: exactly, in part, too much, or a second time."""
+        invoices = [doc for doc in self.documents.values() if self.sum_owed(doc) > 0]
+        if invoices:
+            invoice = self.rng.choice(invoices)
+            cents = max(1, self.sum_owed(invoice) + self.rng.choice([0, 0, -50, 70]))
+            reference, iban = invoice["reference"], self.find_member(invoice).iban
+            text = self.rng.choice([reference, f"Rechnung {invoice['number']}"])
+            payment = Transaction(cents, iban, text, parts={reference: cents})
+            self.entries.append(Entry(self.today, [payment]))
+            self.counts["transfers"] += 1
+
+    def return_debit(self):
+        executed = [entry for entry in self.entries if entry.batch and entry.day < self.today]
+        debits = [item for entry in executed for item in entry.transactions if item.cents > 0]
+        if debits := [item for item in debits if all(item is not old for old in self.returned)]:
+            self.returned.append(debit := self.rng.choice(debits))
+            reversal = replace(
+                debit,
+                cents=-debit.cents,
+                text=f"Rücklastschrift {debit.text}",
+                reason=self.rng.choice(["AM04", "AM04", "MD01"]),
+                parts={reference: -cents for reference, cents in debit.parts.items()},
+            )
+            self.entries.append(Entry(self.today, [reversal]))
+            self.counts["returns"] += 1
+
+    def read_statement(self):
+        """Read all new entries, and often old ones again in another format or grouping."""
+        since = self.rng.choice([date.min, self.read_until + timedelta(days=1)])
+        entries = [entry for entry in self.entries if since <= entry.day <= self.today]
+        if not entries:
+            return
+        entries.sort(key=lambda entry: entry.day)
+        name, write = self.rng.choice([("a.csv", model.write_csv), ("a.xml", model.write_camt)])
+        path = self.write_file(name, write(entries, itemised=self.rng.random() < 0.5))
+        self.run(lambda office: bookings.book(office, [path], self.key, self.today))
+        self.counts["repeated entries"] += sum(entry.day <= self.read_until for entry in entries)
+        self.read_until = self.today
+        self.check_books()
+        # Every entry of the model names its reference and IBAN, or its batch.
+        assert bookings.list_unmatched(Office.open(self.folder)) == ()
+
+    # Observations and invariants
+
+    def find_member(self, document):
+        email = document["buyer" if document["kind"] == "invoice" else "seller"]["email"]
+        return next(member for member in self.community.members if member.email == email)
+
+    def find_unreplaced(self):
+        replaced = {document["replaces"] for document in self.documents.values()}
+        documents = self.documents.values()
+        return [doc for doc in documents if doc["cancels"] and doc["cancels"] not in replaced]
+
+    @staticmethod
+    def sum_owed(document):
+        sign = 1 if (document["kind"] == "invoice") != bool(document["cancels"]) else -1
+        return sign * sum(line["net_cents"] for line in document["lines"])
+
+    def sum_open(self, is_counted):
+        """Return the open cents by reference, after the entries that count."""
+        amounts = Counter()
+        for document in self.documents.values():
+            amounts[document["reference"]] += self.sum_owed(document)
+        for entry in filter(is_counted, self.entries):
+            for transaction in entry.transactions:
+                amounts.subtract(transaction.parts)
+        return amounts
+
+    def read_documents(self):
+        """No number is used twice or skipped, and no issued document ever changes."""
+        documents = [
+            document | {"period": path.parent.name}
+            for path in self.folder.glob("documents/*/issued.json")
+            for bill in json.loads(path.read_bytes())
+            for document in bill["documents"]
+        ]
+        by_number = dict(sorted((document["number"], document) for document in documents))
+        assert list(by_number) == [f"2026-{n:04}" for n in range(1, len(documents) + 1)]
+        assert {number: by_number[number] for number in self.documents} == self.documents
+        assert {path.stem for path in self.folder.glob("documents/*/*.pdf")} == set(by_number)
+        self.documents = by_number
+
+    def check_energy(self, last_day):
+        """Every Wh is billed exactly once, to its member and at the price of its day."""
+        billed = Counter()
+        for document in self.documents.values():
+            exact_nano = sum(
+                line["quantity_milli"] * line["price_micro"] for line in document["lines"]
+            )
+            cents = sum(line["net_cents"] for line in document["lines"])
+            assert abs(cents * 10**7 - exact_nano) <= 10**7 // 2
+            for line in document["lines"]:
+                key = (
+                    self.find_member(document).email,
+                    document["kind"],
+                    line["price_micro"] // 10**4,
+                )
+                billed[key] += (
+                    -line["quantity_milli"] if document["cancels"] else line["quantity_milli"]
+                )
+        assert billed == self.community.sum_energy(last_day), "billed energy differs"
+
+    def check_order(self, transaction):
+        """Nobody is debited or paid more than is open, or under another member's mandate."""
+        named = set(re.split(r"[\s,]+", transaction.text)) | {transaction.end_to_end_id}
+        documents = [
+            doc for doc in self.documents.values() if {doc["number"], doc["reference"]} & named
+        ]
+        [iban] = {self.find_member(document).iban for document in documents}
+        assert transaction.iban == iban, "another member's account"
+        if transaction.mandate:
+            assert self.mandates.setdefault(transaction.mandate, iban) == iban, "another's mandate"
+        # The office knows its own batches, but of other entries only those that it has read.
+        amounts = self.sum_open(lambda entry: entry.batch or entry.day <= self.read_until)
+        parts = {document["reference"]: amounts[document["reference"]] for document in documents}
+        assert 0 < transaction.cents / (sum(parts.values()) or -transaction.cents) <= 1, "not open"
+        transaction.parts = parts if len(parts) > 1 else dict.fromkeys(parts, transaction.cents)
+        self.counts["debits" if transaction.cents > 0 else "payouts"] += 1
+
+    def check_books(self):
+        """The journal has the bank's balance, each member's true balance, and nothing else."""
+        accounts, members = Counter(), Counter()
+        owners = {doc["reference"]: self.find_member(doc).email for doc in self.documents.values()}
+        with read_database(self.folder) as db:
+            for row in db.execute("SELECT * FROM journal"):
+                accounts[row["debit"]] += row["cents"]
+                accounts[row["credit"]] -= row["cents"]
+                if row["reference"]:
+                    sign = 1 if row["debit"] == "members" else -1
+                    members[owners[row["reference"]]] += sign * row["cents"]
+        expected = Counter()
+        for reference, cents in self.sum_open(lambda entry: entry.day <= self.read_until).items():
+            expected[owners[reference]] += cents
+        balance = sum(entry.cents for entry in self.entries if entry.day <= self.read_until)
+        result = sum(map(self.sum_owed, self.documents.values()))
+        assert accounts["bank"] == balance, "bank balance differs"
+        assert members == expected, "members' balances differ"
+        assert accounts["energy_sales"] + accounts["energy_purchases"] == -result
+        assert accounts["bank"] + accounts["members"] == result, "the journal does not balance"
+        return expected
+
+    def finish(self):
+        """Bill all that is left, and compare the ledger with the model too."""
+        self.close_next_month()
+        while self.closed_months < 2:
+            self.close_next_month()
+        self.today += timedelta(days=30)
+        self.read_statement()
+        expected, office = self.check_books(), Office.open(self.folder)
+        for person in read_people(self.folder):
+            balance_nano = office.entries[f"account/{person.id}"].value.available_nano
+            assert balance_nano == -expected[person.member.party.email] * 10**7
+        assert audit_ledger(self.folder / LEDGER).violations == []
+
+    def list_events(self):
+        """Return the possible events; those listed several times are more likely."""
+        energy = [self.change_members] * 3 + [self.correct_readings, self.change_price]
+        if not self.closed_months:
+            return energy + [self.close_next_month] * 2
+        money = [self.write_sepa_files, self.read_statement] * 3 + [self.return_debit] * 2
+        closing = [self.close_next_month] if self.closed_months < 3 else []
+        return [*energy, *money, *closing, self.cancel_document, self.transfer, self.transfer]
+
+
+def run_sequence(seed, counts, *, render=False):
+    """Run one seed and add its events to `counts`.
+
+    Args:
+        render: whether to typeset the PDFs, which takes most of the time and decides no amount.
+    """
+    with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
+        if not render:
+            stack.enter_context(
+                patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_: b"%PDF")
+            )
+        sequence, history = Sequence(seed, Path(home), counts), []
+        try:
+            for _ in range(STEPS):
+                event = sequence.rng.choice(sequence.list_events())
+                history.append(event.__name__)
+                sequence.today += timedelta(days=1)
+                event()
+            sequence.finish()
+        except Exception as error:
+            error.add_note(f"seed {seed}, after: {', '.join(history)}")
+            raise
+
+
+if __name__ == "__main__":
+    totals = Counter()
+    for number in range(int(sys.argv[1]), int(sys.argv[2])):
+        totals["sequences"] += 1
+        try:
+            run_sequence(number, totals)
+        except Exception:  # noqa: BLE001 - report it, and go on with the next seed
+            traceback.print_exc(limit=-4)
+            totals["FAILED"] += 1
+    sys.stdout.write(f"{dict(sorted(totals.items()))}\n")
+    sys.exit(totals["FAILED"] > 0)
