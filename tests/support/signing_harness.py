@@ -1,6 +1,6 @@
-"""How long a node waits for its signer: `python tests/support/signing_harness.py [FOLDER]`.
+"""Benchmark of signer latency: `python tests/support/signing_harness.py [FOLDER]`.
 
-One process asks, one signs, as in a running node. FOLDER decides which disk is measured.
+Client and signer are separate processes, as in a running node. FOLDER selects the disk to measure.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ CHAIN, NAME = bytes(32), "a"
 ROUNDS = 5_000
 
 
-def measure(what: str, call: Callable[[int], object], rounds: int = ROUNDS) -> None:
+def measure(label: str, call: Callable[[int], object], rounds: int = ROUNDS) -> None:
     """Print the median and the 99th percentile of one call, in milliseconds."""
     times = []
     for i in range(rounds):
-        begun = perf_counter()
+        start_s = perf_counter()
         call(i)
-        times.append((perf_counter() - begun) * 1e3)
-    cuts = quantiles(times, n=100)
-    sys.stdout.write(f"{what:<42}{cuts[49]:>9.3f}{cuts[98]:>9.3f}\n")
+        times.append((perf_counter() - start_s) * 1e3)
+    percentiles = quantiles(times, n=100)
+    sys.stdout.write(f"{label:<42}{percentiles[49]:>9.3f}{percentiles[98]:>9.3f}\n")
 
 
 def main(parent: str | None) -> None:
-    """Measure, and leave nothing behind."""
+    """Run the measurements in a temporary folder."""
     with tempfile.TemporaryDirectory(dir=parent) as name:
         folder = Path(name) / "signer"
         make_key(folder, kind="raft", chain=CHAIN, name=NAME, passphrase=None)

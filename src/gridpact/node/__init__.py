@@ -1,6 +1,6 @@
 """Engines, storage, signing and networking: the programs that run the ledger.
 
-What is listed here loads when it is first used: a signer needs none of it, and starts sooner.
+The exported names are imported lazily, so that a signer, which needs none of them, starts faster.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ __all__ = [
     "snapshot_ledger",
     "verify_signature",
 ]
-_PLACES = {
+_MODULES = {
     "EmbeddedEngine": "engine.embedded",
     "EnginePort": "engine.port",
     "LedgerStore": "storage.store",
@@ -59,8 +59,8 @@ _PLACES = {
 
 def __getattr__(name: str) -> object:
     """Load a name from its module when it is first used."""
-    if name not in _PLACES:
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    value: object = getattr(import_module(f"{__name__}.{_PLACES[name]}"), name)
+    value: object = getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
     globals()[name] = value
     return value

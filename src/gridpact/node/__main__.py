@@ -1,4 +1,4 @@
-"""A validator as a process of its own: `python -m gridpact.node FOLDER`."""
+"""Entry point of a validator process: `python -m gridpact.node FOLDER`."""
 
 import asyncio
 import os
@@ -13,7 +13,7 @@ from gridpact.node.runtime.logs import log_as_json
 
 
 def end_with_parent() -> None:
-    """Wait until standard input closes, then ask this process to end."""
+    """Wait until standard input closes, then send SIGTERM to this process."""
     os.read(sys.stdin.fileno(), 1)
     os.kill(os.getpid(), signal.SIGTERM)
 

@@ -1,4 +1,4 @@
-"""A network of validators on one machine, each a process: for trying out, tests, studies."""
+"""A development network for trials, tests and studies: one process per validator on one machine."""
 
 from __future__ import annotations
 
@@ -26,23 +26,23 @@ LOG = "validator.log"
 LEDGER = "ledger"
 PROGRAM = (sys.executable, "-m", "gridpact.node")
 CHILD = "--child"
-"""Tells a validator to end when its standard input closes."""
+"""Flag that makes a validator exit when its standard input closes."""
 STOP_WAITS_S = 15.0
-"""How long a validator may take to end when asked to."""
+"""Grace period after SIGTERM, before a validator is killed."""
 LOG_LINES = 3
-"""Of each validator, when none is up."""
+"""Log lines shown per validator when none is running."""
 LOOK_S = 0.1
-"""How often processes are looked at."""
+"""Polling interval for the validator processes."""
 
 
 def report_uncaught(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Report an exception that no task has taken, unless a peer has closed its connection."""
+    """Report an unhandled exception, unless it is a connection closed by a peer."""
     if not isinstance(context.get("exception"), ConnectionError):
         loop.default_exception_handler(context)
 
 
 async def serve_home(home: Path) -> None:
-    """Run the validator of a folder until SIGTERM or SIGINT; raises what else made it stop."""
+    """Run the validator of a home folder until SIGTERM or SIGINT; raise any fatal error."""
     asyncio.get_running_loop().set_exception_handler(report_uncaught)
     check_private_files(home)
     if (home / COMETBFT).is_dir():
@@ -52,30 +52,32 @@ async def serve_home(home: Path) -> None:
 
 
 class Devnet:
-    """Validators in processes of their own, each a session that can be killed as a whole."""
+    """Validator processes, each in its own session so that its children can be killed with it."""
 
     def __init__(self, homes: Sequence[Path]) -> None:
-        """Take the folders of the validators; `start` runs them."""
+        """Manage the validators of these home folders; `start` runs them."""
         self.homes = {home.name: home for home in homes}
         self.program: Sequence[str] = PROGRAM
-        """What `start` runs, with the folder behind it."""
+        """Command that `start` runs, with the home folder appended."""
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
-        # Nothing is ever written: the pipe closes when this process ends, whatever the reason.
-        self._standard_input, held = os.pipe()
-        weakref.finalize(self, os.close, held)
+        # Nothing is written to this pipe; it closes when this process ends for any reason.
+        self._standard_input, write_end = os.pipe()
+        weakref.finalize(self, os.close, write_end)
         weakref.finalize(self, os.close, self._standard_input)
 
     @classmethod
     def create(cls, folder: Path, genesis: Genesis, engine: str, *, trace: bool = False) -> Devnet:
-        """Write a folder for each validator of a genesis.
+        """Write a home folder for each validator of a genesis.
 
         Args:
-            folder: empty or absent.
-            genesis: of the chain.
+            folder: an empty or absent folder.
+            genesis: the chain's genesis.
             engine: one of `NETWORK_ENGINES`.
-            trace: whether replicas write down what `gridpact.lab.simulator.replay` plays again.
+            trace: whether replicas record traces for `gridpact.lab.simulator.replay`.
+
         Raises:
-            InputError: no such engine, the folder is not empty, or CometBFT is not installed.
+            InputError: the engine is unknown, the folder is not empty, or CometBFT is not
+                installed.
         """
         if engine not in NETWORK_ENGINES:
             known = ", ".join(NETWORK_ENGINES)
@@ -84,7 +86,7 @@ class Devnet:
             raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
         if engine == COMETBFT:
             cometbft.find_program()
-        with written_aside(folder) as aside:  # half a network would be none, and in the way
+        with written_aside(folder) as aside:  # a partial network would block a retry
             if engine in REPLICA_ENGINES:
                 homes = replica.write_homes(aside, genesis, engine=engine, trace=trace)
             else:
@@ -93,18 +95,18 @@ class Devnet:
 
     @property
     def engine(self) -> str:
-        """Return the engine that the first validator's folder names."""
+        """The engine configured in the first validator's folder."""
         home = next(iter(self.homes.values()))
         return COMETBFT if (home / COMETBFT).is_dir() else replica.read_settings(home).engine
 
     @property
     def traces(self) -> bool:
-        """Tell whether all validators, whose replicas must be ours, record their events."""
+        """Whether all validators record traces; not applicable to CometBFT."""
         return all(replica.read_settings(home).trace for home in self.homes.values())
 
     @property
     def doors(self) -> list[Path]:
-        """Return the sockets of all validators, in order."""
+        """The RPC sockets of all validators, in order."""
         return [door_path(home) for home in self.homes.values()]
 
     def ledger(self, name: str = "") -> Path:
@@ -126,29 +128,29 @@ class Devnet:
 
     @property
     def running(self) -> list[str]:
-        """Name the validators whose process has not ended."""
+        """Names of the validators whose process is running."""
         return [name for name, process in self._processes.items() if process.poll() is None]
 
     @property
     def stopped(self) -> list[str]:
-        """Name the validators that have ended by themselves."""
+        """Names of the validators that exited on their own."""
         return [name for name, process in self._processes.items() if process.poll() is not None]
 
     async def until_one_stops(self) -> str:
-        """Wait until a validator has ended by itself, and return its name."""
+        """Wait until a validator exits on its own, and return its name."""
         while True:
             if stopped := self.stopped:
                 return stopped[0]
             await asyncio.sleep(LOOK_S)
 
     def log_end(self, name: str, lines: int = 1) -> list[str]:
-        """Return the last lines of a validator's log; the last one says why it ended."""
+        """Return the last lines of a validator's log, which end with the cause of an exit."""
         path = self.homes[name] / LOG
         text = path.read_text(errors="replace") if path.is_file() else ""
         return [line for line in text.splitlines() if line.strip()][-lines:]
 
     def why_stopped(self, name: str) -> str:
-        """Say in one line why a validator has ended."""
+        """Return a one-line explanation of a validator's exit."""
         code = self._processes[name].poll() if name in self._processes else None
         if code is not None and code < 0:
             return f"{name} stopped: it was killed ({signal.Signals(-code).name})"
@@ -156,22 +158,22 @@ class Devnet:
         return f"{name} stopped: {reason}"
 
     def pid(self, name: str) -> int:
-        """Return the id of a validator's process, which leads its group."""
+        """Return a validator's process ID, which is also its process group ID."""
         return self._processes[name].pid
 
     def signal(self, name: str, number: signal.Signals) -> None:
-        """Send a signal to a validator and everything that it has started."""
+        """Send a signal to a validator's process group."""
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self._processes[name].pid, number)
 
     def kill(self, *names: str) -> None:
-        """Kill these validators, or all, as a power failure does."""
+        """Kill these validators, or all, with SIGKILL."""
         for name in names or tuple(self._processes):
             self.signal(name, signal.SIGKILL)
             self._processes.pop(name).wait()
 
     def stop(self, *names: str) -> dict[str, int]:
-        """Stop these validators, or all, killing those that take too long; returns exit codes."""
+        """Stop these validators, or all, killing them after a timeout; return the exit codes."""
         chosen = names or tuple(self._processes)
         for name in chosen:
             with contextlib.suppress(ProcessLookupError):
@@ -187,7 +189,7 @@ class Devnet:
         return codes
 
     def wait(self, name: str, wait_s: float) -> int | None:
-        """Wait for a validator to end by itself; returns its exit code, None when it did not."""
+        """Wait for a validator to exit; return its exit code, or None on timeout."""
         try:
             return self._processes[name].wait(wait_s)
         except subprocess.TimeoutExpired:
@@ -197,14 +199,14 @@ class Devnet:
         """Connect to these validators, or to all.
 
         Raises:
-            GridpactError: all of them have ended; says what they said last.
+            GridpactError: all have exited; the message quotes their last log lines.
         """
         doors = [door_path(self.homes[name]) for name in names or self.homes]
         connecting = asyncio.create_task(RemoteEngine.connect(doors))
         try:
             while not (await asyncio.wait({connecting}, timeout=0.2))[0]:
                 if not self.running:
-                    raise GridpactError(f"no validator is up: {self._last_words()}")
+                    raise GridpactError(f"no validator is up: {self._log_tails()}")
         except BaseException:
             connecting.cancel()
             await asyncio.gather(connecting, return_exceptions=True)
@@ -226,32 +228,37 @@ class Devnet:
             return None
 
     async def until_equal(self, *names: str, height: int = 0, wait_s: float = 60.0) -> NodeStatus:
-        """Wait until these validators, or all, are at one height, this one or above.
+        """Wait until these validators, or all, are at the same height of at least `height`.
 
         Returns:
-            The status of the first.
+            The status of the first validator.
+
         Raises:
-            GridpactError: not in time, or their records differ.
+            GridpactError: the wait timed out, or their block hashes differ.
         """
         chosen = names or tuple(self.homes)
-        found: list[NodeStatus | None] = []
+        statuses: list[NodeStatus | None] = []
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(wait_s):
                 while True:
-                    found = [await self.status(name) for name in chosen]
-                    there = [status for status in found if status is not None]
-                    heights = {status.height for status in there}
-                    if len(there) == len(chosen) and len(heights) == 1 and min(heights) >= height:
-                        if len({status.record for status in there}) > 1:
+                    statuses = [await self.status(name) for name in chosen]
+                    responses = [status for status in statuses if status is not None]
+                    heights = {status.height for status in responses}
+                    if (
+                        len(responses) == len(chosen)
+                        and len(heights) == 1
+                        and min(heights) >= height
+                    ):
+                        if len({status.record for status in responses}) > 1:
                             raise GridpactError(f"records differ at height {heights.pop()}")
-                        return there[0]
+                        return responses[0]
                     await asyncio.sleep(0.1)
         heights_text = ", ".join(
             f"{name} {'away' if status is None else status.height}"
-            for name, status in zip(chosen, found, strict=False)
+            for name, status in zip(chosen, statuses, strict=False)
         )
         raise GridpactError(f"not at one height within {wait_s:.0f} s: {heights_text}")
 
-    def _last_words(self) -> str:
-        said = (f"{name}: {' | '.join(self.log_end(name, LOG_LINES))}" for name in self.homes)
-        return "; ".join(said)
+    def _log_tails(self) -> str:
+        tails = (f"{name}: {' | '.join(self.log_end(name, LOG_LINES))}" for name in self.homes)
+        return "; ".join(tails)

@@ -1,4 +1,4 @@
-"""Where a run trades: the embedded engine, or a network of validators on this machine."""
+"""Starts the engine of a run: in this process, or as a validator network on this machine."""
 
 from __future__ import annotations
 
@@ -19,24 +19,25 @@ from gridpact.node.rpc import RemoteEngine
 from gridpact.node.storage.store import LedgerStore
 
 NETWORK = "network"
-"""Folder of the validators, beside the ledger."""
+"""Folder of the validators' homes, beside the ledger."""
 LOG_LINES = 20
-"""Of a validator that stopped: enough for a traceback."""
+"""Log lines shown for a stopped validator, enough for a traceback."""
 
 
 @asynccontextmanager
 async def hosted(engine: str, folder: Path, genesis: Genesis) -> AsyncIterator[EnginePort]:
-    """Run an engine on a new ledger until the block ends; the ledger is then at its place.
+    """Run an engine on a new ledger for the duration of the `async with` block.
 
     Args:
-        engine: `embedded`, `memory`, which leaves no ledger, or one of `NETWORK_ENGINES`; those
-            start a process for each validator.
-        folder: of the ledger, empty or absent. A network leaves a copy of its first validator's
-            there, and the validators' own folders beside it.
+        engine: `embedded`, `memory` (which leaves no ledger) or one of `NETWORK_ENGINES`, which
+            start one process per validator.
+        folder: the ledger's folder, empty or absent. A network leaves a copy of its first
+            validator's ledger there, and the validators' home folders beside it.
+
     Raises:
-        InputError: there is a ledger, or the engine is not installed.
-        StoreError: the disk refused.
-        GridpactError: a validator stopped, or they did not agree in the end.
+        InputError: a ledger exists, or the engine is not installed.
+        StoreError: a write failed.
+        GridpactError: a validator stopped, or the validators did not agree at the end.
     """
     if engine == MEMORY:
         yield MemoryEngine(genesis)
@@ -79,11 +80,11 @@ def _is_unproved(ledger: Path) -> bool:
 
 @asynccontextmanager
 async def _while_all_run(network: Devnet) -> AsyncIterator[None]:
-    """Cancel the block when a validator stops: it might wait for ever.
+    """Cancel the enclosed block when a validator stops, since it might otherwise wait forever.
 
     Raises:
-        GridpactError: a validator stopped. Has the end of its log, since a run that fails removes
-            its folder.
+        GridpactError: a validator stopped. The message includes the end of its log, because a
+            failed run deletes its folder.
     """
 
     async def watch() -> None:
@@ -100,5 +101,5 @@ async def _while_all_run(network: Devnet) -> AsyncIterator[None]:
         first = failures.exceptions[0]
     else:
         return
-    # Callers tell errors apart by their type. Raised out here, it keeps its own cause.
+    # Callers distinguish errors by type. Raising outside `except` preserves the original cause.
     raise first

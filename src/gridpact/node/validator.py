@@ -1,4 +1,4 @@
-"""What every running validator does: serve programs and operators, and end when it has to."""
+"""Base class of validators: the RPC and metrics servers, and the shutdown sequence."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _log = structlog.get_logger(__name__)
 
 
 class Validator(ABC):
-    """A validator in this process, whatever its engine."""
+    """A validator running in this process, with any engine."""
 
     def __init__(
         self,
@@ -28,7 +28,7 @@ class Validator(ABC):
     ) -> None:
         """Prepare to serve; see `LocalApi` for `waited_for`."""
         self.failure: Exception | None = None
-        """First of what made it end; None while it goes on, and when it was asked to."""
+        """The first fatal error; None while the validator runs, and after a requested stop."""
         self._over = asyncio.Event()
         self._name, self._engine = name, engine
         self._local_api = LocalApi(engine, self.status, waited_for)
@@ -36,17 +36,17 @@ class Validator(ABC):
 
     @abstractmethod
     async def close(self) -> None:
-        """Stop: first what brings requests, then the rest."""
+        """Stop the sources of requests first, then everything else."""
 
     @abstractmethod
     def health(self) -> Health:
-        """Say whether this validator can take transactions, and why not."""
+        """Report whether this validator can accept transactions, and if not, why."""
 
     @abstractmethod
     def _counts(self) -> Counts: ...
 
     def status(self, number: int) -> NodeStatus:
-        """Return how this validator is, as the answer to a request with a number."""
+        """Return this validator's status as the response to the request with this id."""
         application, leadership = self._engine.application, self._engine.leadership
         return NodeStatus(
             number,
@@ -62,11 +62,11 @@ class Validator(ABC):
         )
 
     async def serve(self, home: Path, address: str) -> None:
-        """Go on until SIGTERM or SIGINT; raise what else made it stop.
+        """Serve until SIGTERM or SIGINT; raise any fatal error.
 
         Args:
-            home: folder of the validator.
-            address: where the others reach it.
+            home: the validator's home folder.
+            address: its peer address, for the log.
         """
         for number in (signal.SIGTERM, signal.SIGINT):
             asyncio.get_running_loop().add_signal_handler(number, self._over.set)
@@ -81,7 +81,7 @@ class Validator(ABC):
             _log.info("validator stopped", height=self._engine.application.height)
 
     async def until_over(self) -> None:
-        """Wait for the end; raise what made it end."""
+        """Wait until the validator stops; raise the error that stopped it, if any."""
         await self._over.wait()
         if self.failure is not None:
             raise self.failure
@@ -95,7 +95,7 @@ class Validator(ABC):
         self._metrics.close()
         await self._local_api.close()
 
-    def _failed(self, error: Exception) -> None:
+    def _on_failure(self, error: Exception) -> None:
         self.failure = self.failure or error
         self._over.set()
         self._engine.fail(error)

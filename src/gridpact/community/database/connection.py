@@ -25,7 +25,7 @@ from gridpact.community.database.migration import archive_json_files, import_jso
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.node.storage.tables import translated
+from gridpact.node.storage.tables import store_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -177,7 +177,7 @@ def _check_version(db: sqlite3.Connection, path: Path, expected_revision: int) -
 
 @contextmanager
 def _explain_errors(folder: Path) -> Iterator[None]:
-    with translated(folder):
+    with store_errors(folder):
         try:
             yield
         except sqlite3.IntegrityError as error:

@@ -50,7 +50,7 @@ from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, SetTariff
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
-from gridpact.node.engine.candidates import Checked
+from gridpact.node.engine.candidates import CandidateCache
 
 Progress = Callable[[int, int], None]
 """Callback that receives (mutants sent, total mutants)."""
@@ -356,7 +356,7 @@ class _Run:
 
     def _candidate(self, mutant: Mutant) -> Candidate | Unreadable:
         """Decode a mutant and check its signature, as a host does for a committed block."""
-        candidate = Checked(lambda: self._mirror).candidate(mutant.envelope, mutant.sealed)
+        candidate = CandidateCache(lambda: self._mirror).candidate(mutant.envelope, mutant.sealed)
         if isinstance(candidate, Unreadable):
             return candidate
         verdict = judge_payload(candidate.transaction, mutant.sealed, self._mirror.rules)

@@ -1,4 +1,4 @@
-"""Keys. Those of simulated members come from the scenario's seed and are marked unsafe."""
+"""Keys of simulated members, derived from the scenario's seed and marked as unsafe."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from gridpact.core.codec import tagged_hash
 
 
 class SimulatedKeys:
-    """Keys and secrets of a simulated population, in memory only.
+    """Keys and secrets of a simulated population, held in memory only.
 
-    UNSAFE by design: whoever knows the seed of the scenario can sign for every member. A run on
-    real people needs real keys, which this class never touches.
+    UNSAFE by design: anyone who knows the scenario's seed can sign for every member. Real
+    participants need real keys, which this class never handles.
     """
 
     def __init__(self, seed: int) -> None:

@@ -1,4 +1,4 @@
-"""Send what parties sign from a command: to a validator that runs, or into a ledger at rest."""
+"""Signing and submission of a command's transactions, to a running validator or an idle ledger."""
 
 from __future__ import annotations
 
@@ -29,21 +29,21 @@ from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
 from gridpact.node.storage.store import LedgerStore
 
 NEVER_S = 2**40
-"""Expiry of what is sent: none."""
+"""Expiry time of submitted transactions, which is effectively never."""
 ANSWER_S = 30
-"""How long a validator may take to answer."""
+"""Timeout for connecting to a validator."""
 
 
 @dataclass(frozen=True, slots=True)
 class Author:
-    """A party with what signs for it."""
+    """A party and its signing function."""
 
     party: str
     sign: Callable[[bytes], bytes]
 
 
 class Written(NamedTuple):
-    """A transaction before it is signed."""
+    """An unsigned transaction and its author."""
 
     author: Author
     kind: Kind
@@ -52,10 +52,10 @@ class Written(NamedTuple):
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
-    """Return a party that signs with a key of its own.
+    """Return an author that signs with the party's own key.
 
     Raises:
-        InputError: the ledger has another key of it.
+        InputError: the ledger has a different key for the party.
     """
     if _public_key(entries, party) != key.public:
         text = f"{key.public.hex()} is not the key of {party} on this ledger; give that one"
@@ -64,10 +64,10 @@ def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Auth
 
 
 def simulated_author(entries: Mapping[str, Entry], party: str, seed: int) -> Author:
-    """Return a party of a simulated ledger, whose keys come from the scenario's seed.
+    """Return an author on a simulated ledger, with keys derived from the scenario's seed.
 
     Raises:
-        InputError: the seed gives it another key.
+        InputError: the derived key differs from the party's key on the ledger.
     """
     public, secret = SimulatedKeys(seed).pair(party)
     if _public_key(entries, party) != public:
@@ -84,20 +84,21 @@ def _public_key(entries: Mapping[str, Entry], party: str) -> bytes:
 
 
 def runs_by_itself(ledger: Path) -> bool:
-    """Tell whether a ledger belongs to a validator of a network, which others move on."""
+    """Return whether a ledger belongs to a validator of a network."""
     return (ledger.parent / "node.json").is_file()
 
 
 @starts_a_loop
 def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
-    """Send transactions and wait until they are durable or refused.
+    """Submit transactions and wait until each is durable or rejected.
 
     Args:
-        ledger: of a validator that runs, or of the embedded engine with nobody using it.
-        written: in the order of each author's nonces.
+        ledger: the ledger of a running validator, or an idle one of the embedded engine.
+        written: the transactions, in nonce order for each author.
+
     Raises:
-        InputError: the validator does not run, or others decide what is in this ledger.
-        StoreError: another program holds the ledger.
+        InputError: the validator is not running, or the ledger is a copy of a replicated one.
+        StoreError: another program has the ledger open.
     """
 
     async def deliver() -> list[Verdict]:
@@ -128,7 +129,7 @@ async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:
 
 
 async def _send(engine: EnginePort, written: Sequence[Written]) -> list[Verdict]:
-    authors = sorted({one.author.party for one in written})
+    authors = sorted({transaction.author.party for transaction in written})
     parties = await engine.values([party_key(party) for party in authors])
     nonces = {
         party: value.nonce
@@ -150,18 +151,18 @@ async def _send(engine: EnginePort, written: Sequence[Written]) -> list[Verdict]
             sealed=sealed,
         )
         signed.append((envelope, sealed))
-    taken = await asyncio.gather(*(engine.submit(*one) for one in signed))
+    taken = await asyncio.gather(*(engine.submit(*item) for item in signed))
     ids = [sha256(envelope) for envelope, _ in signed]
-    waiting = [one for one, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
+    waiting = [key for key, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
     receipts = dict(zip(waiting, await engine.receipts(waiting), strict=True))
     return [
-        Verdict(receipts[one].verdict) if one in receipts else verdict
-        for one, verdict in zip(ids, taken, strict=True)
+        Verdict(receipts[key].verdict) if key in receipts else verdict
+        for key, verdict in zip(ids, taken, strict=True)
     ]
 
 
 def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:
-    """Return the transaction that lets everything take effect that waits on a ledger at rest."""
+    """Return the barrier that executes all deferred transactions on an idle ledger."""
     clock = entries[CLOCK].value
     invariant(isinstance(clock, Clock), "no clock")
     phase = clock.phase if isinstance(clock, Clock) else 0

@@ -1,4 +1,4 @@
-"""Writing transactions: counts nonces, seals payloads, signs."""
+"""Construction of transactions: nonce tracking, payload sealing and signing."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Wallet:
         return self._nonces[sender] + 1
 
     def resume(self, sender: str, nonce: int) -> None:
-        """Count on from `nonce`, the last that the sender has used on the ledger."""
+        """Continue after `nonce`, the sender's last nonce on the ledger."""
         self._nonces[sender] = nonce
 
     def write(
@@ -38,12 +38,13 @@ class Wallet:
         expiry_s: int,
         salt: bytes = b"",
     ) -> tuple[bytes, bytes]:
-        """Write the sender's next transaction; return its envelope and its sealed payload.
+        """Build the sender's next transaction; return its envelope and its sealed payload.
 
         Args:
             payload: the private part, or None for a kind without one.
-            expiry_s: slot start from which on it may not be executed any more.
-            salt: of the payload, 32 bytes, where a seal has fixed it; otherwise the nonce's own.
+            expiry_s: the slot start from which the transaction can no longer be executed.
+            salt: the payload's 32-byte salt if an earlier commitment fixed it; by default it is
+                derived from the nonce.
         """
         self._nonces[sender] += 1
         nonce = self._nonces[sender]
@@ -53,9 +54,9 @@ class Wallet:
         unsigned = unsigned_envelope(
             sender=sender, nonce=nonce, kind=int(kind), expiry_s=expiry_s, body=body, sealed=sealed
         )
-        return self.signed(sender, unsigned), sealed
+        return self.sign_envelope(sender, unsigned), sealed
 
-    def signed(self, sender: str, unsigned: bytes) -> bytes:
+    def sign_envelope(self, sender: str, unsigned: bytes) -> bytes:
         """Sign an envelope that has zeros in place of its signature."""
         digest = signing_digest(self.genesis_hash, unsigned)
         signature = crypto_sign(digest, self.keys.pair(sender)[1])[:crypto_sign_BYTES]

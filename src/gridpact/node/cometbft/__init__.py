@@ -1,4 +1,4 @@
-"""CometBFT as an engine: it orders envelopes, our application executes them behind ABCI 2.0."""
+"""The CometBFT engine: CometBFT orders envelopes, which the application executes over ABCI."""
 
 from gridpact.node.cometbft.engine import CometbftEngine
 from gridpact.node.cometbft.folders import Timing, begin_from_peers, write_homes

@@ -1,4 +1,4 @@
-"""A validator as a process of its own: `python -m gridpact.node.cometbft FOLDER`."""
+"""Entry point of a validator process: `python -m gridpact.node.cometbft FOLDER`."""
 
 import asyncio
 import sys

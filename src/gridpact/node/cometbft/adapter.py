@@ -1,12 +1,12 @@
-"""The sixteen requests of ABCI, answered by one application, its ledger and the payloads beside.
+"""The ABCI application: serves the sixteen requests from the ledger and the payload store.
 
-A block is executed by `finalize_block` and becomes durable in `commit`, in one transaction of the
-ledger. Whatever crashes in between, `info` says where the disk is and CometBFT sends again what is
-missing. A block without transactions leaves no trace in the ledger: its hash stays that of the last
-record, so an idle chain stands still (ADR 026).
+A block is executed in `finalize_block` and becomes durable in `commit`, in one database
+transaction. After a crash in between, `info` reports the durable height and CometBFT replays the
+missing block. An empty block is not stored in the ledger and keeps the previous app hash, so an
+idle chain produces no further blocks (ADR 026).
 
-Other voting weights count two heights after the block that brings them. The height between has no
-transactions: so the next block of the ledger is decided under the new weights, as on any engine.
+Validator updates take effect two heights after the block that returns them. The height in between
+is kept empty, so that the next ledger block is committed under the new weights, as on every engine.
 """
 
 from __future__ import annotations
@@ -47,25 +47,25 @@ from gridpact.node.cometbft.protobuf import Message
 from gridpact.node.cometbft.queries import answer_query
 from gridpact.node.cometbft.snapshots import Snapshots
 from gridpact.node.cometbft.weights import weight_changes
-from gridpact.node.engine.candidates import Checked
+from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.identity import COMETBFT, require_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.storage.store import LedgerStore
 
 PAYLOADS = "payloads.sqlite"
 SNAPSHOTS = "snapshots"
-"""Beside the folder of the ledger."""
+"""Names of the payload store and the snapshot folder, beside the ledger folder."""
 PROPOSAL_WAITS_S = 2.0
-"""How long a proposal's missing payloads are asked for before it is rejected; it comes again."""
+"""Time allowed for fetching a proposal's payloads; it is then rejected and proposed again."""
 DECIDED_WAITS_S = 5.0
-"""How long before missing payloads of a decided block are asked for again, and a line is logged."""
+"""Interval at which a decided block's missing payloads are requested again, with a warning."""
 
 _log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class _Pending:
-    """A block that was executed and is not durable yet."""
+    """A block that has been executed but not committed."""
 
     height: int
     hash: bytes
@@ -74,59 +74,57 @@ class _Pending:
     result: BlockResult | None
     """None for a block without transactions."""
     updates: tuple[abci.ValidatorUpdate, ...]
-    """Voting weights that change with it."""
+    """Validator updates that the block causes."""
 
 
 def chain_id(genesis_hash: bytes) -> str:
-    """Return CometBFT's name of a chain: at most 50 characters, and no two chains share it."""
+    """Return the chain's unique CometBFT chain ID, within the limit of 50 characters."""
     return f"gridpact-{genesis_hash.hex()[:32]}"
 
 
 def app_state(genesis_hash: bytes) -> bytes:
-    """Return what CometBFT's genesis file says about ours: its hash, as JSON."""
+    """Return the `app_state` of CometBFT's genesis file: our genesis hash as a JSON string."""
     return b'"' + genesis_hash.hex().encode() + b'"'
 
 
-async def nobody_asked(ids: Collection[bytes], timeout_s: float) -> None:
-    """Wait as long: a validator without others has nobody to ask."""
+async def fetch_without_peers(ids: Collection[bytes], timeout_s: float) -> None:
+    """Wait out the timeout, because a validator without peers cannot fetch payloads."""
     await asyncio.sleep(timeout_s)
 
 
 class Adapter(LiveLedger):
-    """Answers CometBFT."""
+    """Serves CometBFT's ABCI requests."""
 
     def __init__(
         self, store: LedgerStore, keys: Mapping[str, bytes], *, snapshots_every: int = 0
     ) -> None:
-        """Continue a ledger; payloads and snapshots lie beside its folder.
+        """Open the application on a ledger, with payloads and snapshots beside its folder.
 
         Args:
-            store: the ledger, empty or made by this engine.
-            keys: with which validators sign for CometBFT, by party.
-            snapshots_every: after how many of its blocks a snapshot is taken; 0: never.
+            store: a ledger that is empty or was created by this engine.
+            keys: the validators' CometBFT public keys, by party.
+            snapshots_every: the number of ledger blocks between snapshots; 0 disables them.
         """
         beside = store.folder.parent
         self.payloads = Payloads(beside / PAYLOADS)
         self.snapshots = Snapshots(beside / SNAPSHOTS, snapshots_every, self._begin_with)
-        self.fetch = nobody_asked
-        """Asks other validators for payloads by transaction id, which come to `take`; returns when
-        all have come, or after the time."""
+        self.fetch = fetch_without_peers
+        """Requests payloads from peers by transaction id, until `take` has all or time is up."""
         self.settled: Callable[[Sequence[Receipt]], None] = lambda _: None
-        """Told the receipts of a block once it is durable."""
+        """Called with the receipts of a block once it is durable."""
         self.refused: Callable[[bytes, Verdict], None] = lambda _id, _verdict: None
-        """Told what this node's mempool does not take, or not any more."""
+        """Called for each transaction that the mempool rejects or evicts."""
         self._keys = keys
         self._changed_at = 0
-        """Height of CometBFT at which the ledger last changed the voting weights, if that was its
-        last block."""
-        self._checked = Checked(lambda: self.application)
+        """CometBFT height of the last block if it changed the voting weights, otherwise 0."""
+        self._checked = CandidateCache(lambda: self.application)
         self._nonces: dict[str, int] = {}
-        """Last nonce of each sender in CometBFT's mempool."""
+        """Highest nonce of each sender in CometBFT's mempool."""
         self._wanted: set[bytes] = set()
-        """Transactions of a block whose payloads are being asked for."""
+        """Transactions whose payloads are being fetched for a block."""
         self._pending: _Pending | None = None
         self.at_rest = asyncio.Event()
-        """No block is between execution and disk."""
+        """Set while no block is between execution and commit."""
         self._answers: dict[int, Callable[[Any], Any]] = {
             abci.ECHO: lambda request: request,
             abci.FLUSH: lambda request: request,
@@ -142,7 +140,7 @@ class Adapter(LiveLedger):
             abci.PREPARE_PROPOSAL: self._prepare_proposal,
             abci.PROCESS_PROPOSAL: self._process_proposal,
             abci.EXTEND_VOTE: lambda _: abci.Empty(),
-            # No validator adds anything to its vote.
+            # Vote extensions are not used, so any extension is invalid.
             abci.VERIFY_VOTE_EXTENSION: lambda request: abci.ResponseResult(
                 abci.REJECT_PROPOSAL if request.vote_extension else abci.ACCEPT
             ),
@@ -153,20 +151,20 @@ class Adapter(LiveLedger):
     def _load(self) -> None:
         require_engine(self.store, COMETBFT)
         super()._load()
-        found = self.payloads.cometbft_height(self.application.height)
-        if found is None and self.application.height:
+        cometbft_height = self.payloads.cometbft_height(self.application.height)
+        if cometbft_height is None and self.application.height:
             text = "its file of payloads and heights is missing; begin with an empty folder"
             raise InputError([Problem(str(self.store.folder), text)])
-        self.height = found or 0
+        self.height = cometbft_height or 0
         self._changed_at = self._last_change()
         self._pending = None
         self.at_rest.set()
 
     def _last_change(self) -> int:
-        """Find out whether the last block of the ledger changed the weights, and return its height.
+        """Return the CometBFT height of the last ledger block if it changed the weights, else 0.
 
-        Its record names those that decided it. Up to the height before it CometBFT was where the
-        ledger had one block less.
+        The block's record names the validator set that committed it. Its CometBFT height follows
+        the last one at which the ledger was one block shorter.
         """
         tip = self.application.height
         if not tip or self.store.record(tip).validators == validators_id(
@@ -176,23 +174,23 @@ class Adapter(LiveLedger):
         return (self.payloads.cometbft_height(tip - 1) or 0) + 1
 
     async def answer(self, number: int, request: Message) -> Message:
-        """Answer a request of CometBFT; any error ends the validator."""
-        found = self._answers[number](request)
-        return cast(Message, await found if asyncio.iscoroutine(found) else found)
+        """Serve an ABCI request; any error stops the validator."""
+        response = self._answers[number](request)
+        return cast(Message, await response if asyncio.iscoroutine(response) else response)
 
     def _begin_with(self, folder: Path, height: int) -> None:
-        """Replace the empty ledger by a restored one, after noting the height of CometBFT."""
-        place = self.store.folder
+        """Record CometBFT's height, then replace the empty ledger with a restored one."""
+        target = self.store.folder
         restored = LedgerStore.open(folder, writable=False)
         ledger = restored.height()
         restored.close()
         self.payloads.keep((), ledger - 1, height - 1)
         self.payloads.keep((), ledger, height)
         self.store.close()
-        shutil.rmtree(place)
-        folder.rename(place)
-        sync_folder(place.parent)
-        self.store = LedgerStore.open(place)
+        shutil.rmtree(target)
+        folder.rename(target)
+        sync_folder(target.parent)
+        self.store = LedgerStore.open(target)
         self._load()
         _log.info("restored from a snapshot", height=height, ledger=ledger)
 
@@ -204,7 +202,7 @@ class Adapter(LiveLedger):
     # Payloads
 
     def take(self, envelope: bytes, sealed: bytes) -> bool:
-        """Keep a payload from anybody; return False when it fits no envelope or has no room."""
+        """Store an untrusted payload; return False if it is invalid, stale or does not fit."""
         transaction = self._checked.readable(envelope)
         if isinstance(transaction, Verdict) or not sealed:
             return False
@@ -218,31 +216,31 @@ class Adapter(LiveLedger):
         self.payloads.take(transaction.id, envelope, sealed)
         return True
 
-    def held(self, ids: Collection[bytes]) -> list[tuple[bytes, bytes]]:
-        """Return (envelope, payload) of those that are here, waiting or in the ledger."""
-        found: list[tuple[bytes, bytes]] = []
+    def find_payloads(self, ids: Collection[bytes]) -> list[tuple[bytes, bytes]]:
+        """Return (envelope, payload) of those transactions that are pending or in the ledger."""
+        items: list[tuple[bytes, bytes]] = []
         heights: dict[int, list[bytes]] = {}
         for transaction_id in ids:
             item = self.payloads.get(transaction_id)
             if item is not None:
-                found.append(item)
-            elif (place := self.store.find_transaction(transaction_id)) is not None:
-                heights.setdefault(place[0], []).append(transaction_id)
+                items.append(item)
+            elif (location := self.store.find_transaction(transaction_id)) is not None:
+                heights.setdefault(location[0], []).append(transaction_id)
         for height, wanted in heights.items():
-            found += [
+            items += [
                 (row.envelope, row.sealed)
                 for row in self.store.transactions(height)
                 if row.id in wanted and row.sealed
             ]
-        return found
+        return items
 
-    def _is_on_its_way(self, transaction_id: bytes) -> bool:
-        """Tell whether the transaction is in the block that is being executed."""
+    def _is_being_committed(self, transaction_id: bytes) -> bool:
+        """Return whether the transaction is in the executed but uncommitted block."""
         return self._pending is not None and any(
             sha256(raw) == transaction_id for raw in self._pending.proposal.transactions
         )
 
-    # Info, first block
+    # Handshake
 
     def _info(self, _: Message) -> abci.ResponseInfo:
         hash_ = self.application.last_hash if self.height else b""
@@ -251,10 +249,10 @@ class Adapter(LiveLedger):
         )
 
     def _init_chain(self, request: abci.RequestInitChain) -> abci.ResponseInitChain:
-        """Check that CometBFT begins with the chain whose state at height 0 is in the ledger.
+        """Check that CometBFT's genesis matches the ledger's.
 
         Raises:
-            InputError: another chain, or other voting weights than those of the genesis.
+            InputError: the chain, the initial height or the voting weights differ.
         """
         genesis_hash = self.application.genesis_hash
         problems = []
@@ -276,13 +274,14 @@ class Adapter(LiveLedger):
     # Mempool
 
     def begin_mempool(self) -> None:
-        """Count nonces from those of the ledger: CometBFT starts with an empty mempool."""
+        """Reset the mempool nonces, because CometBFT restarts with an empty mempool."""
         self._nonces.clear()
 
     def is_early(self, transaction: Transaction, time_s: int) -> bool:
-        """Tell whether only its time keeps a phase out of a block with this header time.
+        """Return whether a phase change is valid except that it is not due at this header time.
 
-        A forged one is not early: it would hold up all that its alleged sender sends.
+        A forged one does not count as early, since it would block its alleged sender's
+        transactions.
         """
         if not is_early(transaction, time_s):
             return False
@@ -305,13 +304,13 @@ class Adapter(LiveLedger):
             return abci.ResponseCheckTx()
         party = self.application.party(envelope.sender)
         waits = verdict == Verdict.NONCE_USED and party and party.nonce < envelope.nonce
-        if not waits and not self._is_on_its_way(candidate.transaction.id):
+        if not waits and not self._is_being_committed(candidate.transaction.id):
             self._forget([candidate.transaction.id])
             self.refused(candidate.transaction.id, verdict)
         return abci.ResponseCheckTx(int(verdict), verdict.name)
 
     def _candidate(self, raw: bytes) -> Candidate | Unreadable:
-        """Return a transaction with the check of its signature, and its payload if it is here."""
+        """Return a transaction with its signature check, and its payload if available."""
         _, sealed = self.payloads.get(sha256(raw)) or (b"", b"")
         return self._checked.candidate(raw, sealed)
 
@@ -324,24 +323,24 @@ class Adapter(LiveLedger):
     def _prepare_proposal(
         self, request: abci.RequestPrepareProposal
     ) -> abci.ResponsePrepareProposal:
-        """Choose what the application would accept; what lacks its payload waits on."""
-        if self._is_between(request.height):
+        """Select valid transactions; those without their payload stay in the mempool."""
+        if self._is_transition(request.height):
             return abci.ResponsePrepareProposal(())
-        found = [self._candidate(raw) for raw in request.txs]
-        readable = [candidate for candidate in found if isinstance(candidate, Candidate)]
+        candidates = [self._candidate(raw) for raw in request.txs]
+        readable = [candidate for candidate in candidates if isinstance(candidate, Candidate)]
         time_s = max(0, request.time.seconds)
         _, chosen = self.application.prepare_proposal(readable, time_s)
         return abci.ResponsePrepareProposal(tuple(c.transaction.raw for c in chosen))
 
     async def _process_proposal(self, request: abci.RequestBlock) -> abci.ResponseResult:
-        """Accept what the application accepts, once all payloads are here and on the disk."""
+        """Accept a valid proposal once all its payloads are available and durable."""
         accepted = abci.ResponseResult(abci.ACCEPT)
         rejected = abci.ResponseResult(abci.REJECT_PROPOSAL)
         if request.height != self.height + 1 or request.time.seconds < 0:
             return rejected
         if not request.txs:
             return accepted
-        if self._is_between(request.height):
+        if self._is_transition(request.height):
             _log.warning("proposal rejected", height=request.height, reason="weights are changing")
             return rejected
         await self._fetch(self._missing(request.txs), PROPOSAL_WAITS_S)
@@ -352,11 +351,13 @@ class Adapter(LiveLedger):
         if not self.application.process_proposal(self._proposal(request), candidates):
             _log.warning("proposal rejected", height=request.height, reason="not by the rules")
             return rejected
+        # Invariant: payloads are durable before this validator votes for their block, so every
+        # committed block can be executed from the disks of its voters.
         self.payloads.keep(map(sha256, request.txs), self.application.height + 1, request.height)
         return accepted
 
     async def _finalize_block(self, request: abci.RequestBlock) -> abci.ResponseFinalizeBlock:
-        """Execute a decided block, waiting for payloads as long as it takes."""
+        """Execute a decided block, waiting indefinitely for missing payloads."""
         if self._pending is not None and self._pending.hash != request.hash:
             _log.warning("executed block left behind", height=self._pending.height)
             self._load()
@@ -368,7 +369,7 @@ class Adapter(LiveLedger):
             while missing := self._missing(request.txs):
                 _log.warning("decided block waits", height=request.height, payloads=len(missing))
                 await self._fetch(missing, DECIDED_WAITS_S)
-            self._pending = self._executed(request)
+            self._pending = self._execute(request)
         pending = self._pending
         if pending.result is None:
             return abci.ResponseFinalizeBlock((), (), self.application.last_hash)
@@ -376,9 +377,9 @@ class Adapter(LiveLedger):
         hash_ = record_hash(pending.result.record)
         return abci.ResponseFinalizeBlock(tuple(results), pending.updates, hash_)
 
-    def _executed(self, request: abci.RequestBlock) -> _Pending:
+    def _execute(self, request: abci.RequestBlock) -> _Pending:
         proposal = self._proposal(request)
-        candidates = [self._replayed(self._candidate(raw)) for raw in request.txs]
+        candidates = [self._with_stored_payload(self._candidate(raw)) for raw in request.txs]
         result = None
         before = self._weights()
         if candidates:
@@ -387,19 +388,21 @@ class Adapter(LiveLedger):
         updates = tuple(weight_changes(before, self._weights()))
         return _Pending(request.height, request.hash, proposal, candidates, result, updates)
 
-    def _replayed(self, candidate: Candidate | Unreadable) -> Candidate | Unreadable:
-        """Take the payload from the ledger, if a faulty majority repeats a transaction."""
+    def _with_stored_payload(self, candidate: Candidate | Unreadable) -> Candidate | Unreadable:
+        """Take the payload from the ledger if a faulty majority has replayed a transaction."""
         if isinstance(candidate, Unreadable) or candidate.sealed:
             return candidate
-        held = self.held([candidate.transaction.id])
-        return msgspec.structs.replace(candidate, sealed=held[0][1]) if held else candidate
+        stored = self.find_payloads([candidate.transaction.id])
+        return msgspec.structs.replace(candidate, sealed=stored[0][1]) if stored else candidate
 
     def _commit(self, _: Message) -> abci.ResponseCommit:
-        """Make the executed block durable: first where CometBFT is, then the block itself."""
+        """Make the executed block durable: first CometBFT's height, then the block itself."""
         pending = self._pending
         if pending is None:
             raise InputError([Problem("commit", "no block has been executed")])
         application = self.application
+        # The height mapping is written first. After a crash in between, the extra row is unused,
+        # whereas a block without its mapping could not be reported in `info`.
         if pending.result is None:
             self.payloads.keep((), application.height, pending.height)
         else:
@@ -409,7 +412,7 @@ class Adapter(LiveLedger):
         self.height = pending.height
         self._changed_at = pending.height if pending.updates else 0
         self._pending = None
-        self._nonces.clear()  # what still waits is checked again before anything new
+        self._nonces.clear()  # CometBFT rechecks its mempool before it checks new transactions
         self.at_rest.set()
         if pending.result is not None:
             self._forget([receipt.transaction for receipt in pending.result.receipts])
@@ -426,16 +429,16 @@ class Adapter(LiveLedger):
         )
 
     async def _fetch(self, ids: list[bytes], timeout_s: float) -> None:
-        """Ask for payloads that a block needs: they come in even when there is no room."""
+        """Fetch the payloads that a block needs; they are accepted even if the store is full."""
         if ids:
             self._wanted = set(ids)
             await self.fetch(ids, timeout_s)
             self._wanted = set()
 
     def _missing(self, raws: Sequence[bytes]) -> list[bytes]:
-        """Return the ids of the transactions that need a payload which is not here.
+        """Return the ids of the transactions whose payload is needed but not available.
 
-        One whose nonce is used is refused before its payload matters.
+        A transaction with a used nonce is rejected without its payload.
         """
         missing = []
         for raw in raws:
@@ -452,13 +455,13 @@ class Adapter(LiveLedger):
         """Return the voting weights for the next block of the ledger, by key."""
         return {self._keys[name]: w for name, w in self.application.engine_state.validators}
 
-    def _is_between(self, height: int) -> bool:
-        """Tell whether this height is still decided under weights that the ledger has replaced."""
+    def _is_transition(self, height: int) -> bool:
+        """Return whether CometBFT still uses, at this height, weights that the ledger replaced."""
         return self._changed_at > 0 and height == self._changed_at + 1
 
     # Reads
 
     async def _query(self, request: abci.RequestQuery) -> abci.ResponseQuery:
-        """Answer between blocks, so that a value and its proof are of the same one."""
+        """Serve a query between blocks, so that value and proof are of the same height."""
         await self.at_rest.wait()
         return answer_query(self.application, self.store, self.height, request)

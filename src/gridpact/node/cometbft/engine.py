@@ -1,11 +1,11 @@
-"""The engine port on a validator of a CometBFT network.
+"""The engine port of a validator in a CometBFT network.
 
-A transaction is taken in here, its payload goes to the other validators, its envelope to CometBFT's
-mempool. What was taken in is offered again until it is in a block or refused, also when CometBFT
-starts anew. A receipt is given when the block is durable in this validator's ledger.
+An admitted transaction's payload is pushed to the peers and its envelope goes to CometBFT's
+mempool. It is rebroadcast until it is committed or rejected, also after CometBFT restarts. A
+receipt is returned once the block is durable in this validator's ledger.
 
-A phase whose time has not come stays here: as long as the mempool has anything, CometBFT makes one
-block after the other, and each would be empty.
+A phase change that is not yet due is held back here, because CometBFT would produce empty blocks
+for as long as it stayed in the mempool.
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ from gridpact.node.engine.intake import Waiting
 from gridpact.node.engine.local import LocalEngine
 
 RETRY_S = 0.2
-"""Wait before offering again what CometBFT did not take."""
+"""Delay before transactions that CometBFT rejected are broadcast again."""
 QUIET_S = 3.0
-"""After this long without a block everything that waits is offered again."""
+"""Time without a block after which all pending transactions are broadcast again."""
 EARLY_S = 1.0
-"""How often phases that wait for their time are looked at."""
+"""Interval at which held-back phase changes are rechecked."""
 KNOWN = "tx already exists in cache"
-"""How CometBFT says that it has a transaction."""
+"""CometBFT's error text for a transaction that it already has."""
 
 _log = structlog.get_logger(__name__)
 
 
 class CometbftEngine(LocalEngine):
-    """The engine port over one validator."""
+    """The engine port of one CometBFT validator."""
 
     def __init__(
         self,
@@ -49,40 +49,40 @@ class CometbftEngine(LocalEngine):
         rpc: RpcClient,
         now: Callable[[], int] = wall_time,
     ) -> None:
-        """Begin to offer transactions; `now` gives the time in seconds UTC."""
+        """Start the broadcast task; `now` returns the time in Unix seconds."""
         self._adapter, self._link, self._rpc, self._now = adapter, link, rpc, now
         super().__init__(adapter)
         self._outbox: deque[bytes] = deque()
         self._unsent: list[tuple[bytes, bytes]] = []
-        """Envelopes and payloads that the other validators have not been sent."""
+        """Envelopes and payloads that have not been pushed to the peers yet."""
         self._has_outbox = asyncio.Event()
         self._early: dict[str, Transaction] = {}
-        """By sender the phase that waits for its time, and with it all that follows."""
+        """Each sender's phase change that is not yet due; it holds back later transactions."""
         self.transactions: Counter[str] = Counter()
-        """In blocks, by verdict."""
-        adapter.settled = self._settled
+        """Number of committed transactions, by verdict."""
+        adapter.settled = self._on_commit
         adapter.refused = self._intake.refuse
         self._task = asyncio.create_task(self._send())
 
     async def close(self) -> None:
-        """Stop taking transactions; what was acknowledged is in the ledger."""
+        """Stop accepting transactions; every acknowledged one is in the ledger."""
         self._task.cancel()
         await asyncio.gather(self._task, return_exceptions=True)
         self.fail(StoreError(f"{self.store.folder}: the engine was stopped"))
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`."""
-        taken = self._intake.admit(envelope, payload, self._now())
-        if isinstance(taken, Verdict):
-            return taken
+        """Admit a transaction and queue it for broadcast, or return its rejection."""
+        admission = self._intake.admit(envelope, payload, self._now())
+        if isinstance(admission, Verdict):
+            return admission
         if payload and not self._adapter.take(envelope, payload):
-            self._intake.refuse(taken.id, Verdict.MEMPOOL_FULL)
+            self._intake.refuse(admission.id, Verdict.MEMPOOL_FULL)
             return Verdict.MEMPOOL_FULL
         self._unsent.append((envelope, payload))
-        self._outbox.append(taken.id)
+        self._outbox.append(admission.id)
         self._has_outbox.set()
         if len(self._outbox) % BATCH_MAX == 0:
-            await asyncio.sleep(0)  # who submits without a pause still lets the node work
+            await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
 
     async def _until_readable(self) -> None:
@@ -90,22 +90,22 @@ class CometbftEngine(LocalEngine):
         await self._adapter.at_rest.wait()
 
     def begin_mempool(self) -> None:
-        """Offer everything that waits to a CometBFT that starts with an empty mempool."""
+        """Queue all pending transactions for a CometBFT that starts with an empty mempool."""
         self._adapter.begin_mempool()
         self._offer_all()
 
-    def _settled(self, receipts: Sequence[Receipt]) -> None:
+    def _on_commit(self, receipts: Sequence[Receipt]) -> None:
         self.transactions.update(Verdict(receipt.verdict).name for receipt in receipts)
         self._intake.settle_all(receipts)
 
     async def _send(self) -> None:
-        """Offer what came in; all that waits once more when CometBFT is away or silent."""
+        """Broadcast new transactions, and all pending ones if CometBFT fails or stalls."""
         height, is_taken = -1, True
         while True:
             if not all(
                 self._adapter.is_early(phase, self._now()) for phase in self._early.values()
             ):
-                self._offer_all()  # its time has come, or another transaction has its nonce
+                self._offer_all()  # it is due, or another transaction has used its nonce
             try:
                 async with asyncio.timeout(EARLY_S if self._early else QUIET_S):
                     await self._has_outbox.wait()
@@ -122,7 +122,7 @@ class CometbftEngine(LocalEngine):
                 await self._offer(batch)
                 is_taken = True
             except RpcError as error:
-                if is_taken:  # said once, however long it lasts
+                if is_taken:  # log once per outage
                     _log.warning("CometBFT does not take transactions", reason=str(error))
                 is_taken = False
                 await asyncio.sleep(RETRY_S)
@@ -137,7 +137,7 @@ class CometbftEngine(LocalEngine):
         return batch
 
     def _is_held(self, waiting: Waiting) -> bool:
-        """Tell whether a phase waits for its time, or a transaction for the phase before it."""
+        """Return whether a transaction is, or follows, a phase change that is not yet due."""
         transaction = waiting.transaction
         phase = self._early.get(waiting.sender)
         if phase is not None and transaction.envelope.nonce > phase.envelope.nonce:
@@ -156,7 +156,7 @@ class CometbftEngine(LocalEngine):
             raise RpcError(f"{len(refused)} of {len(batch)} were not taken: {refused[0]}")
 
     def _offer_all(self) -> None:
-        self._early.clear()  # looked at once more on its way out
+        self._early.clear()  # `_next_batch` detects them again
         self._outbox = deque(waiting.transaction.id for waiting in self._intake)
         if self._outbox:
             self._has_outbox.set()

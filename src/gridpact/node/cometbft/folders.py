@@ -1,8 +1,8 @@
-"""Folders of validators: keys, genesis file and configuration as CometBFT 0.38 reads them.
+"""Home folders of validators: keys, genesis file and configuration for CometBFT 0.38.
 
-Only what differs from CometBFT's defaults is written. The validator's key signs blocks, nothing of
-ours, and only its signer has it. Links between validators have a key of their own, whose
-certificate the others' settings hold.
+Only settings that differ from CometBFT's defaults are written. The consensus key signs only
+CometBFT's messages, and only the signer holds it. Payload connections use a separate TLS key, whose
+certificate is pinned in the peers' settings.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ COMETBFT = "cometbft"
 LINK_KEY = "link_key.pem"
 """Files and folders of a validator."""
 SIGNER = "signer"
-"""Folder of the validator's signer; no part of any backup."""
+"""Folder of the validator's signer, which is excluded from backups."""
 _CONFIG = """\
 priv_validator_key_file = "data/unused_key.json"
 priv_validator_state_file = "data/unused_state.json"
@@ -85,50 +85,50 @@ discovery_time = "5s"
 
 
 class NodeSettings(msgspec.Struct, frozen=True):
-    """What a validator's process needs to know, as `node.json` in its folder."""
+    """Settings of a validator process, stored as `node.json` in its home folder."""
 
     name: str
     """Party id of the validator."""
     host: str
     rpc_port: int
-    """Where CometBFT takes transactions."""
+    """Port of CometBFT's JSON-RPC server."""
     link_port: int
-    """Where this validator takes payloads."""
+    """Port on which this validator receives payloads."""
     certificate: str
-    """What it shows there, as PEM text; the private key is in `link_key.pem` beside this file."""
+    """TLS certificate for that port, in PEM form; the private key is in `link_key.pem`."""
     peers: list[Member]
-    """Where the others do, and what they show."""
+    """Addresses and certificates of the other validators."""
     snapshots_every: int
-    """After how many blocks of the ledger a snapshot is taken for others; 0: never."""
+    """Number of ledger blocks between state sync snapshots; 0 disables them."""
     metrics_port: int = 0
-    """Where figures are served on `metrics_host`; 0: nowhere."""
+    """Port on `metrics_host` at which metrics are served; 0 disables them."""
     metrics_host: str = "127.0.0.1"
 
     def member(self) -> Member:
-        """Return this validator as the others know it."""
+        """Return this validator's public identity and address."""
         return Member(self.name, self.host, self.link_port, self.certificate)
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """How fast blocks follow each other."""
+    """CometBFT's consensus timeouts."""
 
     commit_ms: int = 150
-    """Rest after each block, in which votes of slow validators still count."""
+    """`timeout_commit`: the pause after each block in which late precommits are collected."""
     propose_ms: int = 3000
-    """How long a proposer may take before the next one has its turn."""
+    """`timeout_propose`: how long to wait for a proposal before the next proposer's turn."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Made:
-    """A validator whose keys are in its folder, as the others need to know it."""
+class _NodeInfo:
+    """The public details of a validator whose keys have been generated."""
 
     member: Member
     weight: int
     public: bytes
-    """Key with which it signs for CometBFT."""
+    """Public consensus key."""
     address: str
-    """Node id of CometBFT."""
+    """CometBFT node ID."""
     p2p_port: int
     rpc_port: int
 
@@ -142,31 +142,32 @@ def write_homes(
     snapshots_every: int = 0,
     passphrase: bytes | None = None,
 ) -> list[Path]:
-    """Write a folder for each validator of the genesis, all on one machine; return them in order.
+    """Write a home folder for each genesis validator, all on one machine, in genesis order.
 
     Args:
-        folder: empty or absent.
+        folder: an empty or absent folder.
         snapshots_every: see `NodeSettings`.
-        passphrase: seals the keys of the signers; None leaves them unprotected.
+        passphrase: encrypts the signers' keys; None leaves them unencrypted.
+
     Raises:
-        InputError: the folder is there and not empty, or the extra `node` is not installed.
+        InputError: the folder is not empty, or the extra `node` is not installed.
     """
     if folder.exists() and any(folder.iterdir()):
         raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
     timing = timing or Timing()
     ports = iter(free_ports(host, 3 * len(genesis.validators)))
-    made = []
+    nodes = []
     for validator in genesis.validators:
         home = folder / validator.party
         key, certificate = make_identity(validator.party)
         address, public = _make_keys(home, genesis, validator.party, passphrase)
         write_key(home / LINK_KEY, key)
         member = Member(validator.party, host, next(ports), certificate)
-        made.append(_Made(member, validator.weight, public, address, next(ports), next(ports)))
-    document = _genesis_document(genesis, made)
-    for own in made:
+        nodes.append(_NodeInfo(member, validator.weight, public, address, next(ports), next(ports)))
+    document = _genesis_document(genesis, nodes)
+    for own in nodes:
         home = folder / own.member.name
-        others = [other for other in made if other is not own]
+        others = [other for other in nodes if other is not own]
         settings = NodeSettings(
             name=own.member.name,
             host=host,
@@ -191,11 +192,11 @@ def write_homes(
         write_durably(home / COMETBFT / "config" / "genesis.json", document)
         write_durably(home / NODE, msgspec.json.format(msgspec.json.encode(settings)) + b"\n")
         write_durably(home / GENESIS, genesis_to_json(genesis))
-    return [folder / own.member.name for own in made]
+    return [folder / own.member.name for own in nodes]
 
 
 def read_settings(home: Path) -> NodeSettings:
-    """Read `node.json`; InputError when it is missing or not one of ours."""
+    """Read `node.json`; raise InputError if it is missing or invalid."""
     path = home / NODE
     try:
         return msgspec.json.decode(path.read_bytes(), type=NodeSettings)
@@ -204,24 +205,24 @@ def read_settings(home: Path) -> NodeSettings:
 
 
 def validator_keys(home: Path) -> dict[str, bytes]:
-    """Return the public keys with which validators sign for CometBFT, by party.
+    """Return the validators' public consensus keys, by party.
 
     Raises:
-        InputError: no genesis file of CometBFT, or not one of ours.
+        InputError: CometBFT's genesis file is missing or invalid.
     """
     path = home / COMETBFT / "config" / "genesis.json"
     try:
         validators = json.loads(path.read_bytes())["validators"]
-        return {one["name"]: base64.b64decode(one["pub_key"]["value"]) for one in validators}
+        return {entry["name"]: base64.b64decode(entry["pub_key"]["value"]) for entry in validators}
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise InputError([Problem(str(path), f"names no validators: {error!r}")]) from error
 
 
 def node_id(home: Path) -> str:
-    """Return what CometBFT calls the node of a validator.
+    """Return a validator's CometBFT node ID.
 
     Raises:
-        InputError: it has no key for its address.
+        InputError: its node key is missing or invalid.
     """
     path = home / COMETBFT / "config" / "node_key.json"
     try:
@@ -232,13 +233,14 @@ def node_id(home: Path) -> str:
 
 
 def begin_from_peers(home: Path, peers: Sequence[Path], *, height: int, block: str) -> None:
-    """Let a validator that has no ledger begin with a snapshot of the others.
+    """Configure a validator without a ledger to start by state sync.
 
     Args:
-        home: of the validator; what it signed last stays where it is.
-        peers: folders of two others at least.
-        height: of a block that the operator trusts.
-        block: its hash in hexadecimal.
+        home: the validator's folder; its sign state is left unchanged.
+        peers: the folders of at least two other validators.
+        height: the height of a block that the operator trusts.
+        block: that block's hash in hexadecimal.
+
     Raises:
         InputError: the validator has a ledger.
     """
@@ -256,7 +258,7 @@ def begin_from_peers(home: Path, peers: Sequence[Path], *, height: int, block: s
 def _make_keys(
     home: Path, genesis: Genesis, name: str, passphrase: bytes | None
 ) -> tuple[str, bytes]:
-    """Make the key of CometBFT's address and that of the signer; return node id and public key."""
+    """Generate the node key and the consensus key; return the node ID and the public key."""
     config = home / COMETBFT / "config"
     config.mkdir(parents=True)
     (home / COMETBFT / "data").mkdir()
@@ -275,7 +277,7 @@ def _make_keys(
     return _address(public).lower(), signs_with
 
 
-def _genesis_document(genesis: Genesis, made: Sequence[_Made]) -> bytes:
+def _genesis_document(genesis: Genesis, nodes: Sequence[_NodeInfo]) -> bytes:
     name = genesis_hash(genesis)
     document = {
         "genesis_time": datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
@@ -302,7 +304,7 @@ def _genesis_document(genesis: Genesis, made: Sequence[_Made]) -> bytes:
                 "power": str(own.weight),
                 "name": own.member.name,
             }
-            for own in made
+            for own in nodes
         ],
         "app_hash": "",
         "app_state": json.loads(app_state(name)),

@@ -1,7 +1,7 @@
-"""The messages of ABCI 2.0 (package `tendermint.abci` of CometBFT 0.38), as classes.
+"""The messages of ABCI 2.0 (package `tendermint.abci` of CometBFT 0.38).
 
-Each field has its number in the public interface definition. Fields that we neither read nor write
-are left out: decoding skips them. A request's answer has its number plus one; 1 is an exception.
+Field numbers follow the public interface definition. Unused fields are omitted, and decoding skips
+them. A response has its request's number plus one; number 1 is `ResponseException`.
 """
 
 from __future__ import annotations
@@ -14,26 +14,26 @@ from gridpact.node.cometbft.protobuf import (
     WireError,
     decode,
     encode,
+    encode_bytes_field,
     fields_of,
-    tagged,
 )
 
 ACCEPT = 1
-"""A proposal, a snapshot or a chunk of it is taken."""
+"""Result code for an accepted proposal, snapshot or chunk."""
 REJECT_PROPOSAL = 2
 ABORT = 2
-"""No snapshot will ever do."""
+"""Result code that aborts state sync."""
 REJECT_SNAPSHOT = 3
 REJECT_FORMAT = 4
 RETRY_CHUNK = 3
 REJECT_APPLIED = 5
 
 
-# Parts
+# Shared types
 
 
 class Timestamp(Message, frozen=True):
-    """A moment."""
+    """A protobuf timestamp, counted from the Unix epoch."""
 
     seconds: Annotated[int, 1] = 0
     nanos: Annotated[int, 2] = 0
@@ -53,7 +53,7 @@ class ValidatorUpdate(Message, frozen=True):
 
 
 class Snapshot(Message, frozen=True):
-    """What a peer offers."""
+    """Description of a state sync snapshot."""
 
     height: Annotated[Unsigned, 1] = 0
     format: Annotated[Unsigned, 2] = 0
@@ -63,7 +63,7 @@ class Snapshot(Message, frozen=True):
 
 
 class ExecTxResult(Message, frozen=True):
-    """What a transaction was told: the verdict, and the receipt."""
+    """Result of one transaction: its verdict and its postings hash."""
 
     code: Annotated[Unsigned, 1] = 0
     data: Annotated[bytes, 2] = b""
@@ -73,17 +73,17 @@ class ExecTxResult(Message, frozen=True):
 
 
 class Echo(Message, frozen=True):
-    """Say the same back; request and response."""
+    """Echo message, used as both request and response."""
 
     message: Annotated[str, 1] = ""
 
 
 class Empty(Message, frozen=True):
-    """Requests and answers of which only the kind matters."""
+    """A request or response without fields."""
 
 
 class RequestInitChain(Message, frozen=True):
-    """Asked when the application is at height 0."""
+    """Request sent when the application is at height 0."""
 
     time: Annotated[Timestamp, 1] = Timestamp()
     chain_id: Annotated[str, 2] = ""
@@ -93,7 +93,7 @@ class RequestInitChain(Message, frozen=True):
 
 
 class RequestQuery(Message, frozen=True):
-    """A read."""
+    """Request to read the application's state."""
 
     data: Annotated[bytes, 1] = b""
     path: Annotated[str, 2] = ""
@@ -102,21 +102,21 @@ class RequestQuery(Message, frozen=True):
 
 
 class RequestCheckTx(Message, frozen=True):
-    """May this wait in the mempool?"""
+    """Request to validate a transaction for the mempool."""
 
     tx: Annotated[bytes, 1] = b""
     type: Annotated[int, 2] = 0
 
 
 class RequestOfferSnapshot(Message, frozen=True):
-    """May the application start from this?"""
+    """Offer of a snapshot for state sync."""
 
     snapshot: Annotated[Snapshot, 1] = Snapshot()
     app_hash: Annotated[bytes, 2] = b""
 
 
 class RequestLoadSnapshotChunk(Message, frozen=True):
-    """A peer wants a part of a snapshot."""
+    """Request for a snapshot chunk on behalf of a peer."""
 
     height: Annotated[Unsigned, 1] = 0
     format: Annotated[Unsigned, 2] = 0
@@ -124,7 +124,7 @@ class RequestLoadSnapshotChunk(Message, frozen=True):
 
 
 class RequestApplySnapshotChunk(Message, frozen=True):
-    """A part of the snapshot that was taken."""
+    """Request to apply a chunk of the accepted snapshot."""
 
     index: Annotated[Unsigned, 1] = 0
     chunk: Annotated[bytes, 2] = b""
@@ -132,7 +132,7 @@ class RequestApplySnapshotChunk(Message, frozen=True):
 
 
 class RequestPrepareProposal(Message, frozen=True):
-    """Choose the next block from what waits."""
+    """Request to select the next block's transactions from the mempool."""
 
     max_tx_bytes: Annotated[int, 1] = 0
     txs: Annotated[tuple[bytes, ...], 2] = ()
@@ -141,7 +141,7 @@ class RequestPrepareProposal(Message, frozen=True):
 
 
 class RequestBlock(Message, frozen=True):
-    """A block: to be judged (process_proposal) or executed (finalize_block)."""
+    """A block to validate (`ProcessProposal`) or to execute (`FinalizeBlock`)."""
 
     txs: Annotated[tuple[bytes, ...], 1] = ()
     hash: Annotated[bytes, 4] = b""
@@ -150,7 +150,7 @@ class RequestBlock(Message, frozen=True):
 
 
 class RequestVerifyVoteExtension(Message, frozen=True):
-    """Judge what another validator added to its vote."""
+    """Request to verify another validator's vote extension."""
 
     height: Annotated[int, 3] = 0
     vote_extension: Annotated[bytes, 4] = b""
@@ -160,13 +160,13 @@ class RequestVerifyVoteExtension(Message, frozen=True):
 
 
 class ResponseException(Message, frozen=True):
-    """The application cannot go on; CometBFT stops."""
+    """A fatal application error, which stops CometBFT."""
 
     error: Annotated[str, 1] = ""
 
 
 class ResponseInfo(Message, frozen=True):
-    """How far the application is."""
+    """The application's version, last height and last app hash."""
 
     data: Annotated[str, 1] = ""
     version: Annotated[str, 2] = ""
@@ -176,14 +176,14 @@ class ResponseInfo(Message, frozen=True):
 
 
 class ResponseInitChain(Message, frozen=True):
-    """Validators to begin with (none: those of the request) and the first hash."""
+    """The initial app hash and validators; an empty list accepts those of the request."""
 
     validators: Annotated[tuple[ValidatorUpdate, ...], 2] = ()
     app_hash: Annotated[bytes, 3] = b""
 
 
 class ResponseQuery(Message, frozen=True):
-    """What was read."""
+    """Result of a query."""
 
     code: Annotated[Unsigned, 1] = 0
     log: Annotated[str, 3] = ""
@@ -193,38 +193,38 @@ class ResponseQuery(Message, frozen=True):
 
 
 class ResponseCheckTx(Message, frozen=True):
-    """0: it may wait."""
+    """Result of a mempool check; code 0 admits the transaction."""
 
     code: Annotated[Unsigned, 1] = 0
     log: Annotated[str, 3] = ""
 
 
 class ResponseCommit(Message, frozen=True):
-    """Blocks below this height may be dropped; 0: none."""
+    """Response to `Commit`; blocks below `retain_height` may be pruned, and 0 retains all."""
 
     retain_height: Annotated[int, 3] = 0
 
 
 class ResponseListSnapshots(Message, frozen=True):
-    """What peers may have."""
+    """The snapshots available to peers."""
 
     snapshots: Annotated[tuple[Snapshot, ...], 1] = ()
 
 
 class ResponseResult(Message, frozen=True):
-    """A number of what was decided: proposals, vote extensions, snapshots, chunks."""
+    """Result code for a proposal, a vote extension or a snapshot offer."""
 
     result: Annotated[int, 1] = 0
 
 
 class ResponseLoadSnapshotChunk(Message, frozen=True):
-    """The part, or nothing when it is not there."""
+    """The requested chunk; empty if it is not available."""
 
     chunk: Annotated[bytes, 1] = b""
 
 
 class ResponseApplySnapshotChunk(Message, frozen=True):
-    """Whether a part was taken, what to fetch again, and from whom to take nothing any more."""
+    """Result of applying a chunk, with the chunks to refetch and the senders to reject."""
 
     result: Annotated[int, 1] = 0
     refetch_chunks: Annotated[tuple[Unsigned, ...], 2] = ()
@@ -232,13 +232,13 @@ class ResponseApplySnapshotChunk(Message, frozen=True):
 
 
 class ResponsePrepareProposal(Message, frozen=True):
-    """The block."""
+    """The transactions of the proposed block."""
 
     txs: Annotated[tuple[bytes, ...], 1] = ()
 
 
 class ResponseFinalizeBlock(Message, frozen=True):
-    """What came of a block."""
+    """Transaction results, validator updates and app hash of an executed block."""
 
     tx_results: Annotated[tuple[ExecTxResult, ...], 2] = ()
     validator_updates: Annotated[tuple[ValidatorUpdate, ...], 3] = ()
@@ -250,7 +250,7 @@ LIST_SNAPSHOTS, OFFER_SNAPSHOT, LOAD_SNAPSHOT_CHUNK, APPLY_SNAPSHOT_CHUNK = 12, 
 PREPARE_PROPOSAL, PROCESS_PROPOSAL, EXTEND_VOTE, VERIFY_VOTE_EXTENSION = 16, 17, 18, 19
 FINALIZE_BLOCK = 20
 EXCEPTION = 1
-"""Number of the response that ends everything."""
+"""Message number of `ResponseException`."""
 
 REQUESTS: dict[int, tuple[type[Message], type[Message]]] = {
     ECHO: (Echo, Echo),
@@ -270,29 +270,29 @@ REQUESTS: dict[int, tuple[type[Message], type[Message]]] = {
     VERIFY_VOTE_EXTENSION: (RequestVerifyVoteExtension, ResponseResult),
     FINALIZE_BLOCK: (RequestBlock, ResponseFinalizeBlock),
 }
-"""Number -> (request, response)."""
+"""Request and response types, by message number."""
 
 
 def read_request(data: bytes) -> tuple[int, Message]:
-    """Read a frame; return the number of the request, and the request.
+    """Decode a frame into the request's number and message.
 
     Raises:
-        WireError: malformed, no request, or more than one.
+        WireError: the frame is malformed or does not hold exactly one known request.
     """
-    found = [(number, raw) for number, _, raw in fields_of(data) if isinstance(raw, bytes)]
-    if len(found) != 1:
-        raise WireError(f"a frame with {len(found)} messages; exactly one is expected")
-    number, raw = found[0]
+    fields = [(number, raw) for number, _, raw in fields_of(data) if isinstance(raw, bytes)]
+    if len(fields) != 1:
+        raise WireError(f"a frame with {len(fields)} messages; exactly one is expected")
+    number, raw = fields[0]
     if number not in REQUESTS:
         raise WireError(f"a frame with the unknown message {number}")
     return number, decode(REQUESTS[number][0], raw)
 
 
 def write_response(number: int, response: Message) -> bytes:
-    """Return the frame of the answer to a request, without its length."""
-    return tagged(number + 1, encode(response))
+    """Encode the response to a request, without the length prefix."""
+    return encode_bytes_field(number + 1, encode(response))
 
 
 def write_exception(text: str) -> bytes:
-    """Return the frame of an exception, without its length."""
-    return tagged(EXCEPTION, encode(ResponseException(text)))
+    """Encode a `ResponseException`, without the length prefix."""
+    return encode_bytes_field(EXCEPTION, encode(ResponseException(text)))

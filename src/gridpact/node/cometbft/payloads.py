@@ -1,12 +1,12 @@
-"""What lies beside the blocks of CometBFT: payloads that are in no block yet, and heights.
+"""Storage beside CometBFT's blocks: uncommitted payloads and the mapping of heights.
 
-Payloads arrive before their envelopes are decided. They wait in memory, bounded; before this node
-votes for a block those of the block are made durable here, and once the block is in the ledger,
-which keeps them, they go.
+Payloads arrive before their envelopes are committed and wait in a bounded in-memory pool. A block's
+payloads are made durable here before this node votes for it, and are deleted once the ledger has
+them.
 
-CometBFT counts empty blocks, the ledger does not (ADR 026). The height at which CometBFT was is
-therefore written here before the ledger moves on: a crash between the two leaves a row that nobody
-asks for, since the ledger says which of its heights is the last.
+CometBFT counts empty blocks and the ledger does not (ADR 026). CometBFT's height is therefore
+written here before the ledger advances. A crash in between leaves an unused row, because rows are
+looked up by the ledger's own last height.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from gridpact.core.errors import invariant
-from gridpact.node.storage.tables import translated
+from gridpact.node.storage.tables import store_errors
 
 WAITING_MAX = 100_000
 WAITING_BYTES_MAX = 256 * 2**20
-"""Payloads in memory; what does not fit is fetched when a block names it."""
+"""Limits of the in-memory pool; a payload that does not fit is fetched when a block needs it."""
 Item = tuple[bytes, bytes]
 """(envelope, payload)"""
 _SCHEMA = """
@@ -32,7 +32,7 @@ CREATE TABLE IF NOT EXISTS heights (ledger INTEGER PRIMARY KEY, cometbft INTEGER
 
 
 class Payloads:
-    """Payloads by transaction id, and the heights of CometBFT by those of the ledger."""
+    """Payloads by transaction id, and CometBFT heights by ledger height."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -40,8 +40,8 @@ class Payloads:
         self._waiting_bytes = 0
         self._durable: set[bytes] = set()
         self._done: list[bytes] = []
-        """Ids whose rows go with the next write."""
-        with translated(path):
+        """Ids whose rows are deleted with the next write."""
+        with store_errors(path):
             self._db = sqlite3.connect(path, isolation_level="IMMEDIATE", timeout=10)
             self._db.execute("PRAGMA journal_mode = WAL")
             self._db.execute("PRAGMA synchronous = FULL")
@@ -51,30 +51,30 @@ class Payloads:
                 self._durable.add(transaction_id)
 
     def close(self) -> None:
-        """Give the file free."""
+        """Close the database."""
         self._db.close()
 
     def has_room(self, size: int) -> bool:
-        """Tell whether one more of this many bytes may wait."""
+        """Return whether the pool can hold one more payload of this size."""
         waiting = self._waiting_bytes + size
         return len(self._waiting) < WAITING_MAX and waiting <= WAITING_BYTES_MAX
 
     def take(self, transaction_id: bytes, envelope: bytes, sealed: bytes) -> None:
-        """Keep a payload in memory."""
+        """Add a payload to the in-memory pool."""
         if transaction_id in self._waiting:
             return
         self._waiting[transaction_id] = (envelope, sealed)
         self._waiting_bytes += len(sealed)
 
     def get(self, transaction_id: bytes) -> Item | None:
-        """Return the payload with its envelope, if it waits here."""
+        """Return the (envelope, payload) of a pending transaction, if it is here."""
         return self._waiting.get(transaction_id)
 
     def keep(self, ids: Iterable[bytes], ledger: int, cometbft: int) -> None:
-        """Make payloads that wait here durable, and the height that the ledger will have.
+        """Atomically persist pending payloads and the CometBFT height for a ledger height.
 
         Raises:
-            StoreError: disk full or damaged; nothing was changed.
+            StoreError: the disk is full or the database corrupt; nothing was changed.
         """
         new = [
             (key, *self._waiting[key])
@@ -84,7 +84,7 @@ class Payloads:
         if not new and self.cometbft_height(ledger) == cometbft:
             return
         done = [(key,) for key in self._done]
-        with translated(self._path), self._db:  # in one transaction
+        with store_errors(self._path), self._db:  # in one transaction
             self._db.executemany("DELETE FROM payloads WHERE id = ?", done)
             self._db.executemany("REPLACE INTO payloads VALUES (?, ?, ?)", new)
             self._db.execute("DELETE FROM heights WHERE ledger < ?", (ledger - 1,))
@@ -94,13 +94,13 @@ class Payloads:
 
     def cometbft_height(self, ledger: int) -> int | None:
         """Return the last height of CometBFT at which the ledger had this height."""
-        with translated(self._path):
+        with store_errors(self._path):
             query = "SELECT cometbft FROM heights WHERE ledger = ?"
             row = self._db.execute(query, (ledger,)).fetchone()
         return None if row is None else int(row[0])
 
     def drop(self, ids: Iterable[bytes]) -> None:
-        """Forget payloads that are in the ledger, or will never be."""
+        """Remove the payloads of committed or rejected transactions."""
         for transaction_id in ids:
             _, sealed = self._waiting.pop(transaction_id, (b"", b""))
             self._waiting_bytes -= len(sealed)

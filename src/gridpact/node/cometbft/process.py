@@ -1,4 +1,4 @@
-"""The CometBFT program: where it is, and running it beside our application."""
+"""Locating the CometBFT executable and supervising it as a child process."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ from gridpact.core.errors import InputError, Problem
 
 PROGRAM = "cometbft"
 VERSION = "v0.38.25"
-"""What `make cometbft` builds and the tests run against."""
+"""The version that `make cometbft` builds and the tests use."""
 SETTING = "GRIDPACT_COMETBFT"
 """Environment variable that names the program."""
 STOP_WAITS_S = 10.0
 PAUSE_S = 0.5
-"""Before CometBFT is started again; twice as long each time, until it has been steady."""
+"""Initial restart backoff, which doubles until CometBFT has run stably."""
 PAUSE_MAX_S = 60.0
 STEADY_S = 10.0
-"""How long CometBFT answers before its next end counts as the first."""
+"""Uptime after which the restart backoff is reset."""
 LAST_WORDS_BYTES = 2**16
-"""How much of its log is read for the reason why it ended."""
+"""Length of the log tail that is searched for the cause of an exit."""
 
 _log = structlog.get_logger(__name__)
 
 
 def find_program() -> Path:
-    """Find CometBFT: as the environment names it, beside this Python, or on the search path.
+    """Find CometBFT through the environment, beside this interpreter or on the search path.
 
     Raises:
-        InputError: nowhere; says how to build it.
+        InputError: it is not found; the message says how to build it.
     """
-    named = os.environ.get(SETTING)
+    configured = os.environ.get(SETTING)
     beside = Path(sys.executable).parent / PROGRAM
-    found = named or (str(beside) if beside.is_file() else shutil.which(PROGRAM))
-    if found is None or not Path(found).is_file():
+    path = configured or (str(beside) if beside.is_file() else shutil.which(PROGRAM))
+    if path is None or not Path(path).is_file():
         text = f"not found; `make cometbft` builds {VERSION}, or name one with {SETTING}"
-        raise InputError([Problem(found or PROGRAM, text)])
-    return Path(found)
+        raise InputError([Problem(path or PROGRAM, text)])
+    return Path(path)
 
 
 class CometbftProcess:
-    """Keeps CometBFT running until told to stop; it ends by itself when we do not answer it."""
+    """Runs CometBFT and restarts it until stopped; it exits if the application stops responding."""
 
     def __init__(
         self,
@@ -60,14 +60,14 @@ class CometbftProcess:
         starts: Callable[[], None],
         answers: Callable[[], Awaitable[None]],
     ) -> None:
-        """Prepare; nothing runs before `start`.
+        """Prepare the supervisor, which runs only after `start`.
 
         Args:
-            home: folder of CometBFT.
-            app_socket: where our application listens.
-            signer_socket: where CometBFT is to listen for its signer.
-            starts: called before each start; CometBFT begins with an empty mempool.
-            answers: returns once the CometBFT that was started takes transactions.
+            home: CometBFT's home folder.
+            app_socket: the socket on which the application listens.
+            signer_socket: the socket on which CometBFT listens for its signer.
+            starts: called before each start, at which CometBFT's mempool is empty.
+            answers: returns once the started CometBFT accepts transactions.
         """
         self._program, self._home = program, home
         self._app_socket, self._signer_socket = app_socket, signer_socket
@@ -75,21 +75,21 @@ class CometbftProcess:
         self._process: asyncio.subprocess.Process | None = None
         self._task: asyncio.Task[None] | None = None
         self._ends = 0
-        """How often it has ended since it was steady."""
+        """Number of exits since CometBFT last ran stably."""
         self.trouble = "CometBFT is starting"
-        """Why it takes no transactions; empty while it does."""
+        """Reason why CometBFT is unavailable; empty while it accepts transactions."""
 
     def start(self) -> None:
-        """Begin; its output goes to `cometbft.log`."""
+        """Start CometBFT, with its output appended to `cometbft.log`."""
         self._task = asyncio.create_task(self._keep_running())
 
     @property
     def pid(self) -> int | None:
-        """Of the running program."""
+        """Process ID of CometBFT, if it was started."""
         return None if self._process is None else self._process.pid
 
     async def stop(self) -> None:
-        """Ask CometBFT to end, and kill it when it does not."""
+        """Send SIGTERM to CometBFT, and kill it after `STOP_WAITS_S`."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -115,11 +115,11 @@ class CometbftProcess:
             await asyncio.sleep(pause_s)
 
     async def _run(self) -> str:
-        """Run the program until it ends; return why it did."""
+        """Run CometBFT until it exits and return the reason."""
         log = self._home / "cometbft.log"
         try:
-            said_before = log.stat().st_size if log.exists() else 0
-            self._process = await self._begin(log)
+            log_offset = log.stat().st_size if log.exists() else 0
+            self._process = await self._spawn(log)
         except OSError as error:
             return f"CometBFT cannot be started: {error}"
         watch = asyncio.create_task(self._watch())
@@ -127,11 +127,11 @@ class CometbftProcess:
             code = await self._process.wait()
         finally:
             watch.cancel()
-        reason = last_words(log, said_before) or "it gave no reason"
+        reason = read_exit_reason(log, log_offset) or "it gave no reason"
         return f"CometBFT ended with code {code}: {reason}; see {log}"
 
-    async def _begin(self, log: Path) -> asyncio.subprocess.Process:
-        # CometBFT does not listen where a killed one has left its socket
+    async def _spawn(self, log: Path) -> asyncio.subprocess.Process:
+        # CometBFT cannot bind while the socket file of a killed instance exists.
         self._signer_socket.unlink(missing_ok=True)
         with log.open("ab") as output:
             return await asyncio.create_subprocess_exec(
@@ -143,20 +143,20 @@ class CometbftProcess:
                 # older ones name a TCP port, which others might reach. Relative, since the address
                 # of a Unix socket must be short.
                 "--proxy_app",
-                f"unix://{self._beside(self._app_socket)}",
+                f"unix://{self._relative_path(self._app_socket)}",
                 "--priv_validator_laddr",
-                f"unix://{self._beside(self._signer_socket)}",
+                f"unix://{self._relative_path(self._signer_socket)}",
                 cwd=self._home,
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
             )
 
-    def _beside(self, socket: Path) -> str:
+    def _relative_path(self, socket: Path) -> str:
         return os.path.relpath(socket, self._home)
 
     async def _watch(self) -> None:
-        """Note when CometBFT answers, and when it has done so for long enough."""
+        """Mark CometBFT as available, and reset the backoff once it has run stably."""
         await self._answers()
         self.trouble = ""
         await asyncio.sleep(STEADY_S)
@@ -164,23 +164,23 @@ class CometbftProcess:
 
 
 def pause_after(ends: int) -> float:
-    """Return the seconds until the next start, after so many ends before this one."""
+    """Return the restart backoff in seconds, given the number of earlier exits."""
     return min(PAUSE_S * 2.0 ** min(ends, 10), PAUSE_MAX_S)
 
 
-def last_words(log: Path, start: int) -> str:
-    """Return why CometBFT ended, from its log: what it calls an error, or its last line.
+def read_exit_reason(log: Path, start: int) -> str:
+    """Return the cause of CometBFT's exit from its log: the first error, or the last line.
 
     Args:
-        start: size of the log when it was started.
+        start: the size of the log when CometBFT was started.
     """
     try:
         size = log.stat().st_size
         with log.open("rb") as file:
-            # A log that was cut meanwhile is read from its beginning
+            # A log that was truncated in the meantime is read from its beginning.
             file.seek(max(start if start <= size else 0, size - LAST_WORDS_BYTES))
             lines = [line.strip() for line in file.read().decode(errors="replace").splitlines()]
     except OSError:
-        return ""  # it was taken away; CometBFT is started again all the same
+        return ""  # a missing log must not prevent the restart
     fatal = [line for line in lines if line.startswith(("ERROR: ", "panic: "))]
     return next(iter(fatal or [line for line in reversed(lines) if line]), "")

@@ -1,8 +1,7 @@
-"""Protocol buffers, as much of them as ABCI needs.
+"""The subset of protocol buffers that ABCI needs.
 
-Strict about what is wrong (wire types of known fields, lengths, numbers out of range, text that is
-no UTF-8) and silent about what is new: unknown fields are skipped, as the format demands.
-Every refusal is a `WireError`; nothing that a peer sends raises anything else.
+Decoding is strict about wire types of known fields, lengths, ranges and UTF-8, and skips unknown
+fields as the format requires. Malformed input raises `WireError` and nothing else.
 """
 
 from __future__ import annotations
@@ -28,11 +27,11 @@ VARINT_BYTES_MAX = 10
 _UINT64 = 2**64
 _VARINT, _BYTES = 0, 2
 _FIXED = {1: 8, 5: 4}
-"""Wire types of numbers with a fixed length, in bytes."""
+"""Byte length of each fixed-width wire type."""
 
 
 class WireError(GridpactError):
-    """Bytes that are not the message they should be."""
+    """Bytes that are not a valid encoding of the expected message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,13 +39,13 @@ class Field:
     """One field of a message."""
 
     name: str
-    """Of the attribute that holds it."""
+    """Name of the attribute."""
     kind: type
-    """Of a value: int, bool, str, bytes or a message."""
+    """Value type: int, bool, str, bytes or a message."""
     unsigned: bool
-    """An int is never negative."""
+    """Whether an int is unsigned."""
     repeated: bool
-    """The attribute is a tuple."""
+    """Whether the field is repeated, which makes the attribute a tuple."""
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -56,29 +55,29 @@ class Message(msgspec.Struct, frozen=True):
 
     def __init_subclass__(cls) -> None:
         hints = get_type_hints(cls, include_extras=True)
-        cls.FIELDS = dict(_described(name, hints[name]) for name in cls.__annotations__)
+        cls.FIELDS = dict(_describe_field(name, hints[name]) for name in cls.__annotations__)
 
 
 _UNSIGNED = "uint64 or uint32"
 Unsigned = Annotated[int, _UNSIGNED]
 
 
-def _described(name: str, hint: Any) -> tuple[int, Field]:
-    """Return the number of a field and what its annotation says."""
-    held, marks = hint.__origin__, hint.__metadata__
-    repeated = get_origin(held) is tuple
-    if inner := get_args(held):  # of `tuple[X, ...]` and `X | None`
-        held = inner[0]
-    if get_origin(held) is Annotated:
-        held, marks = held.__origin__, held.__metadata__ + marks
-    return marks[-1], Field(name, held, _UNSIGNED in marks, repeated)
+def _describe_field(name: str, hint: Any) -> tuple[int, Field]:
+    """Return a field's number and description from its annotation."""
+    value_type, marks = hint.__origin__, hint.__metadata__
+    repeated = get_origin(value_type) is tuple
+    if inner := get_args(value_type):  # of `tuple[X, ...]` and `X | None`
+        value_type = inner[0]
+    if get_origin(value_type) is Annotated:
+        value_type, marks = value_type.__origin__, value_type.__metadata__ + marks
+    return marks[-1], Field(name, value_type, _UNSIGNED in marks, repeated)
 
 
 MessageType = TypeVar("MessageType", bound=Message)
 
 
 def varint(value: int) -> bytes:
-    """Write a number below 2^64 in groups of seven bits, the lowest first."""
+    """Encode a number below 2^64 as a varint: seven bits per byte, least significant first."""
     out = bytearray()
     while value > 0x7F:
         out.append(value & 0x7F | 0x80)
@@ -88,10 +87,10 @@ def varint(value: int) -> bytes:
 
 
 def read_varint(data: bytes | bytearray, at: int) -> tuple[int, int] | None:
-    """Return the number that begins at a place and where it ends; None when it is cut off.
+    """Return the varint at an offset and the offset after it, or None if it is truncated.
 
     Raises:
-        WireError: longer than ten bytes, or not below 2^64.
+        WireError: it is longer than ten bytes or exceeds 64 bits.
     """
     value = 0
     for i, byte in enumerate(data[at : at + VARINT_BYTES_MAX]):
@@ -111,39 +110,39 @@ def encode(message: Message) -> bytes:
     for number, field in message.FIELDS.items():
         value = getattr(message, field.name)
         if not field.repeated:
-            out += _one(number, value) if value else b""
+            out += _encode_field(number, value) if value else b""
         elif issubclass(field.kind, int):
             packed = b"".join(varint(item % _UINT64) for item in value)
-            out += tagged(number, packed) if packed else b""
+            out += encode_bytes_field(number, packed) if packed else b""
         else:
             for item in value:
-                out += _one(number, item)
+                out += _encode_field(number, item)
     return bytes(out)
 
 
-def _one(number: int, value: int | str | bytes | Message) -> bytes:
+def _encode_field(number: int, value: int | str | bytes | Message) -> bytes:
     if isinstance(value, int):
         return varint(number << 3 | _VARINT) + varint(value % _UINT64)
     if isinstance(value, Message):
-        return tagged(number, encode(value))
-    return tagged(number, value.encode() if isinstance(value, str) else value)
+        return encode_bytes_field(number, encode(value))
+    return encode_bytes_field(number, value.encode() if isinstance(value, str) else value)
 
 
-def delimited(data: bytes) -> bytes:
-    """Return bytes with their length first."""
+def prefix_length(data: bytes) -> bytes:
+    """Prefix bytes with their length as a varint."""
     return varint(len(data)) + data
 
 
-def tagged(number: int, data: bytes) -> bytes:
-    """Return a field that holds bytes."""
-    return varint(number << 3 | _BYTES) + delimited(data)
+def encode_bytes_field(number: int, data: bytes) -> bytes:
+    """Encode a length-delimited field."""
+    return varint(number << 3 | _BYTES) + prefix_length(data)
 
 
 def decode(message_type: type[MessageType], data: bytes) -> MessageType:
-    """Read a message.
+    """Decode a message.
 
     Raises:
-        WireError: cut off, of a wrong wire type, or a value out of range.
+        WireError: the data is truncated, or has a wrong wire type or an out-of-range value.
     """
     values: dict[str, Any] = {}
     for number, wire_type, raw in fields_of(data):
@@ -162,21 +161,21 @@ def decode(message_type: type[MessageType], data: bytes) -> MessageType:
 
 
 def _items(field: Field, wire_type: int, raw: int | bytes, where: str) -> list[Any]:
-    """Return what one occurrence of a repeated field adds: an item, or many packed numbers."""
+    """Decode one occurrence of a repeated field: a single item or packed numbers."""
     if not issubclass(field.kind, int) or not isinstance(raw, bytes):
         return [_value(field, wire_type, raw, where)]
     items, at = [], 0
     while at < len(raw):
-        found = read_varint(raw, at)
-        if found is None:
+        parsed = read_varint(raw, at)
+        if parsed is None:
             raise WireError(f"{where}: its packed numbers are cut off")
-        items.append(_value(field, _VARINT, found[0], where))
-        at = found[1]
+        items.append(_value(field, _VARINT, parsed[0], where))
+        at = parsed[1]
     return items
 
 
 def _value(field: Field, wire_type: int, raw: int | bytes, where: str) -> Any:
-    """Convert what the wire has to the value of a field."""
+    """Convert a raw wire value to the field's type."""
     if (wire_type == _VARINT) != issubclass(field.kind, int) or wire_type in _FIXED:
         raise WireError(f"{where}: wire type {wire_type} for {field.kind.__name__}")
     if isinstance(raw, int):
@@ -194,23 +193,23 @@ def _value(field: Field, wire_type: int, raw: int | bytes, where: str) -> Any:
 
 
 def fields_of(data: bytes) -> Iterator[tuple[int, int, int | bytes]]:
-    """Give number, wire type and value of each field; fixed numbers are of no field that we know.
+    """Yield the number, wire type and raw value of each field.
 
     Raises:
-        WireError: cut off, or of a wire type that does not exist any more.
+        WireError: the data is truncated or uses a deprecated wire type.
     """
     at, end = 0, len(data)
     while at < end:
-        key = _whole(data, at)
+        key = _require_varint(data, at)
         number, wire_type, at = key[0] >> 3, key[0] & 7, key[1]
         if number == 0:
             raise WireError("a field has the number 0")
         if wire_type == _VARINT:
-            value, at = _whole(data, at)
+            value, at = _require_varint(data, at)
             yield number, wire_type, value
             continue
         if wire_type == _BYTES:
-            length, at = _whole(data, at)
+            length, at = _require_varint(data, at)
         elif wire_type in _FIXED:
             length = _FIXED[wire_type]
         else:
@@ -222,8 +221,8 @@ def fields_of(data: bytes) -> Iterator[tuple[int, int, int | bytes]]:
         yield number, wire_type, raw if wire_type == _BYTES else int.from_bytes(raw, "little")
 
 
-def _whole(data: bytes, at: int) -> tuple[int, int]:
-    found = read_varint(data, at)
-    if found is None:
+def _require_varint(data: bytes, at: int) -> tuple[int, int]:
+    parsed = read_varint(data, at)
+    if parsed is None:
         raise WireError("cut off inside a number")
-    return found
+    return parsed

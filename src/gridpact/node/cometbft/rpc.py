@@ -1,4 +1,4 @@
-"""CometBFT's JSON-RPC port, for sending transactions."""
+"""Client of CometBFT's JSON-RPC server, used to broadcast transactions."""
 
 from __future__ import annotations
 
@@ -16,34 +16,35 @@ import msgspec
 from gridpact.core.errors import GridpactError
 
 BATCH_MAX = 500
-"""Transactions per request; the node's configuration allows as many."""
+"""Maximum transactions per request, matching the node's `max_request_batch_size`."""
 ANSWER_BYTES_MAX = 8 * 2**20
 ANSWER_WAITS_S = 30.0
 HEADERS = {"Content-Type": "application/json", "Connection": "close"}
 LOOK_S = 0.2
-"""Between two questions whether a node is up."""
+"""Polling interval while waiting for a node to come up."""
 
 
 class RpcError(GridpactError):
-    """CometBFT does not answer, or not what was asked."""
+    """CometBFT is unreachable or returned an unexpected response."""
 
 
 class RpcClient:
-    """Sends to one node."""
+    """JSON-RPC client of one CometBFT node."""
 
     def __init__(self, host: str, port: int) -> None:
         self._host, self._port = host, port
 
     async def broadcast(self, envelopes: Sequence[bytes]) -> list[str]:
-        """Offer transactions to the mempool in this order; at most `BATCH_MAX`.
+        """Broadcast at most `BATCH_MAX` transactions to the mempool, in order.
 
-        It does not wait for the application's check, which CometBFT asks for in bundles 20 ms
-        apart: the application is ours and knows what it said.
+        This does not wait for `CheckTx`, which CometBFT batches at intervals of 20 ms; the
+        application runs in this process and reports its verdicts directly.
 
         Returns:
-            For each why CometBFT itself did not take it; empty when it asks the application.
+            CometBFT's own error for each transaction; empty if it was passed on to `CheckTx`.
+
         Raises:
-            RpcError: no node there, or an answer that is none; some may have been taken.
+            RpcError: the node is unreachable or the response invalid; some may have been accepted.
         """
         calls = [
             {
@@ -65,7 +66,7 @@ class RpcClient:
         """Return the result of one call.
 
         Raises:
-            RpcError: no node there, or it refused.
+            RpcError: the node is unreachable or returned an error.
         """
         answer = await self._call({"jsonrpc": "2.0", "id": 0, "method": method, "params": params})
         if not isinstance(answer, dict) or "result" not in answer:
@@ -73,7 +74,7 @@ class RpcClient:
         return answer["result"]
 
     async def until_up(self, node: str) -> None:
-        """Wait until the node with this id answers; another one may have its port."""
+        """Wait until the node with this ID responds; another node may be using its port."""
         while True:
             with contextlib.suppress(RpcError):
                 if (await self.call("status"))["node_info"]["id"] == node:
@@ -89,7 +90,7 @@ class RpcClient:
             raise RpcError(f"{self._host}:{self._port}: {error!r}") from error
 
     def _answer(self, body: bytes) -> bytes:
-        """Return the answer to a request, which has a connection of its own."""
+        """Post a request on a new connection and return the response body."""
         with closing(HTTPConnection(self._host, self._port, timeout=ANSWER_WAITS_S)) as connection:
             connection.request("POST", "/", body, HEADERS)
             answer = connection.getresponse()

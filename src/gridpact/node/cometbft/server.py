@@ -1,10 +1,10 @@
-"""The socket that CometBFT talks to: frames in, answers out, in order on each connection.
+"""The ABCI socket server.
 
-A frame is its length (in groups of seven bits) and a request. Requests of one connection are
-answered one after the other; connections do not wait for each other.
+A frame is a varint length followed by a request. Requests are served in order on each connection,
+and connections are independent of each other.
 
-It does not know what a request means. What is malformed is answered with an exception and ends the
-connection; a handler that fails ends it too and tells `failed`, since CometBFT stops for it.
+The server does not interpret requests. A malformed one is answered with an exception and closes the
+connection. A handler error does the same and also calls `failed`, because CometBFT stops on it.
 """
 
 from __future__ import annotations
@@ -17,29 +17,29 @@ import structlog
 
 from gridpact.core.errors import GridpactError, InvariantError
 from gridpact.node.cometbft.messages import read_request, write_exception, write_response
-from gridpact.node.cometbft.protobuf import Message, WireError, delimited, read_varint
+from gridpact.node.cometbft.protobuf import Message, WireError, prefix_length, read_varint
 from gridpact.node.runtime.frames import READ_BYTES, FrameError, FrameReader
 from gridpact.node.runtime.ports import OwnerServer
 
 FRAME_BYTES_MAX = 32 * 2**20
-"""Largest request: a block of 4 MiB, or a chunk of a snapshot, with room to spare."""
+"""Maximum request size, well above a 4 MiB block or a snapshot chunk."""
 CONNECTIONS_MAX = 8
-"""CometBFT has four; one that starts again may come before its old ones are gone."""
+"""CometBFT uses four connections, and may reconnect before the old ones are closed."""
 REQUESTS_WAITING_MAX = 4096
-"""With so many nothing more is read from a connection until one of them is answered."""
+"""Maximum queued requests per connection, at which reading pauses."""
 
 Handler = Callable[[int, Message], Awaitable[Message]]
-"""Answers a request, given by its number."""
+"""Serves a request, given its message number."""
 Requests = asyncio.Queue[tuple[int, Message] | str]
-"""Those of one connection, by number, in order; text says why nothing more is read."""
+"""One connection's (number, request) pairs in order; a string is a decoding error."""
 
 _log = structlog.get_logger(__name__)
 
 
 class AbciServer(OwnerServer):
-    """Listens for CometBFT, and calls one handler for all requests.
+    """Listens for CometBFT and passes all requests to one handler.
 
-    Whoever connects is taken for CometBFT, and could give us blocks that nobody decided.
+    Any client is trusted as CometBFT and could inject uncommitted blocks, so the socket is private.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class AbciServer(OwnerServer):
             with contextlib.suppress(OSError):
                 await self._read_all(reader, requests)
         finally:
-            answering.cancel()  # who asked is gone
+            answering.cancel()  # the client has disconnected
             self._clients.discard(writer)
             writer.close()
 
@@ -86,28 +86,28 @@ class AbciServer(OwnerServer):
                 await requests.put(str(error))
 
     async def _answer_all(self, requests: Requests, writer: asyncio.StreamWriter) -> None:
-        """Answer in order; an exception is the last answer."""
+        """Respond in order; an exception is the last response on a connection."""
         while not writer.is_closing():
-            asked = await requests.get()
-            if isinstance(asked, str):
-                _log.warning("abci connection closed", reason=asked)
-                _say_last(writer, f"malformed: {asked}")
+            item = await requests.get()
+            if isinstance(item, str):
+                _log.warning("abci connection closed", reason=item)
+                _close_with_exception(writer, f"malformed: {item}")
                 return
-            number, request = asked
+            number, request = item
             try:
                 answer = write_response(number, await self.handler(number, request))
             except Exception as error:  # noqa: BLE001 - a bug must stop CometBFT, not hang it
                 is_bug = not isinstance(error, GridpactError | InvariantError)
                 text = f"{type(error).__name__}: {error}" if is_bug else str(error)
                 _log.error("abci request failed", request=number, reason=text, exc_info=is_bug)
-                _say_last(writer, text)
+                _close_with_exception(writer, text)
                 self.failed(error)
                 return
-            writer.write(delimited(answer))
+            writer.write(prefix_length(answer))
             with contextlib.suppress(OSError):
                 await writer.drain()
 
 
-def _say_last(writer: asyncio.StreamWriter, text: str) -> None:
-    writer.write(delimited(write_exception(text)))
+def _close_with_exception(writer: asyncio.StreamWriter, text: str) -> None:
+    writer.write(prefix_length(write_exception(text)))
     writer.close()

@@ -1,10 +1,11 @@
-"""State sync: snapshots of the ledger in chunks, for a validator that begins with nothing.
+"""State sync: chunked ledger snapshots for a validator that starts without a ledger.
 
-A snapshot holds personal values, since whoever executes needs them. CometBFT gives chunks to every
-peer that it has a connection with, so snapshots are taken only where the settings say so, and the
-network has to be closed: peers by name, no exchange of addresses (`homes`, `docs/cometbft.md`).
+A snapshot contains personal values, because execution needs them. CometBFT serves chunks to every
+connected peer, so snapshots are taken only if configured, and the network must be closed:
+persistent peers only, without peer exchange (`folders`, `docs/cometbft.md`).
 
-What comes is believed only when it has the record hash that CometBFT's light client vouches for.
+A received snapshot is accepted only if its block hash matches the app hash that CometBFT's light
+client has verified.
 """
 
 from __future__ import annotations
@@ -27,21 +28,21 @@ FORMAT = 1
 CHUNK_BYTES = 4 * 2**20
 CHUNKS_MAX = 4096
 KEPT = 3
-"""Newest snapshots on the disk; CometBFT needs two blocks above the one that it takes."""
+"""Number of snapshots retained; CometBFT needs two blocks above the one that it restores."""
 _HASH_BYTES = 32
 
 _log = structlog.get_logger(__name__)
 
 
 class Snapshots:
-    """Snapshots in a folder: taking and giving them, and beginning with one."""
+    """Takes, serves and restores the snapshots in a folder."""
 
     def __init__(self, folder: Path, every: int, restored: Callable[[Path, int], None]) -> None:
-        """Give and take snapshots.
+        """Configure the snapshot folder.
 
         Args:
-            every: after how many blocks of the ledger one is taken; 0: never.
-            restored: told the folder of the new ledger and the height of CometBFT.
+            every: the number of ledger blocks between snapshots; 0 disables them.
+            restored: called with the restored ledger's folder and CometBFT's height.
         """
         self._folder = folder
         self._every = every
@@ -50,7 +51,7 @@ class Snapshots:
         self._chunks: list[bytes] = []
 
     def after_block(self, application: Application, store: LedgerStore, height: int) -> None:
-        """Take a snapshot if it is time, and drop the oldest."""
+        """Take a snapshot if one is due, and delete the oldest."""
         if not self._every or application.height % self._every:
             return
         entries = dict(application.state.entries)
@@ -61,11 +62,11 @@ class Snapshots:
             self._path(old).unlink(missing_ok=True)
 
     def on_offer(self) -> abci.ResponseListSnapshots:
-        """List the snapshots that peers may have."""
-        return abci.ResponseListSnapshots(tuple(self._described(h) for h in self._heights()))
+        """List the snapshots available to peers."""
+        return abci.ResponseListSnapshots(tuple(self._describe(h) for h in self._heights()))
 
     def chunk(self, request: abci.RequestLoadSnapshotChunk) -> abci.ResponseLoadSnapshotChunk:
-        """Return a part of a snapshot; an empty one when it is not there."""
+        """Return a snapshot chunk, or an empty one if it is not available."""
         path = self._path(request.height)
         if request.format != FORMAT or request.chunk >= CHUNKS_MAX or not path.is_file():
             return abci.ResponseLoadSnapshotChunk()
@@ -74,7 +75,7 @@ class Snapshots:
             return abci.ResponseLoadSnapshotChunk(file.read(CHUNK_BYTES))
 
     def offer(self, request: abci.RequestOfferSnapshot, store: LedgerStore) -> abci.ResponseResult:
-        """Decide whether to begin with this snapshot; only an empty ledger can."""
+        """Accept or reject an offered snapshot; only an empty ledger can be restored."""
         snapshot = request.snapshot
         if store.height():
             return abci.ResponseResult(abci.ABORT)
@@ -92,7 +93,7 @@ class Snapshots:
     def apply(
         self, request: abci.RequestApplySnapshotChunk, store: LedgerStore
     ) -> abci.ResponseApplySnapshotChunk:
-        """Take the next chunk; with the last one, check everything and begin with it."""
+        """Verify the next chunk; after the last one, verify and restore the snapshot."""
         wanted = self._wanted
         if wanted is None or request.index != len(self._chunks):
             return abci.ResponseApplySnapshotChunk(abci.ABORT)
@@ -127,10 +128,10 @@ class Snapshots:
         return self._folder / f"{height}.snapshot"
 
     def _heights(self) -> list[int]:
-        found = self._folder.glob("*.snapshot") if self._every else ()
-        return sorted(int(path.stem) for path in found if path.stem.isdigit())
+        paths = self._folder.glob("*.snapshot") if self._every else ()
+        return sorted(int(path.stem) for path in paths if path.stem.isdigit())
 
-    def _described(self, height: int) -> abci.Snapshot:
+    def _describe(self, height: int) -> abci.Snapshot:
         data = self._path(height).read_bytes()
         hashes = [sha256(data[at : at + CHUNK_BYTES]) for at in range(0, len(data), CHUNK_BYTES)]
         return abci.Snapshot(height, FORMAT, len(hashes), sha256(data), b"".join(hashes))

@@ -1,4 +1,4 @@
-"""One validator: ledger, application, payload link, and CometBFT beside them."""
+"""A CometBFT validator: ledger, ABCI application, payload gossip and the CometBFT process."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ from gridpact.node.validator import Validator
 
 LEDGER = "ledger"
 APPLICATION = "app.sock"
-"""Where the application listens for CometBFT."""
+"""Socket on which the application listens for CometBFT."""
 
 
 class CometbftValidator(Validator):
-    """A validator in this process; CometBFT is a child of it."""
+    """A validator running in this process, with CometBFT as a child process."""
 
     def __init__(self, home: Path) -> None:
         program = find_program()
@@ -66,7 +66,7 @@ class CometbftValidator(Validator):
             self.adapter.close()
             raise
         self.adapter.fetch = self.link.fetch
-        self.server = AbciServer(self.adapter.answer, self._failed)
+        self.server = AbciServer(self.adapter.answer, self._on_failure)
         self._signer: SignerProcess | None = None
         rpc = RpcClient(self._settings.host, self._settings.rpc_port)
         self.engine = CometbftEngine(self.adapter, self.link, rpc)
@@ -82,13 +82,13 @@ class CometbftValidator(Validator):
 
     @classmethod
     async def start(cls, home: Path, *, passphrase_file: Path | None = None) -> CometbftValidator:
-        """Open or make the ledger of a folder that `write_homes` made, and join the network.
+        """Open or create the ledger in a folder from `write_homes`, and join the network.
 
         Raises:
-            InputError: no such folder, or no CometBFT.
-            StoreError: the ledger is damaged or used by another process, or the signer does not
-                start: its key is locked, or another signer has its folder.
-            AddressError: somebody else listens on the address of its links.
+            InputError: the folder or the CometBFT executable is missing.
+            StoreError: the ledger is corrupt or in use, or the signer does not start because its
+                key is locked or another signer uses its folder.
+            AddressError: the listen address is in use.
         """
         validator = cls(home)
         settings = validator._settings
@@ -105,7 +105,7 @@ class CometbftValidator(Validator):
         return validator
 
     async def close(self) -> None:
-        """See `Validator.close`."""
+        """Stop CometBFT, the signer, the servers and the engine, and close the ledger."""
         await self._stop_serving()
         await self.process.stop()
         await self._stop_signer()
@@ -115,19 +115,21 @@ class CometbftValidator(Validator):
         self.adapter.close()
 
     def health(self) -> Health:
-        """See `Validator.health`."""
+        """Report whether the validator is running and CometBFT accepts transactions."""
         reason = str(self.failure or self.process.trouble)
         return Health(is_well=not reason, reason=reason)
 
     async def _start_signer(self, folder: Path, passphrase_file: Path | None) -> None:
         signer = await asyncio.to_thread(SignerProcess, folder, passphrase_file=passphrase_file)
 
-        def ended() -> None:
+        def on_signer_exit() -> None:
             asyncio.get_running_loop().remove_reader(signer)
-            self._failed(SignerGoneError(f"{folder}: the signer has ended; see signer.log there"))
+            self._on_failure(
+                SignerGoneError(f"{folder}: the signer has ended; see signer.log there")
+            )
 
         self._signer = signer
-        asyncio.get_running_loop().add_reader(signer, ended)
+        asyncio.get_running_loop().add_reader(signer, on_signer_exit)
 
     async def _stop_signer(self) -> None:
         signer, self._signer = self._signer, None
@@ -140,7 +142,7 @@ class CometbftValidator(Validator):
 
 
 async def serve(home: Path) -> None:
-    """Run a validator until SIGTERM or SIGINT; raises what else made it stop."""
+    """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await CometbftValidator.start(home)
     own = read_settings(home).member()
     await validator.serve(home, f"{own.host}:{own.port}")

@@ -1,4 +1,4 @@
-"""Changes of voting weights for CometBFT, without those that would stop all nodes."""
+"""Validator updates for CometBFT, excluding those that would halt the network."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ TOTAL_WEIGHT_MAX = (2**63 - 1) // 8
 def weight_changes(
     current: Mapping[bytes, int], wanted: Mapping[bytes, int]
 ) -> list[ValidatorUpdate]:
-    """Return what turns one validator set into another, by key; weight 0 removes a validator.
+    """Return the updates that turn one validator set into another; weight 0 removes a key.
 
-    CometBFT halts every node when a key is there twice, when an absent one is removed and when the
-    set becomes empty; each of these is refused here or cannot come about.
+    CometBFT halts on a duplicate key, on the removal of an absent key and on an empty set. Each of
+    these is either rejected here or impossible by construction.
 
     Raises:
-        InvariantError: nobody would be left, a weight is below 1 or the sum is above the limit.
+        InvariantError: the set would be empty, a weight is below 1, or the total exceeds the limit.
     """
     if not wanted:
         raise InvariantError("the last validator cannot leave")

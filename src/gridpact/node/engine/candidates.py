@@ -1,4 +1,4 @@
-"""Transactions with the check of their signatures, so that none is checked twice."""
+"""Cache of decoded transactions and their signature checks."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.signature_worker import verify_signature
 
 CHECKED_MAX = 100_000
-"""Transactions whose check is remembered; the oldest makes room, since some are never decided."""
+"""Cache size. The oldest entry is evicted, because some transactions are never committed."""
 
 
-class Checked:
-    """What was read and checked, until it is in a block or refused."""
+class CandidateCache:
+    """Caches decoded and verified transactions until they are committed or rejected."""
 
     def __init__(self, application: Callable[[], Application]) -> None:
-        """Begin empty; `application` gives the state with the senders' present keys."""
+        """Start empty; `application` returns the state with the senders' current keys."""
         self._application = application
         self._known: dict[bytes, Candidate] = {}
 
     def readable(self, raw: bytes) -> Transaction | Verdict:
-        """Read a transaction, or return why it is none."""
+        """Decode a transaction, or return the verdict that rejects it."""
         known = self._known.get(sha256(raw))
         return known.transaction if known is not None else self._application().readable(raw)
 
     def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
-        """Return a transaction with its payload and the check of its signature.
+        """Return a transaction with its payload and the result of its signature check.
 
-        What has been checked under the sender's present key is not checked again.
+        A cached result is reused only if it was computed under the sender's current key.
         """
         transaction_id = sha256(raw)
         known = self._known.get(transaction_id)
@@ -55,6 +55,6 @@ class Checked:
         return candidate
 
     def forget(self, ids: Iterable[bytes]) -> None:
-        """Forget transactions that will not be asked for again."""
+        """Remove transactions that will not be needed again."""
         for transaction_id in ids:
             self._known.pop(transaction_id, None)

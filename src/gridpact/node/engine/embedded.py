@@ -1,7 +1,7 @@
-"""The embedded engine: one process orders, executes and stores; nothing else is needed.
+"""The embedded engine: a single process orders, executes and stores transactions.
 
-Acknowledged means durable: a receipt is handed out only after its block is on the disk.
-Finality is that of one disk (`crash`); other engines add replicas, not another application.
+A receipt is returned only after its block is on disk. Finality is that of one disk (`crash`); the
+other engines add replication to the same application.
 """
 
 from __future__ import annotations
@@ -22,12 +22,14 @@ from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.store import LedgerStore
 
 CHECKED_AT_ONCE = 32
-"""Signatures that go to the worker together; it begins while senders still sign the next ones."""
+"""Signatures per batch for the worker, which verifies while senders sign the next ones."""
 BLOCK_MIN = 1_000
-"""Transactions that a block waits for while more are being checked: what many change, such as a
-member's account, is hashed and written once a block."""
+"""Transactions that a block waits for while more are being verified.
+
+Frequently changed entries, such as a member's account, are hashed and written once per block.
+"""
 RETRY_S = 0.2
-"""How long a phase whose time has not come waits before it is tried again."""
+"""Delay before a phase change that is not yet due is tried again."""
 
 
 def simulated_time() -> int:
@@ -36,7 +38,7 @@ def simulated_time() -> int:
 
 
 def wall_time() -> int:
-    """Return the header time of live runs, seconds UTC."""
+    """Return the header time of live runs, in Unix seconds."""
     return int(time.time())
 
 
@@ -59,10 +61,10 @@ class EmbeddedEngine(LocalEngine):
     async def start(
         cls, store: LedgerStore, header_time: Callable[[], int] = simulated_time
     ) -> EmbeddedEngine:
-        """Bring the application to the store's height and begin to take transactions.
+        """Load the application at the store's height and start accepting transactions.
 
         Raises:
-            StoreError: what is stored does not add up to the last record's root; run `audit`.
+            StoreError: the stored state does not match the last record's root; run `audit`.
         """
         try:
             engine = cls(store, header_time)
@@ -76,11 +78,11 @@ class EmbeddedEngine(LocalEngine):
     async def create(
         cls, folder: Path, genesis: Genesis, header_time: Callable[[], int] = simulated_time
     ) -> EmbeddedEngine:
-        """Make a new ledger with its engine."""
+        """Create a new ledger and start an engine on it."""
         return await cls.start(LedgerStore.create(folder, genesis), header_time)
 
     async def close(self) -> None:
-        """Stop. What was not acknowledged is forgotten, what was acknowledged is on the disk."""
+        """Stop the engine. Acknowledged transactions are on disk, and all others are dropped."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -89,22 +91,22 @@ class EmbeddedEngine(LocalEngine):
         self.store.close()
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`."""
-        taken = self._intake.admit(envelope, payload, self._header_time())
-        if isinstance(taken, Verdict):
-            return taken
-        self._inbox.append((taken, payload))
+        """Admit a transaction and queue its signature check, or return its rejection."""
+        admission = self._intake.admit(envelope, payload, self._header_time())
+        if isinstance(admission, Verdict):
+            return admission
+        self._inbox.append((admission, payload))
         if len(self._inbox) == 1:
             asyncio.get_running_loop().call_soon(self._check_signatures)
         elif len(self._inbox) >= CHECKED_AT_ONCE:
             self._check_signatures()
         self._taken += 1
         if self._taken % BLOCK_MIN == 0:
-            await asyncio.sleep(0)  # who submits without a pause still lets the engine work
+            await asyncio.sleep(0)  # a continuous submitter must not starve the engine
         return Verdict.ACCEPTED
 
     def _check_signatures(self) -> None:
-        """Let the worker check what has come in, under the keys that the senders have."""
+        """Send the queued transactions to the worker, with their senders' current keys."""
         batch, self._inbox = self._inbox, []
         if not batch:
             return
@@ -132,7 +134,7 @@ class EmbeddedEngine(LocalEngine):
         self._verifier.ask(checks).add_done_callback(take)
 
     async def _make_blocks(self) -> None:
-        """Make blocks of what is ready, until something fails: then all pending requests do."""
+        """Build blocks from verified transactions; an error fails all pending requests."""
         try:
             while True:
                 await self._has_ready.wait()
@@ -151,19 +153,20 @@ class EmbeddedEngine(LocalEngine):
         if chosen:
             candidates: list[Candidate | Unreadable] = list(chosen)
             result = application.finalize_block(proposal, candidates)
+            # Invariant: the block is durable before its state is visible or a receipt is returned.
             self.store.save_block(proposal, chosen, result)
             application.commit(result)
             self._intake.settle_all(result.receipts)
-        self._ready = self._left_to_wait(chosen)
+        self._ready = self._retain_pending(chosen)
         if self._ready and chosen:
             self._has_ready.set()
         elif self._ready:
             asyncio.get_running_loop().call_later(RETRY_S, self._has_ready.set)
 
-    def _left_to_wait(self, chosen: Sequence[Candidate]) -> list[Candidate]:
-        """Return candidates that a later block may still take, and refuse the others."""
+    def _retain_pending(self, chosen: Sequence[Candidate]) -> list[Candidate]:
+        """Return the candidates that a later block may still include, and reject the others."""
         in_block = {candidate.transaction.id for candidate in chosen}
-        kept: list[Candidate] = []
+        pending: list[Candidate] = []
         senders: set[str] = set()
         for candidate in self._ready:
             transaction = candidate.transaction
@@ -171,10 +174,10 @@ class EmbeddedEngine(LocalEngine):
                 continue
             verdict = self.application.check_tx(candidate)
             sender = transaction.envelope.sender
-            follows_one = verdict == Verdict.NONCE_AHEAD and sender in senders
-            if verdict == Verdict.ACCEPTED or follows_one:
-                kept.append(candidate)
+            follows_pending = verdict == Verdict.NONCE_AHEAD and sender in senders
+            if verdict == Verdict.ACCEPTED or follows_pending:
+                pending.append(candidate)
                 senders.add(sender)
             else:
                 self._intake.refuse(transaction.id, verdict)
-        return kept
+        return pending

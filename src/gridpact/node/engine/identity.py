@@ -1,4 +1,4 @@
-"""Which engine made a ledger, and what it says about itself in the engine root."""
+"""Identification of the engine that created a ledger, and its initial engine state."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ def engine_state(genesis: Genesis, engine: str) -> EngineState:
 
 
 def require_engine(store: LedgerTables, engine: str) -> None:
-    """Refuse a ledger whose blocks another engine has made: this one cannot go on with them."""
-    if store.height() and (found := stored_engine(store)) != engine:
-        text = f"was made by the engine {found}, not by {engine}; begin with an empty folder"
+    """Raise InputError if another engine created the ledger's blocks."""
+    if store.height() and (creator := stored_engine(store)) != engine:
+        text = f"was made by the engine {creator}, not by {engine}; begin with an empty folder"
         raise InputError([Problem(str(store.folder), text)])
 
 

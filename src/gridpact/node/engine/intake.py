@@ -1,7 +1,7 @@
-"""What an engine has taken in and not answered yet, and what it answered last.
+"""Admission of transactions, and tracking of their outcomes.
 
-Every engine judges alike what is submitted, keeps a place for the answer of all that it took in,
-and gives the answer once: a receipt when the block is durable, or a refusal.
+All engines apply the same admission checks. Each admitted transaction gets exactly one outcome: a
+receipt once its block is durable, or a rejection.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import msgspec
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.application import Application, is_early
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.blocks import Receipt
@@ -22,9 +23,11 @@ from gridpact.node.engine.port import Refusal
 
 WAITING_MAX = 100_000
 WAITING_PER_SENDER_MAX = 10_000
-EARLY_MAX_S = 86_400
-"""A phase that may not be in a block for longer than this is refused, not kept waiting with all
-that its sender sends after it. Where there is no clock, every time lies further ahead."""
+EARLY_MAX_S = SECONDS_PER_DAY
+"""A phase change that is due later than this is rejected, because it would block its sender.
+
+Without a clock, every real time lies beyond this limit.
+"""
 REMEMBERED_MAX = 20_000
 """Outcomes kept in memory; older receipts are read from the store."""
 
@@ -32,35 +35,35 @@ Outcome = Receipt | Refusal
 
 
 class Waiting(msgspec.Struct, frozen=True, gc=False):
-    """A transaction that was taken in."""
+    """An admitted transaction that has no outcome yet."""
 
     transaction: Transaction
     payload: bytes
 
     @property
     def sender(self) -> str:
-        """Party id."""
+        """Party id of the sender."""
         return self.transaction.envelope.sender
 
 
 class Intake:
-    """Transactions that an engine has taken in, and their outcomes."""
+    """The pending transactions of an engine, and their recent outcomes."""
 
     def __init__(
         self,
         application: Callable[[], Application],
         stored: Callable[[bytes], tuple[int, Receipt] | None],
     ) -> None:
-        """Begin empty.
+        """Start empty.
 
         Args:
-            application: gives the state to judge against; a restored node has another one.
-            stored: looks up height and receipt on the disk, by transaction id.
+            application: returns the current application, which is replaced on a restore.
+            stored: looks up the height and receipt of a transaction in the store.
         """
         self._application, self._stored = application, stored
         self._waiting: dict[bytes, Waiting] = {}
-        self._asked: dict[bytes, asyncio.Future[Outcome]] = {}
-        """Of those whose outcome somebody awaits."""
+        self._futures: dict[bytes, asyncio.Future[Outcome]] = {}
+        """Futures of the outcomes that a caller awaits, by transaction id."""
         self._per_sender: Counter[str] = Counter()
         self._outcomes: OrderedDict[bytes, Outcome] = OrderedDict()
         self._failure: Exception | None = None
@@ -69,22 +72,23 @@ class Intake:
         return len(self._waiting)
 
     def __iter__(self) -> Iterator[Waiting]:
-        """Give all that waits, in the order in which it came."""
+        """Iterate over the pending transactions in order of arrival."""
         return iter(tuple(self._waiting.values()))
 
     def get(self, transaction_id: bytes) -> Waiting | None:
-        """Return a transaction that waits."""
+        """Return a pending transaction, or None."""
         return self._waiting.get(transaction_id)
 
     def admit(self, envelope: bytes, payload: bytes, time_s: int) -> Transaction | Verdict:
-        """Take a transaction in, or return why not.
+        """Admit a transaction, or return the verdict that rejects it.
 
-        A used nonce is refused before the signature is checked, which costs much more.
+        A used nonce is rejected here, before the far more expensive signature check.
 
         Args:
-            time_s: header time of a block that would be made now.
+            time_s: the header time that a block built now would have.
+
         Raises:
-            Exception: what made the engine stop.
+            Exception: the error that stopped the engine.
         """
         self.check()
         application = self._application()
@@ -110,18 +114,18 @@ class Intake:
         return transaction
 
     def settle(self, transaction_id: bytes, outcome: Outcome) -> None:
-        """Note an outcome and give it to those who wait; ignore transactions of other nodes."""
-        if not self._leave(transaction_id):
+        """Record an outcome and wake its waiters; transactions of other nodes are ignored."""
+        if not self._remove_pending(transaction_id):
             return
         self._outcomes[transaction_id] = outcome
-        self._outcomes.move_to_end(transaction_id)  # it may have been refused before, long ago
+        self._outcomes.move_to_end(transaction_id)  # an old rejection may still be cached
         if len(self._outcomes) > REMEMBERED_MAX:
             self._outcomes.popitem(last=False)
-        asked = self._asked.pop(transaction_id, None)
-        if asked is not None:
-            asked.set_result(outcome)
+        future = self._futures.pop(transaction_id, None)
+        if future is not None:
+            future.set_result(outcome)
 
-    def _leave(self, transaction_id: bytes) -> bool:
+    def _remove_pending(self, transaction_id: bytes) -> bool:
         waiting = self._waiting.pop(transaction_id, None)
         if waiting is None:
             return False
@@ -136,50 +140,50 @@ class Intake:
             self.settle(receipt.transaction, receipt)
 
     def refuse(self, transaction_id: bytes, verdict: Verdict) -> None:
-        """Settle a transaction that will be in no block."""
+        """Settle a transaction as rejected."""
         self.settle(transaction_id, Refusal(transaction_id, verdict))
 
     def lose(self, transaction_id: bytes) -> None:
         """Fail a transaction whose outcome is unknown, since a snapshot skipped its block."""
-        self._leave(transaction_id)
-        asked = self._asked.pop(transaction_id, None)
-        if asked is not None:
+        self._remove_pending(transaction_id)
+        future = self._futures.pop(transaction_id, None)
+        if future is not None:
             text = "its nonce is used, in a block that is not here; ask another validator"
-            asked.set_exception(InputError([Problem(transaction_id.hex(), text)]))
-            asked.exception()  # seen, even if who asked has stopped waiting
+            future.set_exception(InputError([Problem(transaction_id.hex(), text)]))
+            future.exception()  # mark as retrieved, in case the caller was cancelled
 
     async def outcome(self, transaction_id: bytes) -> Outcome:
         """Wait for the outcome of a transaction.
 
         Raises:
             InputError: no such transaction was submitted.
-            Exception: what made the engine stop.
+            Exception: the error that stopped the engine.
         """
         if transaction_id in self._waiting:
-            asked = self._asked.get(transaction_id)
-            if asked is None:
-                asked = self._asked[transaction_id] = asyncio.get_running_loop().create_future()
-            return await asyncio.shield(asked)  # others may wait for it too
+            future = self._futures.get(transaction_id)
+            if future is None:
+                future = self._futures[transaction_id] = asyncio.get_running_loop().create_future()
+            return await asyncio.shield(future)  # others may wait for it too
         outcome = self._outcomes.get(transaction_id)
         if outcome is not None:
             return outcome
         self.check()
-        found = self._stored(transaction_id)
-        if found is None:
+        location = self._stored(transaction_id)
+        if location is None:
             raise InputError([Problem(transaction_id.hex(), "no such transaction was submitted")])
-        return found[1]
+        return location[1]
 
     def check(self) -> None:
-        """Raise what made the engine stop, if anything did."""
+        """Raise the error that stopped the engine, if any."""
         if self._failure is not None:
             raise self._failure
 
     def fail(self, error: Exception) -> None:
         """Fail all pending requests and keep the first error."""
         self._failure = self._failure or error
-        for asked in self._asked.values():
-            asked.set_exception(self._failure)
-            asked.exception()  # seen, even if who asked has stopped waiting
-        self._asked.clear()
+        for future in self._futures.values():
+            future.set_exception(self._failure)
+            future.exception()  # mark as retrieved, in case the caller was cancelled
+        self._futures.clear()
         self._waiting.clear()
         self._per_sender.clear()

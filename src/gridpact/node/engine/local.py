@@ -1,4 +1,4 @@
-"""What all engines with the ledger in their own process do alike: answer, read and prove."""
+"""Receipts, reads and proofs, shared by all engines that hold the ledger in their own process."""
 
 from __future__ import annotations
 
@@ -20,22 +20,23 @@ from gridpact.node.storage.store import LedgerStore
 
 
 class LiveLedger:
-    """A store, and in memory the state that its blocks lead to."""
+    """A store, and the in-memory state at its last block."""
 
     def __init__(self, store: LedgerStore, engine: str) -> None:
-        """Bring an application to the height of a store, which may be new.
+        """Load the application at the height of a store, which may be new.
 
         Args:
-            store: that nobody else writes.
-            engine: that makes its blocks.
+            store: a store that no other process writes.
+            engine: the name of the engine that builds its blocks.
+
         Raises:
-            StoreError: the disk has damaged the ledger: says where, and what to do.
+            StoreError: the ledger is corrupt; the message gives the location and the remedy.
         """
         self.engine, self.store = engine, store
         self._load()
 
     def _load(self) -> None:
-        """Take the state from the store, which may be another one than before."""
+        """Load the state from the store, which may have been replaced."""
         store, genesis = self.store, self.store.genesis
         application = Application(genesis, engine_state(genesis, self.engine), verify_signature)
         self.application = application
@@ -53,35 +54,35 @@ class LiveLedger:
 
 
 class LocalEngine(ABC):
-    """The part of the engine port that only needs a ledger and what was taken in."""
+    """The part of the engine port that needs only a ledger and the pending transactions."""
 
     def __init__(self, ledger: LiveLedger) -> None:
         self.ledger = ledger
-        self._intake = Intake(lambda: ledger.application, self._stored)
+        self._intake = Intake(lambda: ledger.application, self._find_receipt)
 
     @property
     def store(self) -> LedgerStore:
-        """The ledger on the disk."""
+        """The ledger's store."""
         return self.ledger.store
 
     @property
     def application(self) -> Application:
-        """The ledger in memory."""
+        """The ledger's in-memory application."""
         return self.ledger.application
 
     @property
     def genesis_hash(self) -> bytes:
-        """Name of the chain."""
+        """Genesis hash, which identifies the chain."""
         return self.application.genesis_hash
 
     @property
     def leadership(self) -> Leadership:
-        """Who leads and who votes, where the engine says so."""
+        """The current leader and voters; empty for an engine that does not report them."""
         return Leadership(0, "", ready=False)
 
     @property
     def waiting(self) -> int:
-        """Transactions that were taken in and not answered."""
+        """Number of admitted transactions without an outcome."""
         return len(self._intake)
 
     def fail(self, error: Exception) -> None:
@@ -90,20 +91,20 @@ class LocalEngine(ABC):
 
     @abstractmethod
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`."""
+        """Admit a transaction, or return the verdict that rejects it."""
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Outcome]:
-        """See `EnginePort.receipts`."""
+        """Wait until each transaction is durable in a block or rejected."""
         return [await self._intake.outcome(transaction_id) for transaction_id in ids]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """See `EnginePort.values`."""
+        """Return the state value of each key, or None where there is none."""
         await self._until_readable()
         entries = map(self.application.state.entries.get, keys)
         return [None if entry is None else entry.value for entry in entries]
 
     async def query(self, key: str) -> QueryResult:
-        """See `EnginePort.query`; InputError before the first block."""
+        """Return a state entry with its proof; raise InputError before the first block."""
         await self._until_readable()
         height = self.application.height
         if height == 0:
@@ -111,9 +112,9 @@ class LocalEngine(ABC):
         entry, proof = self.application.query(key)
         return QueryResult(self.store.record(height), entry, proof)
 
-    def _stored(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
+    def _find_receipt(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
         return self.store.find_transaction(transaction_id)
 
     async def _until_readable(self) -> None:
-        """Wait until the state in memory may be read, or raise what made the engine stop."""
+        """Wait until the in-memory state may be read, or raise the engine's error."""
         self._intake.check()

@@ -1,7 +1,7 @@
-"""The engine `memory`: the rules without a ledger, for runs of which only the outcome counts.
+"""The `memory` engine: the market rules without a ledger, for runs that need only the outcome.
 
-Transactions are executed one by one as they come. Nothing is signed, hashed into a tree or
-written to a disk, so nothing can be proved, audited or continued afterwards.
+Transactions are executed on submission. Nothing is signed, hashed into a tree or written to disk,
+so a run cannot be proved, audited or continued.
 """
 
 from __future__ import annotations
@@ -31,33 +31,33 @@ class UnsignedWallet(Wallet):
 
     write = partialmethod(Wallet.write, salt=bytes(SALT_BYTES))
 
-    def signed(self, sender: str, unsigned: bytes) -> bytes:
-        """Leave the zeros."""
+    def sign_envelope(self, sender: str, unsigned: bytes) -> bytes:
+        """Return the envelope with its zero signature."""
         return unsigned
 
 
 class MemoryEngine:
-    """The engine port over a state in this process, and what a finished run is read from."""
+    """The engine port over an in-memory state; it also serves as the `RunLedger` of a run."""
 
     def __init__(self, genesis: Genesis) -> None:
-        """Begin a market."""
+        """Initialise the state from the genesis."""
         self._application = Application(
             genesis, engine_state(genesis, MEMORY), lambda *_: True, PlainState
         )
         self._application.init_chain()
         self._receipts: dict[bytes, Receipt | Refusal] = {}
-        """Not asked for yet."""
+        """Receipts that have not been collected yet."""
         self._records: dict[str, list[Wire]] = defaultdict(list)
         """Personal records by series."""
         self._transactions = self._envelope_bytes = self._payload_bytes = 0
 
     @property
     def genesis_hash(self) -> bytes:
-        """Name of the chain."""
+        """Genesis hash, which identifies the chain."""
         return self._application.genesis_hash
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`; the transaction is executed before this returns."""
+        """Execute a transaction immediately, or return the verdict that rejects it."""
         application = self._application
         transaction = application.readable(envelope)
         if isinstance(transaction, Verdict):
@@ -81,34 +81,34 @@ class MemoryEngine:
         return Verdict.ACCEPTED
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """See `EnginePort.receipts`; each is given once."""
+        """Return the receipts of transactions; each can be collected only once."""
         return [self._receipts.pop(transaction_id) for transaction_id in ids]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """See `EnginePort.values`."""
+        """Return the state value of each key, or None where there is none."""
         entries = map(self._application.state.entries.get, keys)
         return [None if entry is None else entry.value for entry in entries]
 
     async def query(self, key: str) -> QueryResult:
-        """Refuse: nothing here is provable."""
+        """Raise InputError, because this engine has no proofs."""
         raise InputError([Problem(key, f"the engine {MEMORY} proves nothing; use another")])
 
     def entries(self) -> Iterable[tuple[str, Entry]]:
-        """See `RunLedger.entries`."""
+        """Return all state entries with their keys."""
         return self._application.state.entries.items()
 
     def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
-        """See `RunLedger.read`."""
+        """Return the personal records of a series, in order."""
         return cast("list[WireType]", self._records[series])
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """See `RunLedger.lines`."""
+        """Return all lines of a series; `length` is ignored."""
         return self.read(series, line_type)
 
     def summary(self) -> LedgerResult:
-        """See `RunLedger.summary`: there is no chain, so no height, no root and no folder."""
+        """Return the transaction count; without a chain there is no height, root or folder."""
         return LedgerResult(None, 0, self._transactions, "", "", "")
 
     def sizes(self) -> dict[str, int]:
-        """See `RunLedger.sizes`."""
+        """Return the bytes of all envelopes and payloads; the store size is zero."""
         return {"envelopes": self._envelope_bytes, "payloads": self._payload_bytes, "store": 0}

@@ -1,4 +1,4 @@
-"""What the pipeline and every client need from an engine, whichever it is."""
+"""The interface that every engine offers to the pipeline and to clients."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gridpact.ledger.kernel.statemap import MapProof
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """A transaction that was refused: it is on no chain and changed nothing."""
+    """A rejected transaction, which is in no block and changed nothing."""
 
     transaction: bytes
     """sha256 of the envelope."""
@@ -24,7 +24,7 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class QueryResult:
-    """A state entry under the last record."""
+    """A state entry with its proof against the last record."""
 
     record: Record
     entry: Entry | None
@@ -32,25 +32,25 @@ class QueryResult:
 
 
 class EnginePort(Protocol):
-    """One engine, asynchronous from the start."""
+    """Asynchronous interface of an engine."""
 
     @property
     def genesis_hash(self) -> bytes:
-        """Name of the chain, for signatures."""
+        """Genesis hash, which identifies the chain in signatures."""
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Submit a transaction with its sealed payload.
 
         Returns:
-            ACCEPTED when it was taken in: `receipts` tells what becomes of it. Any other verdict
-            is the end of it. Its id is sha256(envelope).
+            ACCEPTED if it was admitted; `receipts` then gives its outcome under the id
+            sha256(envelope). Any other verdict is final.
         """
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """Wait until each of these transactions is durable in a block, or refused."""
+        """Wait until each transaction is durable in a block or rejected."""
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """Return state values, None where there is none, to a caller who trusts this engine."""
+        """Return the state value of each key without proof, or None where there is none."""
 
     async def query(self, key: str) -> QueryResult:
         """Return a state entry, or its absence, with proof."""

@@ -1,7 +1,7 @@
-"""The signature worker: a script of its own that `verifier` starts as a process.
+"""The signature worker, a standalone script that `verifier` runs as a child process.
 
-It reads frames of a count and then key || digest || signature per check on standard input and
-answers one byte per check. It ends when its input closes, also when its parent is killed.
+It reads frames from standard input, each a count followed by key || digest || signature per check,
+and writes one byte per check. It exits when its input closes, which includes the parent's death.
 """
 
 from __future__ import annotations
@@ -48,4 +48,4 @@ if __name__ == "__main__":
     try:
         serve(sys.stdin.buffer, sys.stdout.buffer)
     except BrokenPipeError:
-        os._exit(0)  # nobody reads any more; the usual exit would complain about the pipe
+        os._exit(0)  # a normal exit would report the broken pipe when it flushes

@@ -1,4 +1,4 @@
-"""Signature checks in a process of their own, so that execution and checking use two cores.
+"""Signature verification in a separate process, in parallel with execution.
 
 The worker is the script `signature_worker.py`, which imports nothing of ours and starts fast.
 """
@@ -16,48 +16,48 @@ from typing import NamedTuple, cast
 from gridpact.node.engine import signature_worker
 
 PIPE_BYTES = 2**20
-"""What the worker can check while this process executes a block and writes nothing."""
+"""Pipe capacity, which keeps the worker busy while this process executes a block."""
 
 Check = tuple[bytes, bytes, bytes]
 """(public key, digest, signature)."""
 
 
-class _Asked(NamedTuple):
-    """Checks that the worker has not answered."""
+class _Batch(NamedTuple):
+    """A batch of checks that awaits the worker's response."""
 
     frame: bytes
     checks: int
     answer: asyncio.Future[bytes]
-    """A byte for each check: 1 for a good signature."""
+    """Future of one byte per check, which is 1 for a valid signature."""
 
 
 class VerifierProcess(asyncio.SubprocessProtocol):
     """A worker that checks signatures, and the pipe to it."""
 
     def __init__(self) -> None:
-        self._asked: deque[_Asked] = deque()
-        """Answered in this order."""
+        self._batches: deque[_Batch] = deque()
+        """Outstanding batches, in the order in which the worker answers them."""
         self._answers = bytearray()
         self._starting: asyncio.Task[None] | None = None
         self._worker: asyncio.SubprocessTransport | None = None
         self._ended = asyncio.Event()
         self._deaths = 0
-        """Workers that ended one after the other without an answer."""
+        """Number of consecutive workers that exited without responding."""
 
     async def verify(self, checks: Sequence[Check]) -> list[bool]:
         """Check signatures; return the verdicts in order."""
         return [good == 1 for good in await self.ask(checks)] if checks else []
 
     def ask(self, checks: Sequence[Check]) -> asyncio.Future[bytes]:
-        """Send checks at once; the answer has a 1 for each good signature.
+        """Send a batch immediately; the result has a 1 for each valid signature.
 
-        Answers come in the order of the questions. A worker that dies is replaced and asked again
-        once; then BrokenPipeError.
+        Results arrive in request order. If the worker dies, it is replaced and the batches are
+        resent once; a second failure raises BrokenPipeError.
         """
         parts = [part for check in checks for part in check]
         frame = signature_worker.HEADER.pack(len(checks)) + b"".join(parts)
         answer: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
-        self._asked.append(_Asked(frame, len(checks), answer))
+        self._batches.append(_Batch(frame, len(checks), answer))
         if self._worker is not None:
             self._stdin().write(frame)
         elif self._starting is None:
@@ -65,35 +65,35 @@ class VerifierProcess(asyncio.SubprocessProtocol):
         return answer
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Ask a worker that has just started."""
+        """Send the outstanding batches to a newly started worker."""
         self._worker = cast(asyncio.SubprocessTransport, transport)
         with contextlib.suppress(ImportError, AttributeError, OSError):  # only Linux has it
             import fcntl
 
             pipe = self._stdin().get_extra_info("pipe")
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
-        for asked in self._asked:
-            self._stdin().write(asked.frame)
+        for batch in self._batches:
+            self._stdin().write(batch.frame)
 
     def pipe_data_received(self, fd: int, data: bytes) -> None:
-        """Take answers from the worker."""
+        """Resolve the batches whose results have arrived."""
         answers = self._answers
         answers += data
-        while self._asked and len(answers) >= self._asked[0].checks:
-            _, count, answer = self._asked.popleft()
-            if not answer.done():  # who asked may have stopped waiting
+        while self._batches and len(answers) >= self._batches[0].checks:
+            _, count, answer = self._batches.popleft()
+            if not answer.done():  # the caller may have been cancelled
                 answer.set_result(bytes(answers[:count]))
             del answers[:count]
             self._deaths = 0
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Replace a worker that leaves questions open."""
+        """Replace a worker that exited with batches outstanding."""
         if self._worker is not None:
             self._worker.close()
         self._worker, self._starting = None, None
         self._answers.clear()
         self._ended.set()
-        if self._asked:
+        if self._batches:
             self._deaths += 1
             if self._deaths > 1:
                 self._fail(BrokenPipeError("signatures cannot be checked: the worker ends at once"))
@@ -102,9 +102,9 @@ class VerifierProcess(asyncio.SubprocessProtocol):
 
     async def close(self) -> None:
         """End the worker."""
-        for asked in self._asked:
-            asked.answer.cancel()
-        self._asked.clear()
+        for batch in self._batches:
+            batch.answer.cancel()
+        self._batches.clear()
         if self._starting is not None:
             await self._starting
         if self._worker is not None:
@@ -130,7 +130,7 @@ class VerifierProcess(asyncio.SubprocessProtocol):
         return cast(asyncio.WriteTransport, worker.get_pipe_transport(0))
 
     def _fail(self, error: OSError) -> None:
-        while self._asked:
-            answer = self._asked.popleft().answer
+        while self._batches:
+            answer = self._batches.popleft().answer
             if not answer.done():
                 answer.set_exception(error)

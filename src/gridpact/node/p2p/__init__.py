@@ -1,4 +1,4 @@
-"""Links between validators: TLS 1.3 with pinned certificates, frames that may be lost."""
+"""Peer connections between validators: TLS 1.3, pinned certificates and best-effort frames."""
 
 from gridpact.node.p2p.connection import Limits
 from gridpact.node.p2p.identity import Member, make_identity, write_key

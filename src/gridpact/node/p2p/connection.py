@@ -1,7 +1,7 @@
-"""One connection: a greeting, then frames, until it ends or its peer breaks the protocol.
+"""One peer connection: a greeting, then frames until it closes or the peer violates the protocol.
 
-It knows nothing of members and certificates: who made it judges the greeting and lets the frames
-through.
+A connection knows nothing about members or certificates. Its owner validates the greeting and then
+enables frame delivery.
 """
 
 from __future__ import annotations
@@ -18,32 +18,32 @@ from gridpact.node.p2p.rejections import LinkError, Reason
 from gridpact.node.runtime.frames import LENGTH_BYTES, FrameError, FrameReader, frame
 
 GREETING = 0
-"""Channel of the first frame; all others are the application's."""
+"""Channel of the first frame; all other channels belong to the application."""
 HELLO_BYTES_MAX = 256
 FRAME_BYTES_MOST = 16 * 2**20
-"""No limit may be set higher."""
+"""Upper bound of `Limits.frame_bytes_max`."""
 HEAD_BYTES = LENGTH_BYTES + 1
-"""What a frame has before its data: the length of the rest, and the channel."""
+"""Size of a frame header: the length prefix and the channel."""
 DEAD_AFTER_S = 30
-"""A peer whose machine is gone is noticed by the operating system after about this long."""
+"""Approximate time after which the operating system detects a dead peer machine."""
 _KEEPALIVE = {
     "TCP_KEEPIDLE": DEAD_AFTER_S // 2,
     "TCP_KEEPINTVL": DEAD_AFTER_S // 6,
     "TCP_KEEPCNT": 3,
     "TCP_USER_TIMEOUT": DEAD_AFTER_S * 1000,
 }
-"""Socket options where the operating system has them; seconds, number, milliseconds."""
+"""Keep-alive options, set where available; in seconds, seconds, probes and milliseconds."""
 
 
 class Hello(Wire, frozen=True):
     """First frame in both directions."""
 
     version: Natural
-    """Of the protocol that the frames belong to."""
+    """Version of the protocol carried by the frames."""
     chain: Hash
     """Hash of the genesis."""
     name: Name
-    """Of the sender; its certificate must be that member's."""
+    """Name of the sender, which must match its certificate."""
 
 
 def frame_on(channel: int, data: bytes) -> bytes:
@@ -53,52 +53,53 @@ def frame_on(channel: int, data: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """What a peer may cost."""
+    """Limits on the memory and time that a peer can consume."""
 
     frame_bytes_max: int = 2**20 + 2**16
-    """Largest frame, sent or taken; 16 MiB at most."""
+    """Maximum size of a sent or received frame, at most 16 MiB."""
     unsent_bytes_max: int = 8 * 2**20
-    """A peer with more than this much unsent is sent nothing more until it has caught up.
+    """Frames to a peer are dropped while its send buffer exceeds this size.
 
-    What the operating system has taken from us does not count; it takes some megabytes."""
+    The kernel's socket buffer, which holds a few megabytes, is not counted.
+    """
     greeting_s: float = 5.0
-    """How long a TLS handshake may take, and then a greeting."""
+    """Timeout for the TLS handshake, and again for the greeting."""
     frame_s: float = 10.0
-    """How long the rest of a begun frame may take."""
+    """Timeout for the remainder of a partly received frame."""
     unknown_max: int = 32
-    """Connections that have not shown who they are; the oldest makes room for a new one."""
+    """Maximum unauthenticated connections; the oldest is evicted for a new one."""
     retry_first_s: float = 0.1
-    """Wait before connecting again; doubles with each failure."""
+    """Initial reconnect backoff, which doubles with each failure."""
     retry_most_s: float = 5.0
-    """No wait is longer."""
+    """Maximum reconnect backoff."""
     close_s: float = 2.0
-    """How long unsent bytes are still sent when the mesh is closed."""
+    """Time allowed for flushing send buffers when the mesh closes."""
 
 
 class Connection(asyncio.Protocol):
-    """One TLS connection, seen from either end."""
+    """One TLS connection, inbound or outbound."""
 
     def __init__(self, limits: Limits, hello: Hello) -> None:
         loop = asyncio.get_running_loop()
         self.greeting: asyncio.Future[Hello] = loop.create_future()
-        """What the peer said first; the reason when it did not."""
+        """The peer's greeting, or the error that prevented it."""
         self.ended: asyncio.Future[Exception | None] = loop.create_future()
-        """Why it is over: `LinkError`, an error of the socket, or None when the peer left."""
+        """Why the connection ended: `LinkError`, a socket error, or None if the peer closed it."""
         self._limits = limits
         self._hello = hello
         self._loop = loop
         self._transport: asyncio.Transport | None = None
         self._reader = FrameReader(HELLO_BYTES_MAX)
         self._deliver: Callable[[int, bytes], None] | None = None
-        self._held = False
-        """Nothing is delivered: before the greeting is judged, and while paused."""
+        self._paused = False
+        """Whether delivery is suspended: until the greeting is validated, and while paused."""
         self._deadline: asyncio.TimerHandle | None = None
         self.greeting.add_done_callback(lambda done: done.cancelled() or done.exception())
 
-    # What asyncio calls
+    # asyncio callbacks
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Greet: the handshake is done."""
+        """Send the greeting once the TLS handshake is complete."""
         if not isinstance(transport, asyncio.Transport):
             raise InvariantError(f"{transport!r} is no stream")
         self._transport = transport
@@ -106,17 +107,17 @@ class Connection(asyncio.Protocol):
         transport.write(frame_on(GREETING, encode(self._hello)))
 
     def data_received(self, data: bytes) -> None:
-        """Cut what came into frames and hand them on."""
+        """Split the received bytes into frames and deliver them."""
         if self.ended.done():
             return
         self._reader.feed(data)
-        self._hand_on()
+        self._deliver_frames()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Note that the connection has ended, at either end."""
+        """Record that either side has ended the connection."""
         self._end(exc, is_lost=True)
 
-    # What the mesh calls
+    # Interface for the mesh
 
     def certificate(self) -> bytes:
         """Return the peer's certificate in DER form.
@@ -126,34 +127,34 @@ class Connection(asyncio.Protocol):
         """
         if self._transport is None:
             raise ConnectionResetError("the peer left during the handshake")
-        found: ssl.SSLObject = self._transport.get_extra_info("ssl_object")
-        return found.getpeercert(binary_form=True) or b""
+        tls: ssl.SSLObject = self._transport.get_extra_info("ssl_object")
+        return tls.getpeercert(binary_form=True) or b""
 
     def begin(self, deliver: Callable[[int, bytes], None]) -> None:
-        """Deliver frames from now on, since the greeting was good.
+        """Start delivering frames after a valid greeting.
 
         Args:
-            deliver: takes channel and data; may raise `LinkError`.
+            deliver: receives the channel and data of each frame; may raise `LinkError`.
         """
         self._reader.bytes_max = self._limits.frame_bytes_max
         self._deliver = deliver
         self.resume()
 
     def pause(self) -> None:
-        """Deliver and read nothing more; keep what is here."""
-        self._held = True
-        self._forget_deadline()
+        """Suspend reading and delivery, keeping the buffered data."""
+        self._paused = True
+        self._cancel_deadline()
         if self._transport is not None:
             self._transport.pause_reading()
 
     def resume(self) -> None:
-        """Go on where it was paused, soon."""
-        if self._held and self._deliver is not None:
-            self._held = False
-            self._loop.call_soon(self._go_on)
+        """Schedule reading and delivery to resume."""
+        if self._paused and self._deliver is not None:
+            self._paused = False
+            self._loop.call_soon(self._resume_delivery)
 
     def send(self, data: bytes) -> bool:
-        """Send a frame's bytes; return False and send nothing when too much is unsent."""
+        """Send an encoded frame; return False without sending if the send buffer is full."""
         transport = self._transport
         if transport is None or transport.get_write_buffer_size() > self._limits.unsent_bytes_max:
             return False
@@ -161,50 +162,50 @@ class Connection(asyncio.Protocol):
         return True
 
     def close(self) -> None:
-        """End the connection when all is sent."""
+        """Close the connection after flushing the send buffer."""
         if self._transport is not None:
             self._transport.close()
 
     def abort(self) -> None:
-        """End the connection now."""
+        """Close the connection immediately."""
         self._end(None)
         if self._transport is not None:
             self._transport.abort()
 
-    # Inside
+    # Internals
 
-    def _go_on(self) -> None:
-        if self._flows():
-            self._hand_on()
-        if self._flows() and self._transport is not None:
+    def _resume_delivery(self) -> None:
+        if self._is_delivering():
+            self._deliver_frames()
+        if self._is_delivering() and self._transport is not None:
             self._transport.resume_reading()
 
-    def _flows(self) -> bool:
-        return not self._held and not self.ended.done()
+    def _is_delivering(self) -> bool:
+        return not self._paused and not self.ended.done()
 
-    def _hand_on(self) -> None:
-        """Deliver whole frames until there are none, or until `pause`."""
-        whole = False
+    def _deliver_frames(self) -> None:
+        """Deliver the complete frames in the buffer, stopping early on `pause`."""
+        completed_frame = False
         try:
-            while not self._held and (found := self._reader.next()) is not None:
-                whole = True
-                if not found:
+            while not self._paused and (body := self._reader.next()) is not None:
+                completed_frame = True
+                if not body:
                     raise LinkError(Reason.MALFORMED, "a frame without a channel")
-                take = self._greeted if self._deliver is None else self._deliver
-                take(found[0], found[1:])
+                handler = self._on_greeting if self._deliver is None else self._deliver
+                handler(body[0], body[1:])
         except FrameError as error:
             self._end(LinkError(Reason.OVERSIZED, str(error)))
             return
         except LinkError as error:
             self._end(error)
             return
-        except Exception as error:  # a bug of who takes the frames; the loop reports it
+        except Exception as error:  # a bug in the frame handler, which the loop reports
             self._end(error)
             raise
-        if self._deliver is not None and not self._held:
-            self._watch(whole)
+        if self._deliver is not None and not self._paused:
+            self._update_deadline(completed_frame)
 
-    def _greeted(self, channel: int, data: bytes) -> None:
+    def _on_greeting(self, channel: int, data: bytes) -> None:
         if channel != GREETING:
             raise LinkError(Reason.MALFORMED, f"a first frame on channel {channel}")
         try:
@@ -215,11 +216,11 @@ class Connection(asyncio.Protocol):
         if not self.greeting.done():
             self.greeting.set_result(hello)
 
-    def _watch(self, whole: bool) -> None:
-        """Set a deadline for the rest of a begun frame; each frame has its own."""
+    def _update_deadline(self, completed_frame: bool) -> None:
+        """Start the deadline of a partly received frame; each frame has its own."""
         begun = self._reader.begun
-        if self._deadline is not None and (whole or not begun):
-            self._forget_deadline()
+        if self._deadline is not None and (completed_frame or not begun):
+            self._cancel_deadline()
         if begun and self._deadline is None:
             self._deadline = self._loop.call_later(self._limits.frame_s, self._too_slow)
 
@@ -227,14 +228,14 @@ class Connection(asyncio.Protocol):
         limit = self._limits.frame_s
         self._end(LinkError(Reason.SLOW, f"a frame took more than {limit:g} s"))
 
-    def _forget_deadline(self) -> None:
+    def _cancel_deadline(self) -> None:
         if self._deadline is not None:
             self._deadline.cancel()
             self._deadline = None
 
     def _end(self, error: Exception | None, *, is_lost: bool = False) -> None:
-        """Take nothing more, and give the reason to those who wait; they close the socket."""
-        self._forget_deadline()
+        """Stop reading and report the reason to the waiters, which close the socket."""
+        self._cancel_deadline()
         if self.ended.done():
             return
         self.ended.set_result(error)
@@ -244,10 +245,10 @@ class Connection(asyncio.Protocol):
             self._transport.pause_reading()
 
 
-def _tune(found: socket.socket) -> None:
-    """Send small frames at once, and notice a dead machine."""
-    found.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    found.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+def _tune(sock: socket.socket) -> None:
+    """Disable Nagle's algorithm and enable TCP keep-alive."""
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in _KEEPALIVE.items():
         if (option := getattr(socket, name, None)) is not None:
-            found.setsockopt(socket.IPPROTO_TCP, option, value)
+            sock.setsockopt(socket.IPPROTO_TCP, option, value)

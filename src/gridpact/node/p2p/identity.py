@@ -1,7 +1,7 @@
-"""Identities of validators on their links: an Ed25519 key each, and certificates that are pinned.
+"""TLS identities of validators: one Ed25519 key each, with a pinned certificate.
 
-There is no authority: a certificate is good when it is, byte for byte, the one that a member is
-known by. So the names, dates and uses that certificates carry are never looked at.
+There is no certificate authority. A certificate is valid if it is byte for byte the one pinned for
+a member, so its names, dates and key usages are never examined.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ from gridpact.core.errors import InputError, Problem, install
 
 _VALID_FROM = datetime(2000, 1, 1, tzinfo=UTC)
 _VALID_TO = datetime(9999, 12, 31, 23, 59, 59, tzinfo=UTC)
-"""How X.509 writes that a certificate does not expire; it is revoked by unpinning it."""
+"""X.509's notation for no expiry; a certificate is revoked by unpinning it."""
 
 
 class Member(msgspec.Struct, frozen=True):
-    """A validator as the others know it."""
+    """A validator's public identity and address."""
 
     name: Name
     """Party id."""
     host: str
-    """Where it listens."""
+    """Host at which peers reach the validator."""
     port: int
     certificate: str
-    """Its one certificate, as PEM text."""
+    """The validator's only certificate, in PEM form."""
 
     def fingerprint(self) -> bytes:
-        """Return the certificate's DER bytes, which are what is compared.
+        """Return the certificate's DER bytes, by which certificates are compared.
 
         Raises:
             InputError: the text is not one certificate in PEM form.
@@ -81,7 +81,7 @@ def make_identity(name: str) -> tuple[bytes, str]:
 
 
 def write_key(path: Path, key: bytes) -> None:
-    """Write a new file that only its owner can read; OSError when the disk refuses."""
+    """Write a new key file that only its owner can read; raise OSError on failure."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     with open(descriptor, "wb") as file:  # noqa: PTH123  (a descriptor, made with its mode)
         file.write(key)
@@ -90,24 +90,24 @@ def write_key(path: Path, key: bytes) -> None:
 
 
 def server_context(own: Member, key: Path, peers: Sequence[Member]) -> ssl.SSLContext:
-    """Make the TLS 1.3 context of who listens: clients must show a certificate of `peers`.
+    """Return the TLS 1.3 server context, which requires a client certificate from `peers`.
 
     Raises:
-        InputError: the key cannot be read, can be read by others, or is not the certificate's.
+        InputError: the key is unreadable, readable by others or does not match the certificate.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.num_tickets = 0  # nothing is resumed: every connection shows its certificate
-    return _pinned(context, own, key, peers)
+    context.num_tickets = 0  # without resumption, every connection presents its certificate
+    return _configure_context(context, own, key, peers)
 
 
 def client_context(own: Member, key: Path, peers: Sequence[Member]) -> ssl.SSLContext:
-    """Make the TLS 1.3 context of who connects; checks and errors are those of `server_context`."""
+    """Return the TLS 1.3 client context, with the checks and errors of `server_context`."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False  # addresses change; the pinned certificate is the name
-    return _pinned(context, own, key, peers)
+    return _configure_context(context, own, key, peers)
 
 
-def _pinned(
+def _configure_context(
     context: ssl.SSLContext, own: Member, key: Path, peers: Sequence[Member]
 ) -> ssl.SSLContext:
     context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_3
@@ -130,7 +130,7 @@ def _pinned(
 
 
 def pin(context: ssl.SSLContext, peers: Sequence[Member]) -> None:
-    """Accept the certificates of these too; InputError when one is none."""
+    """Trust the certificates of these peers too; raise InputError if one is invalid."""
     pins = b"".join(peer.fingerprint() for peer in peers)
     try:
         context.load_verify_locations(cadata=pins)
@@ -141,5 +141,5 @@ def pin(context: ssl.SSLContext, peers: Sequence[Member]) -> None:
 
 
 def _no_password() -> str:
-    """Give an empty password: without this OpenSSL would ask on the terminal."""
+    """Return an empty password, so that OpenSSL does not prompt on the terminal."""
     return ""

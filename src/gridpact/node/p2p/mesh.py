@@ -1,9 +1,9 @@
-"""All links of one validator: it listens, and keeps a connection to each other member.
+"""The peer connections of one validator: a listener, and a connection to every other member.
 
-What is sent goes over the connection that we made, what comes over the one that the peer made; so
-a link is up in each direction by itself. Frames may be lost: when a peer is away, when it does not
-keep up, when a connection ends. They are never reordered on one connection, and whose they are is
-known by the certificate, never by what they say.
+Frames are sent on outbound connections and received on inbound ones, so each direction is up or
+down independently. Frames may be lost when a peer is down or slow, or a connection ends. They are
+never reordered within a connection, and their sender is identified by the certificate, never by
+their content.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ from gridpact.node.p2p.identity import Member, client_context, pin, server_conte
 from gridpact.node.p2p.rejections import LinkError, Reason
 
 UNKNOWN = "unknown"
-"""Name under which all peers are counted that have shown no certificate."""
+"""Name under which unauthenticated peers are counted."""
 CHANNEL_MAX = 255
 _BACKLOG = 128
 _ACCEPT_AGAIN_S = 0.5
-"""Wait when the operating system gives no more sockets."""
+"""Delay before accepting again when the operating system is out of sockets."""
 _CERTIFICATE_FAULTS = {"CERTIFICATE_VERIFY_FAILED", "PEER_DID_NOT_RETURN_A_CERTIFICATE"}
 
 _log = structlog.get_logger(__name__)
@@ -50,42 +50,43 @@ _log = structlog.get_logger(__name__)
 
 @dataclass(slots=True)
 class Counts:
-    """What a mesh has done since it was made."""
+    """Traffic and connection counters of a mesh since its creation."""
 
     frames_in: int = 0
     frames_out: int = 0
-    """Handed to the connection; they may still be lost with it."""
+    """Frames written to a connection; they may still be lost with it."""
     bytes_in: int = 0
-    """Of whole frames, heads included."""
+    """Bytes of complete frames, including headers."""
     bytes_out: int = 0
     away: int = 0
     """Frames dropped because the peer was not connected."""
     behind: int = 0
-    """Frames dropped because the peer had too much unsent."""
+    """Frames dropped because the peer's send buffer was full."""
     connected: int = 0
-    """Connections made to peers that greeted well."""
+    """Outbound connections with a valid greeting."""
     unreached: int = 0
-    """Tries to connect that ended before a greeting, without a breach of the protocol."""
+    """Connection attempts that ended before a greeting, without a protocol violation."""
     missing: dict[str, str] = field(default_factory=dict)
-    """Peers that could not be reached when they were last tried: name -> address and reason."""
+    """Address and failure reason of each peer whose last connection attempt failed, by name."""
     refusals: Counter[tuple[str, Reason]] = field(default_factory=Counter)
-    """By peer, or `UNKNOWN`, and reason."""
+    """Rejected connections by peer (or `UNKNOWN`) and reason."""
 
 
 class Mesh:
-    """One validator's links.
+    """The peer connections of one validator.
 
     Args:
-        own: this validator; its host and port are listened on unless `start` is given a socket.
-        key: file with the private key of its certificate.
-        peers: the other members; nobody else is talked to.
-        chain: hash of the genesis, 32 bytes.
-        version: of the protocol that the frames belong to; links are between equal ones.
-        received: told peer, channel and data of each frame, in order. It must be quick.
-            `LinkError` from it ends the connection; anything else is a bug.
-        chance: for the spread of waits.
+        own: this validator; it listens on this host and port unless `start` is given a socket.
+        key: the file with the private key of its certificate.
+        peers: the other members, which are the only accepted peers.
+        chain: the genesis hash, 32 bytes.
+        version: the version of the protocol carried by the frames; peers must use the same.
+        received: called in order with the peer, channel and data of each frame; it must not block.
+            Raising `LinkError` ends the connection, and any other exception is a bug.
+        chance: the random generator for reconnect jitter.
+
     Raises:
-        InputError: a member twice, a certificate or the key that is none.
+        InputError: a member is duplicated, or a certificate or the key is invalid.
     """
 
     def __init__(
@@ -116,20 +117,20 @@ class Mesh:
         self._received = received
         self._chance = chance
         self._outbound: dict[str, Connection] = {}
-        """Peers that frames can be sent to."""
+        """Established outbound connections, by peer."""
         self._inbound: dict[str, Connection] = {}
         self._returned = {name: asyncio.Event() for name in self._peers}
-        """Set when a peer connected to us: it is there again."""
-        self._named: set[str] = set()
-        """Missing peers that the log has named."""
+        """Set when a peer connects to us, which cuts our reconnect backoff short."""
+        self._logged_unreachable: set[str] = set()
+        """Unreachable peers that have been logged."""
         self._unknown: dict[socket.socket, asyncio.Task[None]] = {}
-        """Who has not shown who it is, in the order of coming."""
+        """Unauthenticated connections, in order of arrival."""
         self._serving: set[asyncio.Task[None]] = set()
         self._dialling: list[asyncio.Task[None]] = []
         self._fresh: set[socket.socket] = set()
-        """Those of them that nothing has been said to yet."""
+        """Accepted sockets whose serving task has not started yet."""
         self._again: asyncio.TimerHandle | None = None
-        """Listens again when there are sockets again."""
+        """Timer that resumes accepting after sockets ran out."""
         self._listener: socket.socket | None = None
         self._closing = False
 
@@ -139,12 +140,13 @@ class Mesh:
         return tuple(self._peers)
 
     async def start(self, listener: socket.socket | None = None) -> None:
-        """Listen, and begin to connect to the others.
+        """Start listening and dialling the peers.
 
         Args:
-            listener: a listening socket, when it is not to be made from our own host and port.
+            listener: a listening socket to use instead of our own host and port.
+
         Raises:
-            OSError: the address is taken, or not ours.
+            OSError: the address is in use or does not belong to this machine.
         """
         if listener is None:
             listener = await _listen(self._own.host, self._own.port)
@@ -156,10 +158,10 @@ class Mesh:
         ]
 
     def meet(self, peer: Member) -> None:
-        """Connect to one more member; to be called between `start` and `close`.
+        """Add a peer and dial it; must be called between `start` and `close`.
 
         Raises:
-            InputError: its name or certificate is that of another one, or is none.
+            InputError: its name or certificate is a duplicate or invalid.
         """
         known = {self._own.fingerprint(), *self._names}
         if peer.name in (self._own.name, *self._peers) or peer.fingerprint() in known:
@@ -172,9 +174,9 @@ class Mesh:
         self._dialling.append(asyncio.create_task(self._stay_connected(peer)))
 
     async def close(self) -> None:
-        """Stop listening, send what is unsent as long as `Limits.close_s` allows, end all.
+        """Stop listening, flush for at most `Limits.close_s` and close all connections.
 
-        Frames are received until it returns.
+        Frames are still received until this returns.
         """
         self._closing = True
         if self._again is not None:
@@ -193,14 +195,14 @@ class Mesh:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        await asyncio.sleep(0)  # in which the sockets are closed
+        await asyncio.sleep(0)  # lets the loop close the sockets
 
     def send(self, peer: str, channel: int, data: bytes) -> bool:
-        """Send a frame; return False when the peer is not connected, or does not keep up.
+        """Send a frame; return False if the peer is not connected or its send buffer is full.
 
         Args:
             channel: 1 to 255.
-            data: one byte less than `Limits.frame_bytes_max` at most.
+            data: at most `Limits.frame_bytes_max` - 1 bytes.
         """
         invariant(GREETING < channel <= CHANNEL_MAX, f"channel {channel}; 1 to 255")
         size = len(data) + 1
@@ -216,16 +218,16 @@ class Mesh:
         self.counts.bytes_out += HEAD_BYTES + len(data)
         return True
 
-    # Connections that peers make
+    # Inbound connections
 
     def _accept(self, listener: socket.socket) -> None:
-        """Accept one connection; called again while there are more.
+        """Accept one connection; the loop calls this again while more are pending.
 
-        A task that awaits the next one would lose it when it is cancelled at that moment.
+        This is a callback because a task awaiting `accept` could lose a connection on cancellation.
         """
         loop = asyncio.get_running_loop()
         try:
-            found, _ = listener.accept()
+            sock, _ = listener.accept()
         except (BlockingIOError, InterruptedError, ConnectionAbortedError):
             return
         except OSError as error:
@@ -234,84 +236,84 @@ class Mesh:
             loop.remove_reader(listener)
             self._again = loop.call_later(_ACCEPT_AGAIN_S, self._listen_to, listener)
             return
-        found.setblocking(False)
-        self._make_room()
-        task = asyncio.create_task(self._serve(found))
-        self._unknown[found] = task
-        self._fresh.add(found)
+        sock.setblocking(False)
+        self._evict_unauthenticated()
+        task = asyncio.create_task(self._serve(sock))
+        self._unknown[sock] = task
+        self._fresh.add(sock)
         self._serving.add(task)
-        task.add_done_callback(partial(self._served, found))
+        task.add_done_callback(partial(self._on_serve_done, sock))
 
     def _listen_to(self, listener: socket.socket) -> None:
         asyncio.get_running_loop().add_reader(listener, self._accept, listener)
 
-    def _served(self, found: socket.socket, task: asyncio.Task[None]) -> None:
+    def _on_serve_done(self, sock: socket.socket, task: asyncio.Task[None]) -> None:
         self._serving.discard(task)
-        if found in self._fresh:  # cancelled before it began
-            self._fresh.discard(found)
-            self._unknown.pop(found, None)
-            found.close()
+        if sock in self._fresh:  # cancelled before it began
+            self._fresh.discard(sock)
+            self._unknown.pop(sock, None)
+            sock.close()
 
-    def _make_room(self) -> None:
-        """Drop the oldest, not the newest: a member needs milliseconds, a flood keeps its place."""
+    def _evict_unauthenticated(self) -> None:
+        """Evict the oldest unauthenticated connection: members need milliseconds, floods linger."""
         limit = self._limits.unknown_max
         while len(self._unknown) >= limit:
             self._unknown.pop(next(iter(self._unknown))).cancel()
             self._refuse(UNKNOWN, LinkError(Reason.CROWDED, f"more than {limit} at once"))
 
-    async def _serve(self, found: socket.socket) -> None:
-        """Serve a connection that somebody made until it ends."""
-        self._fresh.discard(found)
+    async def _serve(self, sock: socket.socket) -> None:
+        """Serve an inbound connection until it ends."""
+        self._fresh.discard(sock)
         connection = Connection(self._limits, self._hello)
         peer = UNKNOWN
         try:
-            await self._shake_hands(connection, found)
+            await self._shake_hands(connection, sock)
             peer = self._name_of(connection)
             await self._greet(connection, peer)
-            self._unknown.pop(found, None)
-            self._take_from(peer, connection)
+            self._unknown.pop(sock, None)
+            self._register_inbound(peer, connection)
             error = await connection.ended
             if isinstance(error, LinkError):
                 raise error
         except LinkError as error:
             self._refuse(peer, error)
         except OSError:
-            pass  # who left before a greeting is no member, or comes again
+            pass  # a peer that left before greeting is no member, or will reconnect
         finally:
-            self._unknown.pop(found, None)
+            self._unknown.pop(sock, None)
             if self._inbound.get(peer) is connection:
                 del self._inbound[peer]
             connection.abort()
             with contextlib.suppress(OSError):  # when cancelled before there was a transport
-                found.shutdown(socket.SHUT_RDWR)
+                sock.shutdown(socket.SHUT_RDWR)
 
-    async def _shake_hands(self, connection: Connection, found: socket.socket) -> None:
+    async def _shake_hands(self, connection: Connection, sock: socket.socket) -> None:
         with _handshake(self._limits):
             await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: connection,
-                found,
+                sock,
                 ssl=self._as_server,
                 ssl_handshake_timeout=self._limits.greeting_s,
                 ssl_shutdown_timeout=self._limits.close_s,
             )
 
-    def _take_from(self, peer: str, connection: Connection) -> None:
-        """Take frames of a peer from this connection, and end the one that it made before."""
+    def _register_inbound(self, peer: str, connection: Connection) -> None:
+        """Receive a peer's frames on this connection and abort its previous one."""
         before = self._inbound.get(peer)
         self._inbound[peer] = connection
         if before is not None:
             before.abort()
-        connection.begin(partial(self._take, peer))
+        connection.begin(partial(self._on_frame, peer))
         self._returned[peer].set()
 
-    def _take(self, peer: str, channel: int, data: bytes) -> None:
+    def _on_frame(self, peer: str, channel: int, data: bytes) -> None:
         if channel == GREETING:
             raise LinkError(Reason.MALFORMED, "a second greeting")
         self.counts.frames_in += 1
         self.counts.bytes_in += HEAD_BYTES + len(data)
         self._received(peer, channel, data)
 
-    # Connections that we make
+    # Outbound connections
 
     async def _stay_connected(self, peer: Member) -> None:
         limits, returned = self._limits, self._returned[peer.name]
@@ -324,21 +326,22 @@ class Mesh:
                 async with asyncio.timeout(wait_s * self._chance.uniform(0.5, 1.5)):
                     await returned.wait()
             wait_s = min(2 * wait_s, limits.retry_most_s)
-            if wait_s == limits.retry_most_s:  # sooner it may be a peer that starts with us
-                self._name_missing(peer.name)
+            # Log only at the maximum backoff, since until then the peer may still be starting.
+            if wait_s == limits.retry_most_s:
+                self._log_unreachable(peer.name)
 
     async def _dial(self, peer: Member) -> float:
-        """Connect to a peer until that ends; return for how many seconds it could be sent to."""
+        """Hold a connection to a peer until it ends; return how many seconds it was usable."""
         connection = Connection(self._limits, self._hello)
         loop = asyncio.get_running_loop()
         try:
             await self._reach(connection, peer)
-            if (shown := self._name_of(connection)) != peer.name:
-                raise LinkError(Reason.CERTIFICATE, f"the certificate there is that of {shown}")
+            if (presented := self._name_of(connection)) != peer.name:
+                raise LinkError(Reason.CERTIFICATE, f"the certificate there is that of {presented}")
             await self._greet(connection, peer.name)
-            connection.begin(_nothing_comes)
+            connection.begin(_reject_frame)
             self._outbound[peer.name] = connection
-            self._found(peer.name)
+            self._mark_reachable(peer.name)
             self.counts.connected += 1
             up_at_s = loop.time()
             error = await connection.ended
@@ -347,28 +350,28 @@ class Mesh:
             return loop.time() - up_at_s
         except LinkError as error:
             self._refuse(peer.name, error)
-            self._miss(peer, error.detail)
-        except (OSError, UnicodeError) as error:  # the latter for names that no resolver takes
+            self._mark_unreachable(peer, error.detail)
+        except (OSError, UnicodeError) as error:  # UnicodeError is raised for malformed host names
             self.counts.unreached += 1
-            self._miss(peer, _reason(error))
+            self._mark_unreachable(peer, _reason(error))
         finally:
             connection.abort()
             self._outbound.pop(peer.name, None)
         return 0.0
 
-    def _miss(self, peer: Member, reason: str) -> None:
+    def _mark_unreachable(self, peer: Member, reason: str) -> None:
         self.counts.missing[peer.name] = f"{peer.host}:{peer.port}: {reason}"
 
-    def _found(self, peer: str) -> None:
+    def _mark_reachable(self, peer: str) -> None:
         self.counts.missing.pop(peer, None)
-        if peer in self._named:
-            self._named.remove(peer)
+        if peer in self._logged_unreachable:
+            self._logged_unreachable.remove(peer)
             _log.info("peer is reached again", peer=peer)
 
-    def _name_missing(self, peer: str) -> None:
-        """Log a missing peer once, until it is found."""
-        if peer in self.counts.missing and peer not in self._named:
-            self._named.add(peer)
+    def _log_unreachable(self, peer: str) -> None:
+        """Log an unreachable peer once per outage."""
+        if peer in self.counts.missing and peer not in self._logged_unreachable:
+            self._logged_unreachable.add(peer)
             _log.warning("peer is not reached", peer=peer, reason=self.counts.missing[peer])
 
     async def _reach(self, connection: Connection, peer: Member) -> None:
@@ -385,7 +388,7 @@ class Mesh:
                     ssl_shutdown_timeout=limits.close_s,
                 )
 
-    # Both
+    # Both directions
 
     def _name_of(self, connection: Connection) -> str:
         name = self._names.get(connection.certificate())
@@ -412,19 +415,19 @@ class Mesh:
             raise LinkError(Reason.NAME, f"greets as {hello.name}")
 
     def _refuse(self, peer: str, error: LinkError) -> None:
-        """Count a refusal, and log the first of its kind: a peer that repeats it fills no log."""
+        """Count a rejection and log only the first per peer and reason, to prevent log flooding."""
         self.counts.refusals[peer, error.reason] += 1
         if self.counts.refusals[peer, error.reason] == 1:
             _log.warning("link refused", peer=peer, reason=error.reason.value, detail=error.detail)
 
 
-def _nothing_comes(channel: int, data: bytes) -> None:
-    """Refuse frames from a peer that we connected to: it sends on the connection that it made."""
+def _reject_frame(channel: int, data: bytes) -> None:
+    """Reject a frame on an outbound connection; peers send only on connections that they dial."""
     raise LinkError(Reason.MALFORMED, f"a frame on channel {channel} the wrong way")
 
 
 def _reason(error: OSError | UnicodeError) -> str:
-    """Say why a peer was not reached, in the operating system's words where it has some."""
+    """Describe a failed connection attempt, with the operating system's message if any."""
     if isinstance(error, TimeoutError) and not error.errno:
         return "no answer"
     if isinstance(error, OSError) and not isinstance(error, socket.gaierror) and error.errno:
@@ -434,21 +437,21 @@ def _reason(error: OSError | UnicodeError) -> str:
 
 @contextlib.contextmanager
 def _handshake(limits: Limits) -> Iterator[None]:
-    """Turn errors of TLS into refusals."""
+    """Convert TLS errors into `LinkError`."""
     try:
         yield
     except ssl.SSLError as error:
         fault = error.reason in _CERTIFICATE_FAULTS
         reason = Reason.CERTIFICATE if fault else Reason.TLS
         raise LinkError(reason, f"no handshake: {error.reason}") from error
-    except ConnectionAbortedError as error:  # how asyncio says that it took too long
+    except ConnectionAbortedError as error:  # asyncio's signal for a handshake timeout
         limit = limits.greeting_s
         raise LinkError(Reason.SLOW, f"no handshake within {limit:g} s") from error
 
 
 async def _listen(host: str, port: int) -> socket.socket:
-    found = await asyncio.get_running_loop().getaddrinfo(
+    addresses = await asyncio.get_running_loop().getaddrinfo(
         host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
     )
-    family, *_, address = found[0]
+    family, *_, address = addresses[0]
     return socket.create_server(address, family=family, backlog=_BACKLOG)

@@ -1,4 +1,4 @@
-"""Why a connection between validators is refused or ended, as reasons that can be counted."""
+"""Countable reasons for rejecting or closing a peer connection."""
 
 from __future__ import annotations
 
@@ -6,33 +6,33 @@ from enum import StrEnum
 
 
 class Reason(StrEnum):
-    """What a peer, or who claims to be one, did."""
+    """The violation committed by a peer, authenticated or not."""
 
     TLS = "tls"
-    """Did not speak TLS 1.3, or turned our certificate down."""
+    """The peer did not use TLS 1.3, or rejected our certificate."""
     CERTIFICATE = "certificate"
-    """Showed none, or one that is not pinned, or that of another member than was dialled."""
+    """The certificate was missing, not pinned, or not that of the dialled member."""
     NAME = "name"
-    """Greeted with another name than its certificate's."""
+    """The name in the greeting does not match the certificate."""
     CHAIN = "chain"
-    """Greeted from another chain."""
+    """The greeting names another chain."""
     VERSION = "version"
-    """Greeted in another version of the protocol."""
+    """The greeting names another protocol version."""
     OVERSIZED = "oversized"
-    """Announced a frame beyond the limit."""
+    """The announced frame length exceeds the limit."""
     MALFORMED = "malformed"
-    """Sent what cannot be read."""
+    """The data cannot be decoded."""
     SLOW = "slow"
-    """Began a handshake or a frame and did not finish it in time."""
+    """A handshake or a frame was not completed in time."""
     CROWDED = "crowded"
-    """Had not shown who it is when too many others came who had not either."""
+    """The connection was evicted because too many were unauthenticated."""
 
 
 class LinkError(Exception):
-    """A connection that is not gone on with.
+    """A violation that ends a peer connection.
 
     Args:
-        detail: for people; holds nothing that the other side sent but numbers and names.
+        detail: a description for the log; it quotes only numbers and names from the peer.
     """
 
     def __init__(self, reason: Reason, detail: str) -> None:

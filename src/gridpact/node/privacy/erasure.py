@@ -1,8 +1,8 @@
-"""Forgetting a participant: close its account, remove what is about it, keep what law asks for.
+"""Erasure of a participant: closes the account, deletes personal data and retains legal totals.
 
-Two steps, each whole or not at all: a block that closes the account, then the removal of rows,
-with the state at that block as the new base. Only then is the database written anew. A crash
-anywhere leaves a ledger that audits, and the same command goes on from there.
+There are two atomic steps: a block that closes the account, then the deletion of rows, with the
+state at that block as the new base. The database is rewritten only afterwards. A crash at any point
+leaves a ledger that passes an audit, and repeating the command completes the erasure.
 """
 
 from __future__ import annotations
@@ -35,47 +35,49 @@ from gridpact.node.storage.tables import TOTALS
 
 @dataclass(frozen=True, slots=True)
 class Forgotten:
-    """What was removed and what is kept."""
+    """Report of the deleted and the retained data."""
 
     participant: str
     already: bool
-    """Nothing was left to remove."""
+    """Whether the data had already been erased."""
     height: int
-    """Of the last block; execution starts from its state now."""
+    """Height of the last block, whose state is now the base for replay."""
     payloads: int
-    """Payloads of transactions that were removed."""
+    """Number of deleted transaction payloads."""
     documents: int
-    """Lines of bills, credit notes and carbon statements that were removed."""
+    """Number of deleted lines of bills, credit notes and carbon statements."""
     state_entries: int
-    """Personal entries that left the state."""
+    """Number of personal entries removed from the state."""
     totals: dict[str, dict[LineKind, int]]
-    """Year -> kind of line -> nano-currency, kept."""
+    """Retained totals in nano-currency, by year and line kind."""
 
 
 def forget_participant(folder: Path, participant: str, seed: int) -> Forgotten:
-    """Close an account on a simulated ledger and remove what is about its owner.
+    """Close an account on a simulated ledger and erase its owner's personal data.
 
     Args:
-        folder: the ledger; nobody else may have it open.
-        seed: of the scenario, from which the operator's key comes.
+        folder: the ledger, which no other process may have open.
+        seed: the scenario's seed, from which the operator's key is derived.
+
     Raises:
-        InputError: no such participant, another seed, an account still in use; nothing was changed.
-        StoreError: the disk refused, or another program holds the ledger.
+        InputError: the participant is unknown, the seed is wrong or the account is still in use;
+            nothing was changed.
+        StoreError: a write failed, or another program has the ledger open.
     """
     with closing(LedgerStore.open(folder)) as store:
         application = LiveLedger(store, EMBEDDED).application
         entries = application.state.entries
         require_participant(entries, participant)
         operator, key = _operator(entries, SimulatedKeys(seed), seed)
-        left = 0
+        removed_entries = 0
         if closure_key(participant) not in entries:
             _require_own_blocks(store)
-            left = _close(store, application, participant, operator, key)
-        return _remove(store, application, participant, left)
+            removed_entries = _close(store, application, participant, operator, key)
+        return _remove(store, application, participant, removed_entries)
 
 
 def remove_closed(folder: Path, participant: str) -> Forgotten:
-    """Remove what is about a member whose account is closed; raises as `forget_participant`."""
+    """Erase the data of a member whose account is closed; raises like `forget_participant`."""
     with closing(LedgerStore.open(folder)) as store:
         application = LiveLedger(store, EMBEDDED).application
         if closure_key(participant) not in application.state.entries:
@@ -84,7 +86,7 @@ def remove_closed(folder: Path, participant: str) -> Forgotten:
 
 
 def _require_own_blocks(store: LedgerStore) -> None:
-    """Refuse a ledger whose blocks several validators decide together."""
+    """Reject a replicated ledger, to which this process cannot add blocks alone."""
     engine = stored_engine(store)
     if engine != EMBEDDED:
         text = f"the engine {engine} makes its blocks; close the account by a transaction first"
@@ -92,7 +94,7 @@ def _require_own_blocks(store: LedgerStore) -> None:
 
 
 def _operator(entries: dict[str, Entry], keys: SimulatedKeys, seed: int) -> tuple[str, bytes]:
-    """Return an operator that signs with the key which the seed gives it, and that key."""
+    """Return an operator whose key is derived from the seed, and its signing key."""
     operators = [
         (name.partition("/")[2], entry.value.public_key)
         for name, entry in sorted(entries.items())
@@ -109,7 +111,7 @@ def _operator(entries: dict[str, Entry], keys: SimulatedKeys, seed: int) -> tupl
 def _close(
     store: LedgerStore, application: Application, participant: str, operator: str, key: bytes
 ) -> int:
-    """Make a block that closes the account; return how many personal entries left the state."""
+    """Commit a block that closes the account; return the number of personal entries removed."""
     before = application.state.entries.copy()
     clock, party = before[CLOCK].value, application.party(operator)
     invariant(isinstance(clock, Clock) and party is not None, "no clock or no operator")
@@ -117,12 +119,12 @@ def _close(
         return 0
     market, start_s = final_slot(before)
     barrier = MovePhase(market, clock.phase + 1, Phase.FINAL, start_s, 1, 0)
-    written: list[tuple[Kind, Wire]] = [
+    transactions: list[tuple[Kind, Wire]] = [
         (Kind.CLOSE_ACCOUNT, CloseAccount(participant, 0)),
         (Kind.PHASE, barrier),
     ]
     candidates = []
-    for number, (kind, body) in enumerate(written, start=1):
+    for number, (kind, body) in enumerate(transactions, start=1):
         raw = sign_envelope(
             genesis_hash=application.genesis_hash,
             signing_key=key,
@@ -137,20 +139,20 @@ def _close(
         if isinstance(transaction, Transaction):
             candidates.append(Candidate(transaction, b"", party.public_key, True))
     proposal, chosen = application.prepare_proposal(candidates, simulated_time())
-    invariant(len(chosen) == len(written), "the closing block was turned away")
+    invariant(len(chosen) == len(transactions), "the closing block was turned away")
     result = application.finalize_block(proposal, list(chosen))
-    told = {event.subject: Verdict(event.verdict) for event in result.events}
-    verdict = told[f"claim/{operator}/{party.nonce + 1}"]
+    verdicts = {event.subject: Verdict(event.verdict) for event in result.events}
+    verdict = verdicts[f"claim/{operator}/{party.nonce + 1}"]
     if verdict != Verdict.ACCEPTED:
-        raise InputError([Problem(participant, _why_not(before, participant, verdict))])
+        raise InputError([Problem(participant, _explain_rejection(before, participant, verdict))])
     store.save_block(proposal, chosen, result)
     application.commit(result)
-    gone = [name for name, entry in result.changes.items() if entry is None and name in before]
-    return sum(before[name].salt != b"" and owner_of(name) == participant for name in gone)
+    deleted = [name for name, entry in result.changes.items() if entry is None and name in before]
+    return sum(before[name].salt != b"" and owner_of(name) == participant for name in deleted)
 
 
 def final_slot(entries: Mapping[str, Entry]) -> tuple[str, int]:
-    """Return market and start of the last slot that is final: a bare barrier names it."""
+    """Return the market and start of the last final slot, which a bare barrier refers to."""
     final = [
         (int(key.split("/")[2]), key.split("/")[1])
         for key, entry in entries.items()
@@ -163,16 +165,16 @@ def final_slot(entries: Mapping[str, Entry]) -> tuple[str, int]:
     return market, start_s
 
 
-def _why_not(entries: dict[str, Entry], participant: str, verdict: Verdict) -> str:
+def _explain_rejection(entries: dict[str, Entry], participant: str, verdict: Verdict) -> str:
     entry = entries.get(account_key(participant))
     account = entry.value if entry is not None else None
     slots = sum(
         isinstance(entry.value, SlotState) and entry.value.phase < Phase.FINAL
         for entry in entries.values()
     )
-    found = [f"{slots} slots are not final"]
+    reasons = [f"{slots} slots are not final"]
     if isinstance(account, Account):
-        found.append(
+        reasons.append(
             f"its account holds {account.available_nano} nano free and "
             f"{account.escrow_nano} nano for orders"
         )
@@ -184,17 +186,19 @@ def _why_not(entries: dict[str, Entry], participant: str, verdict: Verdict) -> s
         and is_bound(entry.value)
     ]
     if bound:
-        found.append(
+        reasons.append(
             f"it owes or has used allowances of {', '.join(sorted(bound))} in a carbon cycle"
         )
     return (
-        f"cannot be forgotten yet: {verdict.name}; {', '.join(found)}. "
+        f"cannot be forgotten yet: {verdict.name}; {', '.join(reasons)}. "
         "Settle what it owes and move its slots to final; nothing was changed"
     )
 
 
-def _remove(store: LedgerStore, application: Application, participant: str, left: int) -> Forgotten:
-    """Remove the rows, then the bytes that are left of them."""
+def _remove(
+    store: LedgerStore, application: Application, participant: str, removed_entries: int
+) -> Forgotten:
+    """Delete the participant's rows, then wipe their bytes from the files."""
     own = transactions_about(store, application.state.entries, participant)
     payloads = [t.row.seq for t in own if t.row.sealed is not None]
     series = store.series_of(participant)
@@ -216,7 +220,7 @@ def _remove(store: LedgerStore, application: Application, participant: str, left
         application.height,
         len(payloads),
         len(documents),
-        left,
+        removed_entries,
         store.annual_totals(participant),
     )
 
@@ -224,11 +228,11 @@ def _remove(store: LedgerStore, application: Application, participant: str, left
 def _annual_totals(store: LedgerStore, documents: list[Document]) -> dict[str, dict[LineKind, int]]:
     """Sum bill lines by calendar year of the billing day and by kind, in nano-currency.
 
-    Lines are read and not bills: they are still there when the account was closed before.
+    The lines are read instead of the bills, because only they remain after an account is closed.
     """
     totals: dict[str, dict[LineKind, int]] = defaultdict(lambda: dict.fromkeys(TOTALS, 0))
     for document in documents:
-        if document.series.startswith(("carbon/", "use/")):  # no law asks for it
+        if document.series.startswith(("carbon/", "use/")):  # not subject to legal retention
             continue
         try:
             line = decode(BillLine, document.data)

@@ -1,7 +1,7 @@
-"""Everything that a ledger holds of one participant, in named fields, for that participant.
+"""Export of all data that a ledger holds about one participant, for that participant.
 
-Salts and the secret are part of it: with them the participant can open its commitments and check
-its proofs. Whoever else gets the file can do so too.
+It includes the salts and the secret, with which the participant can open their commitments and
+verify their proofs. Anyone else who obtains the file can do the same.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from gridpact.node.storage.store import LedgerStore
 EXPORT_VERSION = 1
 OF_CERTIFICATES = ("certificates", "certificate-premium", "device", "measured", "power")
 OF_ALLOWANCES = {leaf.name for leaf in (*ALLOWANCE_LEAVES, *BOOK_LEAVES)}
-"""Kinds of entries about allowances, and about orders for goods."""
+"""Namespaces of allowances and of orders for instruments."""
 UNITS = {
     "_nano": "10^-9 of the currency, + in the participant's favour",
     "_micro_per_kwh": "10^-6 of the currency per kWh; a price_sum is twice the price",
@@ -53,11 +53,11 @@ UNITS = {
 
 
 def export_participant(folder: Path, participant: str) -> dict[str, object]:
-    """Return what `gridpact export` writes; equal for equal ledgers.
+    """Return the deterministic document that `gridpact export` writes.
 
     Raises:
-        InputError: no such participant; names those there are.
-        StoreError: something stored cannot be read.
+        InputError: the participant is unknown; the message lists the known ones.
+        StoreError: stored data cannot be decoded.
     """
     store = LedgerStore.open(folder, writable=False)
     try:
@@ -70,9 +70,9 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
             own = sorted(key for key in entries if "/" in key and owner_of(key) == participant)
             about = transactions_about(store, entries, participant)
 
-            def kept(*namespaces: str) -> list[dict[str, object]]:
-                found = (key for key in own if key.partition("/")[0] in namespaces)
-                return [_opened(key, entries[key]) for key in found]
+            def open_namespaces(*namespaces: str) -> list[dict[str, object]]:
+                keys = (key for key in own if key.partition("/")[0] in namespaces)
+                return [_open_entry(key, entries[key]) for key in keys]
 
             return {
                 "format": "gridpact-export",
@@ -86,21 +86,23 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 "units": UNITS,
                 "party": _party(entries, participant),
                 "meters": _meters(entries, participant),
-                "closure": _value(entries, closure_key(participant)),
-                "account": _one(entries, f"account/{participant}"),
-                "secret": _one(entries, f"secret/{participant}"),
-                "ballot": _one(entries, ballot_key(participant)),
-                "preference": _one(entries, preference_key(participant)),
+                "closure": _public_value(entries, closure_key(participant)),
+                "account": _personal_value(entries, f"account/{participant}"),
+                "secret": _personal_value(entries, f"secret/{participant}"),
+                "ballot": _personal_value(entries, ballot_key(participant)),
+                "preference": _personal_value(entries, preference_key(participant)),
                 "bills": list(_with_lines(store, entries, own, "bill")),
                 "credit_notes": list(_with_lines(store, entries, own, "credit")),
                 "carbon_statements": list(_with_lines(store, entries, own, "carbon")),
-                "carbon_stores": kept("carbon-store"),
+                "carbon_stores": open_namespaces("carbon-store"),
                 "uses": list(_with_lines(store, entries, own, "use")),
-                "certificates": kept(*OF_CERTIFICATES),
-                "open_positions": kept(*(name for name, leaf in LEAVES.items() if leaf.of_a_slot)),
-                "scores": kept("score", "defaults"),
-                "waiting": kept("claim"),
-                "allowances": kept(*OF_ALLOWANCES),
+                "certificates": open_namespaces(*OF_CERTIFICATES),
+                "open_positions": open_namespaces(
+                    *(name for name, leaf in LEAVES.items() if leaf.of_a_slot)
+                ),
+                "scores": open_namespaces("score", "defaults"),
+                "waiting": open_namespaces("claim"),
+                "allowances": open_namespaces(*OF_ALLOWANCES),
                 "annual_totals": {
                     year: {f"{kind.name.lower()}_nano": amount for kind, amount in totals.items()}
                     for year, totals in store.annual_totals(participant).items()
@@ -113,12 +115,12 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
         store.close()
 
 
-def named(value: object) -> object:
+def to_json_value(value: object) -> object:
     """Convert a value for JSON: fields and enumerations by name, bytes in hexadecimal."""
     if isinstance(value, Wire):
-        return {name: named(getattr(value, name)) for name in type(value).__struct_fields__}
+        return {name: to_json_value(getattr(value, name)) for name in type(value).__struct_fields__}
     if isinstance(value, list | tuple):
-        return [named(item) for item in value]
+        return [to_json_value(item) for item in value]
     if isinstance(value, IntEnum):
         return value.name.lower()
     return value.hex() if isinstance(value, bytes) else value
@@ -153,57 +155,57 @@ def _meters(entries: Mapping[str, Entry], participant: str) -> list[object]:
     ]
 
 
-def _value(entries: Mapping[str, Entry], key: str) -> object:
+def _public_value(entries: Mapping[str, Entry], key: str) -> object:
     """Return a public value; None when there is none."""
     entry = entries.get(key)
-    return None if entry is None else named(entry.value)
+    return None if entry is None else to_json_value(entry.value)
 
 
-def _one(entries: Mapping[str, Entry], key: str) -> object:
+def _personal_value(entries: Mapping[str, Entry], key: str) -> object:
     """Return a personal value; None when there is none."""
     entry = entries.get(key)
-    return None if entry is None else _opened(key, entry)
+    return None if entry is None else _open_entry(key, entry)
 
 
-def _opened(key: str, entry: Entry) -> dict[str, object]:
-    """Return a personal value with what opens its commitment."""
+def _open_entry(key: str, entry: Entry) -> dict[str, object]:
+    """Return a personal value with the salt and encoding that open its commitment."""
     return {
         "key": key,
         "salt": entry.salt.hex(),
         "commitment": entry.content().hex(),
         "canonical": entry.encoded.hex(),
-        "value": named(entry.value),
+        "value": to_json_value(entry.value),
     }
 
 
 def _with_lines(
-    store: LedgerStore, entries: Mapping[str, Entry], own: list[str], what: str
+    store: LedgerStore, entries: Mapping[str, Entry], own: list[str], namespace: str
 ) -> Iterator[dict[str, object]]:
-    """Give bills, credit notes or statements, each with its lines."""
+    """Yield bills, credit notes or statements, each with its lines."""
     line_types: dict[str, type[Wire]] = {"carbon": CarbonLine, "use": UseLine}
-    line_type = line_types.get(what, BillLine)
+    line_type = line_types.get(namespace, BillLine)
     for key in own:
-        if key.partition("/")[0] == what:
+        if key.partition("/")[0] == namespace:
             lines = [_line(document, line_type) for document in store.documents(key)]
-            yield {**_opened(key, entries[key]), "lines": lines}
+            yield {**_open_entry(key, entries[key]), "lines": lines}
 
 
 def _line(document: Document, line_type: type[Wire]) -> dict[str, object]:
     return {
         "salt": document.salt.hex(),
         "canonical": document.data.hex(),
-        "value": named(decode(line_type, document.data)),
+        "value": to_json_value(decode(line_type, document.data)),
     }
 
 
 def _transaction(own: OwnTransaction) -> dict[str, object]:
-    """Return a transaction with its body and, while it is here, its payload."""
+    """Return a transaction with its body and, unless it was erased, its payload."""
     row, envelope = own.row, own.envelope
     payload_type = KINDS[envelope.kind].payload
     payload: object = None
     if payload_type is not None and row.sealed:
         try:
-            payload = named(open_payload(payload_type, row.sealed))
+            payload = to_json_value(open_payload(payload_type, row.sealed))
         except CodecError:
             payload = "malformed"
     return {
@@ -213,7 +215,7 @@ def _transaction(own: OwnTransaction) -> dict[str, object]:
         "sender": envelope.sender,
         "nonce": envelope.nonce,
         "verdict": Verdict(row.verdict).name,
-        "body": named(own.body),
+        "body": to_json_value(own.body),
         "payload": payload,
         "payload_salt": row.sealed[:SALT_BYTES].hex() if row.sealed else None,
         "payload_removed": bool(envelope.payload_hash) and row.sealed is None,

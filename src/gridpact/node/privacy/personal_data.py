@@ -1,4 +1,4 @@
-"""What a ledger holds of one participant: its meters, and the transactions that are about it."""
+"""Lookup of a participant's meters and of the transactions that concern the participant."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.storage.tables import LedgerTables, StoredTransaction
 
 NAMED_MAX = 8
-"""Participants that an error names."""
+"""Maximum number of participants listed in an error message."""
 
 
 @dataclass(frozen=True, slots=True)
 class OwnTransaction:
-    """A transaction that is about a participant."""
+    """A decoded transaction that concerns a participant."""
 
     row: StoredTransaction
     envelope: Envelope
@@ -33,40 +33,42 @@ class OwnTransaction:
 def transactions_about(
     store: LedgerTables, entries: Mapping[str, Entry], participant: str
 ) -> list[OwnTransaction]:
-    """Return all transactions that the participant or its meters sent, or that name it.
+    """Return all transactions that the participant or their meters sent, or that name them.
 
-    Also where only the payload names it, as that of a contract that the other side sent.
+    This includes mentions in a payload only, such as a contract that the counterparty sent.
 
     Args:
-        participant: an id; the account may be closed.
+        participant: a party id, whose account may be closed.
+
     Raises:
-        StoreError: a stored envelope cannot be read.
+        StoreError: a stored envelope cannot be decoded.
     """
     rows = list(_read(store))
     parties = {participant, *_meters_of(store, entries, participant, rows)}
     return [
         own
         for own in rows
-        if concerns(own.envelope.sender, own.body, parties) or not parties.isdisjoint(_named(own))
+        if concerns(own.envelope.sender, own.body, parties)
+        or not parties.isdisjoint(_members_in_payload(own))
     ]
 
 
-def _named(own: OwnTransaction) -> Collection[str]:
-    """Return the members whom the payload names, if it is there and can be read."""
+def _members_in_payload(own: OwnTransaction) -> Collection[str]:
+    """Return the members named in the payload, if it is stored and can be decoded."""
     rule = KINDS[own.envelope.kind]
     if rule.payload is None or rule.names is nobody or not own.row.sealed:
         return ()
     try:
         return rule.names(open_payload(rule.payload, own.row.sealed))
-    except CodecError:  # refused when it was executed
+    except CodecError:  # it was rejected on execution
         return ()
 
 
 def require_participant(entries: Mapping[str, Entry], participant: str) -> None:
-    """Refuse an id that never was a participant of the ledger.
+    """Reject an id that has never been a participant of the ledger.
 
     Raises:
-        InputError: names those there are.
+        InputError: the message lists the known participants.
     """
     if metering_key(participant) in entries or closure_key(participant) in entries:
         return
@@ -81,7 +83,7 @@ def require_participant(entries: Mapping[str, Entry], participant: str) -> None:
 def _read(store: LedgerTables) -> Iterator[OwnTransaction]:
     """Decode all transactions.
 
-    Only a faulty proposer's block holds unreadable ones; they are about nobody.
+    Undecodable ones come only from a faulty proposer and concern no participant.
     """
     for row in store.all_transactions():
         try:
@@ -104,18 +106,18 @@ def _meters_of(
     rows: list[OwnTransaction],
 ) -> set[str]:
     """Return the meters that the participant has or had."""
-    found: set[str] = set()
+    meter_ids: set[str] = set()
     entry = entries.get(metering_key(participant))
-    held = [] if entry is None else [entry.value]
+    meterings = [] if entry is None else [entry.value]
     if (first := store.first_rows().get(metering_key(participant))) is not None:
-        held.append(decode(Metering, first))
-    for metering in held:
+        meterings.append(decode(Metering, first))
+    for metering in meterings:
         if isinstance(metering, Metering):
-            found |= {meter.meter for meter in metering.meters}
+            meter_ids |= {meter.meter for meter in metering.meters}
     for own in rows:
         body = own.body
         if own.envelope.kind == Kind.REGISTER_METER and isinstance(body, RegisterMeter):
             subject = f"claim/{own.envelope.sender}/{own.envelope.nonce}"
             if body.owner == participant and store.event_verdict(subject) == Verdict.ACCEPTED:
-                found.add(body.meter)
-    return found
+                meter_ids.add(body.meter)
+    return meter_ids

@@ -1,4 +1,4 @@
-"""One host for the replicas of every protocol: log, links, blocks, and the engine port."""
+"""Host for the replicas of every consensus protocol: write-ahead log, peers and engine port."""
 
 from gridpact.node.replica.folders import (
     accept_rotation,

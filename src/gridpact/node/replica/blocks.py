@@ -1,4 +1,4 @@
-"""What validators decide and say to each other beside the protocol's own messages."""
+"""Blocks, and the messages that validators exchange outside the consensus protocol."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 
 BLOCK_BYTES_MAX = PAYLOAD_MAX - 1024
-"""Envelopes and payloads of one block, so that it fits one entry of the log."""
+"""Maximum size of a block's envelopes and payloads, so that the block fits one log entry."""
 ITEM_BYTES = 16
-"""What an envelope and its payload take beyond their own bytes, at most."""
+"""Upper bound of the encoding overhead per transaction."""
 Item = tuple[bytes, bytes]
 """(envelope, sealed payload)"""
 
 
 class Block(Wire, frozen=True):
-    """A proposal with all payloads: who has it lacks nothing to execute it."""
+    """A proposal with all its payloads, which is everything needed to execute it."""
 
     height: Natural
     time_s: Natural
@@ -28,52 +28,52 @@ class Block(Wire, frozen=True):
 
 
 class Point(Wire, frozen=True):
-    """A place in the ledger: what the log's snapshots hold, since the ledger itself is durable."""
+    """Ledger height and block hash. Log snapshots hold only this, as the ledger is durable."""
 
     height: Natural
     record: Hash
 
 
 class Offered(Wire, frozen=True):
-    """Transactions for the leader's pool."""
+    """Transactions forwarded to the leader's mempool."""
 
     items: list[Item]
 
 
 class ReadAsked(Wire, frozen=True):
-    """How far must one have executed to read what is decided now?"""
+    """Request for the height that a linearizable read must wait for."""
 
     token: Natural
 
 
 class ReadAnswered(Wire, frozen=True):
-    """This far."""
+    """Response to `ReadAsked`."""
 
     token: Natural
     height: Natural
 
 
 class BlocksAsked(Wire, frozen=True):
-    """The blocks from a height on, or a snapshot where there are too many."""
+    """Request for the blocks from a height on; a large gap is answered with a snapshot."""
 
     first: Natural
 
 
 class BlocksSent(Wire, frozen=True):
-    """Blocks in order of height; none when the one asked for is not there."""
+    """Blocks in order of height; empty if the requested block is not available."""
 
     blocks: list[Block]
 
 
 class SnapshotBegun(Wire, frozen=True):
-    """Instead of blocks there will be a snapshot, when it is taken: who asked should wait."""
+    """Notice that a snapshot is being taken instead of blocks; the requester should wait."""
 
     first: Natural
-    """Height from which blocks were asked for."""
+    """First height of the block request."""
 
 
 class SnapshotSent(Wire, frozen=True):
-    """A part of a snapshot file."""
+    """One chunk of a snapshot file."""
 
     height: Natural
     part: Natural
@@ -82,7 +82,7 @@ class SnapshotSent(Wire, frozen=True):
 
 
 class PartAsked(Wire, frozen=True):
-    """One more part of the snapshot at a height."""
+    """Request for the next chunk of the snapshot at a height."""
 
     height: Natural
     part: Natural
@@ -100,16 +100,16 @@ _KINDS: tuple[type[Wire], ...] = (
 )
 
 
-def said_bytes(message: Wire) -> bytes:
-    """Return a message as it goes over a link."""
+def encode_message(message: Wire) -> bytes:
+    """Encode a message for a peer connection, prefixed with the index of its type."""
     return bytes([_KINDS.index(type(message))]) + encode(message)
 
 
-def read_said(data: bytes) -> Wire:
-    """Read a message.
+def decode_message(data: bytes) -> Wire:
+    """Decode a peer's message.
 
     Raises:
-        CodecError: no known kind, or malformed.
+        CodecError: the type is unknown or the message is malformed.
     """
     if not data or data[0] >= len(_KINDS):
         raise CodecError("a message of no known kind")
@@ -117,6 +117,6 @@ def read_said(data: bytes) -> Wire:
 
 
 def proposal_of(block: Block) -> Proposal:
-    """Return the proposal that the block's record names."""
+    """Return the proposal that the block's record commits to."""
     envelopes = [envelope for envelope, _ in block.items]
     return Proposal(FORMAT_VERSION, block.height, block.time_s, block.parent, envelopes)

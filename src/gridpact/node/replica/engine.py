@@ -1,8 +1,9 @@
-"""The engine port on a validator: takes in, offers to the leader, executes, answers.
+"""The engine port of a validator: admits transactions, forwards them and executes blocks.
 
-Runs on the application's event loop. Decisions come from the network thread in order; a receipt is
-given when the block is durable in this validator's ledger. What was taken in is offered again, to
-whoever leads, until it is in a block or refused: no node answers for another one.
+It runs on the application's event loop. Commits arrive in order from the network thread, and a
+receipt is returned only once its block is durable in this validator's ledger. An admitted
+transaction is forwarded again to the current leader until it is committed or rejected; no node
+takes over that responsibility from another.
 """
 
 from __future__ import annotations
@@ -38,65 +39,65 @@ from gridpact.node.replica.blocks import (
     Point,
     ReadAnswered,
     ReadAsked,
-    read_said,
+    decode_message,
 )
-from gridpact.node.replica.host import Told
-from gridpact.node.replica.proposal_checks import Questions
+from gridpact.node.replica.host import ReplicaOutput
+from gridpact.node.replica.proposal_checks import ProposalChecks
 from gridpact.node.replica.proposals import Proposals, Weights
 from gridpact.node.replica.reads import AGAIN, Read, Reads
-from gridpact.node.replica.replicated_ledger import Replicated
-from gridpact.node.replica.retained_blocks import KeptBlocks
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
+from gridpact.node.replica.retained_blocks import RetainedBlocks
 from gridpact.node.replica.rounds import LedRounds
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
 
 YIELD_EVERY = 256
-"""Transactions that come in without a pause before the others have their turn."""
+"""Number of consecutive submissions after which other tasks may run."""
 LOOK_S = 0.5
-"""How often what waits without a block is looked at and offered again."""
+"""Interval at which pending transactions are rechecked and forwarded again."""
 PATIENT_LOOKS = 10
-"""After so many looks, what was there at the last such time is offered again in any case."""
+"""Every so many ticks, transactions pending since the previous such tick are forwarded again."""
 LEADERLESS_LOOKS = 20
-"""After so many looks without a leader, the log says so."""
+"""Number of ticks without a leader after which a warning is logged."""
 _PARTY = party_key("")
 
 _log = structlog.get_logger(__name__)
 
 
 class ReplicaEngine(LocalEngine):
-    """The engine port over one validator."""
+    """The engine port of one validator."""
 
-    ledger: Replicated
+    ledger: ReplicatedLedger
 
     def __init__(
         self,
         name: str,
-        ledger: Replicated,
+        ledger: ReplicatedLedger,
         network: NetworkThread,
         weights: Callable[[], Weights],
         others: list[str] | None = None,
         *,
         leaders_lie: bool = False,
     ) -> None:
-        """Begin without a leader.
+        """Start without a known leader.
 
         Args:
-            ledger: what decided blocks are executed on.
-            network: the replica and the links.
-            weights: those under which the next block is to be decided; empty where the protocol
-                finds out by itself.
-            others: all other validators; those that are met later are added to it.
-            leaders_lie: whether the protocol can replace a leader that leaves transactions out;
-                then all validators hear of those that wait for long.
+            ledger: the ledger on which committed blocks are executed.
+            network: the thread that runs the replica and the peer connections.
+            weights: returns the voting weights for the next block; empty if the protocol chooses
+                its voters itself.
+            others: all other validators; those that join later are appended.
+            leaders_lie: whether the protocol can replace a leader that censors transactions. If so,
+                long-pending transactions are broadcast to all validators.
         """
         super().__init__(ledger)
         self.catch_up: LedgerSync | None = None
-        """Gets from other validators what the log does not have any more."""
+        """Fetches blocks that were compacted out of the log from other validators."""
         self.failed: Callable[[Exception], None] = lambda _error: None
-        """Told what made the engine stop."""
+        """Called with the error that stopped the engine."""
         self._network = network
         self._others = [] if others is None else others
-        self._todo: deque[Told] = deque()
+        self._outputs: deque[ReplicaOutput] = deque()
         self._catching_up: asyncio.Task[None] | None = None
         self._tokens = itertools.count(1)
         self._proposals = Proposals(
@@ -105,33 +106,33 @@ class ReplicaEngine(LocalEngine):
             network,
             weights,
             self._tokens,
-            lambda: self._ended or bool(self._todo) or self.is_catching_up,
+            lambda: self._ended or bool(self._outputs) or self.is_catching_up,
             leaders_lie=leaders_lie,
         )
-        self.led_rounds = LedRounds([one.market for one in ledger.application.genesis.markets])
-        self._kept = KeptBlocks()
-        self._questions = Questions(ledger, network, weights)
+        self.led_rounds = LedRounds([entry.market for entry in ledger.application.genesis.markets])
+        self._retained = RetainedBlocks()
+        self._proposal_checks = ProposalChecks(ledger, network, weights)
         self._reads = Reads(name, network, self._tokens, lambda: ledger.application.height)
         self._changed = asyncio.Event()
-        """Set at each change of leader or height, for those who wait for one."""
-        self._unjudged: set[bytes] = set()
-        """Transactions taken in that may be refused here yet, and so are not offered."""
+        """Set at each change of leader or height."""
+        self._validating: set[bytes] = set()
+        """Admitted transactions that are still being validated and must not be forwarded yet."""
         self._highest: dict[str, int] = {}
-        """The last nonce of each sender that was taken in here."""
+        """Highest nonce admitted here, by sender."""
         self._phase = ledger.application.phase
         self._ended = False
-        """Something failed, or it was closed."""
+        """Whether the engine has failed or was closed."""
         self.transactions: Counter[str] = Counter()
-        """In blocks, by verdict."""
-        self._seen = -1
-        """Height at the last look."""
+        """Number of committed transactions, by verdict."""
+        self._tick_height = -1
+        """Height at the previous tick."""
         self._leaderless = 0
-        """Looks since somebody led."""
-        self._looking = asyncio.create_task(self._look())
+        """Number of ticks since a leader was last known."""
+        self._ticker = asyncio.create_task(self._run_ticks())
 
     async def close(self) -> None:
-        """Stop taking transactions; what was acknowledged is in the ledger."""
-        tasks = [task for task in (self._looking, self._catching_up) if task is not None]
+        """Stop accepting transactions; every acknowledged one is in the ledger."""
+        tasks = [task for task in (self._ticker, self._catching_up) if task is not None]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
@@ -143,58 +144,59 @@ class ReplicaEngine(LocalEngine):
         The state in memory may be ahead of the disk.
         """
         self._ended = True
-        self._todo.clear()
+        self._outputs.clear()
         super().fail(error)
         self._reads.ask_again()
         self._changed.set()
 
     @property
     def is_catching_up(self) -> bool:
-        """Whether blocks are missing that the protocol does not bring any more."""
+        """Whether the ledger lacks blocks that the consensus log no longer delivers."""
         return self._catching_up is not None
 
     @property
     def leadership(self) -> Leadership:
-        """Who leads and who votes."""
+        """The current leader and voters."""
         return self._proposals.leadership
 
-    # The port
+    # Engine port
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`.
+        """Admit a transaction and forward it to the leader, or return its rejection.
 
-        What is refused has been offered to nobody. Before it refuses what later blocks may allow,
-        this validator asks how far the others are: it may have just come back without its ledger.
-        A nonce with a gap before it, once offered, waits until the gap is filled, or it expires.
+        A rejected transaction has not been forwarded. Before a rejection that later blocks could
+        overturn, the validator catches up with the committed height, because it may have just
+        restarted without its ledger. Once forwarded, a transaction behind a nonce gap waits until
+        the gap is filled or it expires.
         """
-        taken = self._intake.admit(envelope, payload, wall_time())
-        if taken == Verdict.UNKNOWN_SENDER:
+        admission = self._intake.admit(envelope, payload, wall_time())
+        if admission == Verdict.UNKNOWN_SENDER:
             await self._until_readable()
-            taken = self._intake.admit(envelope, payload, wall_time())
-        if isinstance(taken, Verdict):
-            return taken
+            admission = self._intake.admit(envelope, payload, wall_time())
+        if isinstance(admission, Verdict):
+            return admission
         candidate = self.ledger.checked.candidate(envelope, payload)
         if isinstance(candidate, Candidate):
             verdict = self.application.check_tx(candidate)
             if verdict in (Verdict.BAD_SIGNATURE, Verdict.NONCE_AHEAD):
-                self._unjudged.add(taken.id)
+                self._validating.add(admission.id)
                 try:
-                    verdict = await self._behind(candidate, verdict)
+                    verdict = await self._revalidate(candidate, verdict)
                 finally:
-                    self._unjudged.discard(taken.id)
+                    self._validating.discard(admission.id)
             if verdict != Verdict.ACCEPTED:
-                self.ledger.checked.forget([taken.id])
-                self._intake.refuse(taken.id, verdict)
+                self.ledger.checked.forget([admission.id])
+                self._intake.refuse(admission.id, verdict)
                 return verdict
-            before = self._highest.get(taken.envelope.sender, 0)
-            self._highest[taken.envelope.sender] = max(before, taken.envelope.nonce)
+            highest_nonce = self._highest.get(admission.envelope.sender, 0)
+            self._highest[admission.envelope.sender] = max(highest_nonce, admission.envelope.nonce)
             self._proposals.offer(candidate)
         if len(self._intake) % YIELD_EVERY == 0:
-            await asyncio.sleep(0)  # who submits without a pause still lets the node work
+            await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
 
-    async def _behind(self, candidate: Candidate, verdict: Verdict) -> Verdict:
-        """Judge again with everything that is decided; a nonce ahead of that may wait."""
+    async def _revalidate(self, candidate: Candidate, verdict: Verdict) -> Verdict:
+        """Validate again at the committed height; a nonce that is still ahead may wait."""
         if self._may_wait(candidate, verdict):
             return Verdict.ACCEPTED
         await self._until_readable()
@@ -202,64 +204,64 @@ class ReplicaEngine(LocalEngine):
         return Verdict.ACCEPTED if self._may_wait(candidate, verdict) else verdict
 
     def _may_wait(self, candidate: Candidate, verdict: Verdict) -> bool:
-        """Tell whether it is early, and what comes before it has been taken in here."""
+        """Return whether the nonce is ahead, but its predecessor was admitted here."""
         envelope = candidate.transaction.envelope
         follows = self._highest.get(envelope.sender, 0) >= envelope.nonce - 1
         return verdict == Verdict.NONCE_AHEAD and follows
 
-    # What the network says
+    # Input from the network thread
 
-    def told(self, told: Told) -> None:
-        """Take what the replica says, in order; it waits while blocks are missing."""
+    def on_output(self, output: ReplicaOutput) -> None:
+        """Queue an output of the replica; outputs are handled in order, after any catch-up."""
         if self._ended:
             return
-        self._todo.append(told)
+        self._outputs.append(output)
         if self._catching_up is None:
-            self._go_on()
+            self._drain_outputs()
 
-    def said(self, peer: str, data: bytes) -> None:
-        """Take what another validator says beside the protocol."""
+    def on_message(self, peer: str, data: bytes) -> None:
+        """Handle a peer's message that is not part of the consensus protocol."""
         if self._ended:
             return
         try:
-            message = read_said(data)
+            message = decode_message(data)
         except CodecError as error:
             _log.warning("message dropped", peer=peer, reason=str(error))
             return
         if isinstance(message, Offered):
             self._proposals.take(message.items)
         elif isinstance(message, ReadAsked):
-            self._reads.asked(peer, message.token)
+            self._reads.on_request(peer, message.token)
         elif isinstance(message, ReadAnswered):
-            self._reads.answered(message.token, message.height)
+            self._reads.on_response(message.token, message.height)
         elif self.catch_up is not None:
-            self.catch_up.heard(peer, message)
+            self.catch_up.on_message(peer, message)
 
-    def _go_on(self) -> None:
+    def _drain_outputs(self) -> None:
         try:
-            while self._todo and self._catching_up is None:
-                self._take(self._todo.popleft())
+            while self._outputs and self._catching_up is None:
+                self._handle_output(self._outputs.popleft())
         except Exception as error:  # noqa: BLE001 - told to everybody who waits
             self.fail(error)
             self.failed(error)
 
-    def _take(self, told: Told) -> None:
-        if isinstance(told, Leadership):
-            self._on_leadership(told)
-        elif isinstance(told, Decide):
-            self._on_decide(told)
-        elif isinstance(told, Restore):
-            point = decode(Point, told.data)
+    def _handle_output(self, output: ReplicaOutput) -> None:
+        if isinstance(output, Leadership):
+            self._on_leadership(output)
+        elif isinstance(output, Decide):
+            self._on_decide(output)
+        elif isinstance(output, Restore):
+            point = decode(Point, output.data)
             if point.height > self.application.height and self.catch_up is not None:
                 self._catching_up = asyncio.create_task(self._catch_up(self.catch_up, point))
-        elif isinstance(told, Judge):
-            self._questions.ask(told)
-        elif isinstance(told, Met):
-            self._others.append(told.peer)
-        elif isinstance(told, ReadReady):
-            self._reads.ready(told.token)
-        elif not self._proposals.refused(told.token):
-            self._reads.refused(told.token)
+        elif isinstance(output, Judge):
+            self._proposal_checks.ask(output)
+        elif isinstance(output, Met):
+            self._others.append(output.peer)
+        elif isinstance(output, ReadReady):
+            self._reads.ready(output.token)
+        elif not self._proposals.on_rejection(output.token):
+            self._reads.on_rejection(output.token)
 
     async def _catch_up(self, source: LedgerSync, point: Point) -> None:
         try:
@@ -272,18 +274,20 @@ class ReplicaEngine(LocalEngine):
         for waiting in self._intake:
             party = self.application.party(waiting.sender)
             if party is not None and waiting.transaction.envelope.nonce <= party.nonce:
-                self._intake.lose(waiting.transaction.id)  # a snapshot has no receipts
-        self._changed.set()  # a snapshot comes without blocks that would do so
-        self._questions.ask_again()
+                self._intake.lose(waiting.transaction.id)  # a snapshot carries no receipts
+        self._changed.set()  # a snapshot raises the height without `after_block`
+        self._proposal_checks.ask_again()
         if not self._ended:
-            self._go_on()
+            self._drain_outputs()
 
     # Blocks
 
     def _on_decide(self, decided: Decide) -> None:
-        self._proposals.decided()
+        self._proposals.on_commit()
+        # Invariant: the block is durable in the ledger before the log may be compacted up to it and
+        # before any receipt is returned.
         result = self.ledger.execute(decode(Block, decided.payload), decided.proof)
-        compact = self._kept.add(decided.height, self.ledger.point, len(decided.payload))
+        compact = self._retained.add(decided.height, self.ledger.point, len(decided.payload))
         if compact is not None:
             self._network.feed(compact)
         if result is not None:
@@ -292,13 +296,13 @@ class ReplicaEngine(LocalEngine):
         self._proposals.propose()
 
     def after_block(self, result: BlockResult) -> None:
-        """Answer what is in a block, and look again at what is not."""
+        """Return the receipts of a block and recheck the transactions that remain pending."""
         for receipt in result.receipts:
             self._proposals.pool.drop(receipt.transaction)
             self.transactions[Verdict(receipt.verdict).name] += 1
         self._proposals.pool.after_block()
         self._intake.settle_all(result.receipts)
-        self._questions.ask_again()
+        self._proposal_checks.ask_again()
         application = self.application
         if application.phase != self._phase:
             self._phase = application.phase
@@ -309,9 +313,9 @@ class ReplicaEngine(LocalEngine):
         self._changed.set()
 
     def _recheck(self, of_interest: Callable[[str], bool]) -> None:
-        """Refuse what no block will take any more, as when its nonce is used or its time over."""
+        """Reject pending transactions that became invalid, such as by a used nonce or expiry."""
         check = self.application.check_tx
-        for waiting in self._judged():
+        for waiting in self._validated_pending():
             if not of_interest(waiting.sender):
                 continue
             verdict = check(self._candidate(waiting))
@@ -320,16 +324,18 @@ class ReplicaEngine(LocalEngine):
                 self.ledger.checked.forget([waiting.transaction.id])
                 self._intake.refuse(waiting.transaction.id, verdict)
 
-    def _judged(self) -> list[Waiting]:
-        """Return all that waits for a block."""
-        return [one for one in self._intake if one.transaction.id not in self._unjudged]
+    def _validated_pending(self) -> list[Waiting]:
+        """Return the pending transactions that have passed validation."""
+        return [
+            pending for pending in self._intake if pending.transaction.id not in self._validating
+        ]
 
     def _candidate(self, waiting: Waiting) -> Candidate:
-        found = self.ledger.checked.candidate(waiting.transaction.raw, waiting.payload)
-        invariant(isinstance(found, Candidate), "what was taken in was readable")
-        return cast(Candidate, found)
+        candidate = self.ledger.checked.candidate(waiting.transaction.raw, waiting.payload)
+        invariant(isinstance(candidate, Candidate), "what was taken in was readable")
+        return cast(Candidate, candidate)
 
-    # What waits
+    # Pending transactions
 
     def _on_leadership(self, leadership: Leadership) -> None:
         if self._proposals.follow(leadership):
@@ -339,67 +345,71 @@ class ReplicaEngine(LocalEngine):
         self._proposals.propose()
 
     def _offer_all(self) -> None:
-        self._proposals.offer_all(map(self._candidate, self._judged()))
+        self._proposals.offer_all(map(self._candidate, self._validated_pending()))
 
-    async def _look(self) -> None:
-        """Offer again, from time to time, what has waited without a block.
+    async def _run_ticks(self) -> None:
+        """Periodically forward pending transactions again.
 
-        Where blocks go on, only what has waited for long: it may be lost, or there is much.
+        While blocks are being committed, only long-pending ones are forwarded, because a
+        transaction may be lost or merely queued behind many others.
         """
         before: set[bytes] = set()
-        for look in itertools.count(1):
+        for tick in itertools.count(1):
             await asyncio.sleep(LOOK_S)
-            self._look_for_leader()
+            self._warn_if_leaderless()
             height = self.application.height
-            if (len(self._intake) or len(self._proposals.pool)) and height == self._seen:
+            if (len(self._intake) or len(self._proposals.pool)) and height == self._tick_height:
                 self._recheck(lambda _sender: True)
                 self._offer_all()
                 if self._is_overdue():
                     self._network.feed(Overdue())
-                    self._tell_all()
-            elif look % PATIENT_LOOKS == 0:
-                waiting = self._judged()
-                for one in waiting:
-                    if one.transaction.id in before:
-                        self._proposals.offer(self._candidate(one))
-                before = {one.transaction.id for one in waiting}
-            idle = height == self._seen
-            self._seen = height
+                    self._broadcast_pending()
+            elif tick % PATIENT_LOOKS == 0:
+                waiting = self._validated_pending()
+                for pending in waiting:
+                    if pending.transaction.id in before:
+                        self._proposals.offer(self._candidate(pending))
+                before = {pending.transaction.id for pending in waiting}
+            idle = height == self._tick_height
+            self._tick_height = height
             self._proposals.pool.after_block()
             self._proposals.propose(idle=idle)
 
     def _is_overdue(self) -> bool:
-        """Tell whether anything waits but phases whose time has not come, and what follows them.
+        """Return whether a pending transaction should have been committed by now.
 
-        For those no leader is at fault, and none is to be replaced.
+        Phase changes that are not yet due, and later transactions of their senders, do not count:
+        the leader is not at fault for them and must not be replaced.
         """
         time_s = wall_time()
         proposals = self._proposals
         if proposals.leaders_lie and proposals.pool.next_block(self.application, time_s):
             return True
-        waiting = self._judged()
-        early = {one.sender for one in waiting if is_early(one.transaction, time_s)}
-        return any(one.sender not in early for one in waiting)
+        waiting = self._validated_pending()
+        early = {pending.sender for pending in waiting if is_early(pending.transaction, time_s)}
+        return any(pending.sender not in early for pending in waiting)
 
-    def _tell_all(self) -> None:
-        """Send all validators what waits here, so that they miss it when a leader leaves it out."""
+    def _broadcast_pending(self) -> None:
+        """Broadcast pending transactions, so that all validators detect a censoring leader."""
         if not self._proposals.leaders_lie:
             return
-        waiting = [(one.transaction.raw, one.payload) for one in self._judged()]
+        waiting = [
+            (pending.transaction.raw, pending.payload) for pending in self._validated_pending()
+        ]
         for name in self._others:
             if name != self.leadership.leader:
                 self._proposals.send(name, waiting)
 
-    def _look_for_leader(self) -> None:
-        """Log once that there is no leader, when that lasts longer than elections do."""
+    def _warn_if_leaderless(self) -> None:
+        """Warn once when there has been no leader for longer than an election takes."""
         self._leaderless = 0 if self.leadership.leader else self._leaderless + 1
         if self._leaderless == LEADERLESS_LOOKS:
             _log.warning("no leader is known", height=self.application.height)
 
-    # Reading
+    # Linearizable reads
 
     async def _until_readable(self) -> None:
-        """Wait until this ledger has everything that was decided when the call began."""
+        """Wait until the ledger holds every block that was committed before this call."""
         read = Read()
         try:
             while read.height == AGAIN:
@@ -407,13 +417,13 @@ class ReplicaEngine(LocalEngine):
                 if self.leadership.leader:
                     await self._reads.ask(self.leadership.leader, read)
                 else:
-                    await self._change()
+                    await self._wait_for_change()
         finally:
             self._reads.end(read)
         while self.application.height < read.height:
             self._intake.check()
-            await self._change()
+            await self._wait_for_change()
 
-    async def _change(self) -> None:
+    async def _wait_for_change(self) -> None:
         self._changed.clear()
         await self._changed.wait()

@@ -1,4 +1,4 @@
-"""Folders of validators with a replica: who the members are, where they are, what proves it."""
+"""Home folders of validators: membership, addresses, keys and the genesis file."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from gridpact.node.replica.settings import (
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer import Ed25519Verifier, make_key, use_key
 from gridpact.node.signer.keyfile import Rotation, check_rotation
-from gridpact.node.verification.commit_proofs import Trusted
+from gridpact.node.verification.commit_proofs import TrustAnchor
 
 GENESIS = "genesis.json"
 LINK_KEY = "link.key"
@@ -42,19 +42,19 @@ def write_homes(
     one_way_ms: int = 5,
     trace: bool = False,
 ) -> list[Path]:
-    """Write a folder for each validator of the genesis, all on one machine; return them in order.
+    """Write a home folder for each genesis validator, all on one machine, in genesis order.
 
-    Keys of the signers are unprotected: such a network is for trying out (`docs/network.md`).
+    The signing keys have no passphrase, so the network is for testing only (`docs/network.md`).
 
     Args:
-        folder: empty or absent.
+        folder: an empty or absent folder.
         engine: one of `REPLICA_ENGINES`.
         one_way_ms: see `ReplicaSettings`.
         trace: see `ReplicaSettings`.
+
     Raises:
-        InputError: the folder is there and not empty, no such engine, transactions may be too
-            large for it, it counts all validators alike and their weights differ, or members elect
-            who decides and it cannot follow them.
+        InputError: the folder is not empty, the engine is unknown, or the engine cannot support the
+            genesis: its transaction size limits, unequal weights or validator elections.
     """
     if engine not in REPLICA_ENGINES:
         known = ", ".join(REPLICA_ENGINES)
@@ -78,7 +78,7 @@ def write_homes(
 def make_keys(
     home: Path, engine: str, chain: bytes, name: str, host: str, port: int
 ) -> ReplicaMember:
-    """Make the keys of a validator in its folder, and return what others have to know of it."""
+    """Generate a validator's keys in its home folder and return its public member entry."""
     home.mkdir(parents=True, exist_ok=True)
     key, certificate = make_identity(name)
     write_key(home / LINK_KEY, key)
@@ -88,19 +88,19 @@ def make_keys(
 
 
 def wal_path(home: Path, engine: str) -> Path:
-    """Return the path of a validator's log; protocols that share their records share its name."""
+    """Return the path of the write-ahead log; protocols of one family share the file name."""
     return home / f"{protocol_of(engine).family}.wal"
 
 
 def check_genesis(genesis: Genesis, engine: str) -> None:
-    """Refuse a chain that these replicas cannot decide for."""
+    """Raise InputError if the engine cannot run the chain of this genesis."""
     _check_limits(genesis, "limits")
     _check_weights(genesis, engine)
     check_voting(genesis, engine, "voting")
 
 
 def read_genesis(path: Path) -> Genesis:
-    """Read the genesis file of validators; InputError when missing, malformed or too wide."""
+    """Read a genesis file; raise InputError if it is missing, malformed or its limits too high."""
     try:
         genesis = genesis_from_json(path.read_bytes(), str(path))
     except OSError as error:
@@ -109,21 +109,21 @@ def read_genesis(path: Path) -> Genesis:
     return genesis
 
 
-def trusted_by(home: Path) -> Trusted:
-    """Return what a validator's two files say of the others: that is enough to check decisions.
+def trusted_by(home: Path) -> TrustAnchor:
+    """Return the trust anchor for commit proofs from a validator's settings and genesis.
 
     Raises:
-        InputError: no `node.json` or `genesis.json`, or not one of ours.
+        InputError: `node.json` or `genesis.json` is missing or invalid.
     """
     settings, genesis = read_settings(home), read_genesis(home / GENESIS)
     weights = {validator.party: validator.weight for validator in genesis.validators}
     keys = {member.name: bytes.fromhex(member.public_key) for member in settings.members}
     members = configuration_of(0, weights)
-    return Trusted(genesis_hash(genesis), settings.engine, members, Ed25519Verifier(keys))
+    return TrustAnchor(genesis_hash(genesis), settings.engine, members, Ed25519Verifier(keys))
 
 
 def _check_weights(genesis: Genesis, engine: str) -> None:
-    """Refuse weights where they would not count."""
+    """Reject unequal weights on an engine that ignores weights."""
     weights = {validator.party: validator.weight for validator in genesis.validators}
     if not ENGINES[engine].weighted and len(set(weights.values())) > 1:
         text = f"{engine} counts all alike, and the weights are {weights}; make them equal"
@@ -131,11 +131,11 @@ def _check_weights(genesis: Genesis, engine: str) -> None:
 
 
 def check_voting(genesis: Genesis, engine: str, where: str) -> None:
-    """Refuse elections on an engine where they would not count, or cut validators off.
+    """Reject validator elections on an engine that would ignore them or isolate non-voters.
 
     Args:
         engine: one of `REPLICA_ENGINES`.
-        where: the genesis comes from, for people.
+        where: the source of the genesis, for the error message.
     """
     chosen = ENGINES[engine]
     if genesis.voting not in ELECTIONS or chosen.elects:
@@ -145,33 +145,38 @@ def check_voting(genesis: Genesis, engine: str, where: str) -> None:
         if chosen.weighted
         else "finds out by itself who decides"
     )
-    able = [name for name, one in ENGINES.items() if one.network and one.elects]
-    text = f"voting is {genesis.voting!r}, and {engine} {reason}; take one of {', '.join(able)}"
+    supported = [
+        name for name, candidate in ENGINES.items() if candidate.network and candidate.elects
+    ]
+    text = (
+        f"voting is {genesis.voting!r}, and {engine} {reason}; take one of {', '.join(supported)}"
+    )
     raise InputError([Problem(where, f"{text}, or make voting {FIXED!r}")])
 
 
 def _check_limits(genesis: Genesis, where: str) -> None:
-    """Refuse transactions that would not fit a block: they, and others, would wait for ever."""
+    """Reject limits that admit a transaction larger than a block, which would wait forever."""
     limits = genesis.limits
-    size, most = limits.envelope_bytes + limits.payload_bytes, BLOCK_BYTES_MAX - ITEM_BYTES
-    if size > most:
+    size, size_max = limits.envelope_bytes + limits.payload_bytes, BLOCK_BYTES_MAX - ITEM_BYTES
+    if size > size_max:
         text = (
             f"envelope_bytes {limits.envelope_bytes} and payload_bytes {limits.payload_bytes} are "
-            f"{size} bytes together; one entry of the log takes {most}: lower them"
+            f"{size} bytes together; one entry of the log takes {size_max}: lower them"
         )
         raise InputError([Problem(where, text)])
 
 
 def accept_rotation(home: Path, rotation: Rotation) -> str:
-    """Know a member by its new key from the next start on; return its name.
+    """Record a member's new key, effective from the next start, and return the member's name.
 
-    The member's own signer takes the key into use.
+    In the member's own home folder, this also switches its signer to the new key.
 
     Args:
-        home: of any validator of the network; it must not run.
-        rotation: what the member's signer has made, signed with the key that is known.
+        home: the folder of any validator of the network, which must be stopped.
+        rotation: the rotation from the member's signer, signed with its current key.
+
     Raises:
-        InputError: no member has the old key, or the old key does not vouch for the new one.
+        InputError: no member has the old key, or the old key did not sign the new one.
     """
     settings = read_settings(home)
     chain = genesis_hash(read_genesis(home / GENESIS))
@@ -183,7 +188,7 @@ def accept_rotation(home: Path, rotation: Rotation) -> str:
         text = "is of no member: nobody has its old key, or that key has not signed it"
         raise InputError([Problem("rotation", text)])
     changed = msgspec.structs.replace(member, public_key=rotation.new_public.hex())
-    members = [changed if one is member else one for one in settings.members]
+    members = [changed if other is member else other for other in settings.members]
     settings = msgspec.structs.replace(settings, members=members)
     if member.name == settings.name:
         use_key(home / SIGNER, rotation.number)

@@ -1,9 +1,9 @@
-"""The host of a replica: its clock, its timers, its log and its links, in a thread of its own.
+"""The host of a replica: supplies its clock, timers, write-ahead log and peer connections.
 
-Effects are done in list order, and what follows a `Persist` happens only when its records are on
-the disk and the signer has noted what they promise. Executing a block takes as long as it takes,
-elsewhere: here heartbeats go on. Whatever the disk or the signer refuses ends the host; a replica
-that goes on without them would promise what it cannot keep.
+Effects are executed in list order. Those after a `Persist` run only once its records are on disk
+and the signer has advanced its sign state. Blocks are executed in another thread, so a slow block
+does not delay heartbeats. Any disk or signer failure stops the host, because a replica that
+continued would acknowledge state that is not durable.
 """
 
 from __future__ import annotations
@@ -41,18 +41,18 @@ from gridpact.node.replica.trace import Recorder
 
 ANNOUNCE = "announce"
 ANNOUNCE_S = 0.001
-"""How long news may wait for a message that carries it anyway: see `View.has_news`."""
+"""How long an update may wait to be piggybacked on another message; see `View.has_news`."""
 SUSPECTS_LOGGED = 20
-"""Lines about peers that break the protocol, and about late ones; the others are only counted."""
+"""Maximum log lines for protocol violations, and for late messages; the rest are only counted."""
 
 _log = structlog.get_logger(__name__)
 
 
-Told = Decide | Restore | ReadReady | Refused | Judge | Leadership | Met
+ReplicaOutput = Decide | Restore | ReadReady | Refused | Judge | Leadership | Met
 
 
 class Host:
-    """Drives one replica on the event loop that it is used from."""
+    """Drives one replica on the caller's event loop."""
 
     def __init__(
         self,
@@ -60,23 +60,23 @@ class Host:
         view: View,
         records: Records,
         send: Callable[[str, bytes], None],
-        tell: Callable[[Told], None],
+        tell: Callable[[ReplicaOutput], None],
     ) -> None:
-        """Take charge of a replica that has not started.
+        """Take over a replica that has not been started.
 
         Args:
-            replica: made from what its records hold.
-            records: makes more of them durable.
-            send: sends a frame to a peer, or loses it.
-            tell: hears decisions, answers, and who leads.
+            replica: the replica, recovered from its log records.
+            records: persists further records.
+            send: sends a frame to a peer, without a delivery guarantee.
+            tell: receives commits, responses and leadership changes.
         """
         self.replica = replica
         self.suspected = 0
-        """Messages that broke the protocol."""
+        """Number of messages that violated the protocol."""
         self.late = 0
-        """Messages that took longer than the protocol assumes."""
+        """Number of messages that exceeded the protocol's delay bound."""
         self.recorder: Recorder | None = None
-        """Told of every step before anything of it is done, to replay them."""
+        """Records each step before its effects run, for replay."""
         self._view, self._records, self._send, self._tell = view, records, send, tell
         self._timers: dict[str, asyncio.TimerHandle] = {}
         weights = view.leadership().weights
@@ -84,53 +84,55 @@ class Host:
         self._ended = False
 
     def start(self) -> None:
-        """Begin from what is durable."""
-        self._do(self._step(None))
+        """Start the replica from its durable state."""
+        self._execute(self._step(None))
 
     def stop(self) -> None:
-        """Take, send and tell nothing any more."""
+        """Cancel all timers and ignore further events."""
         self._ended = True
         for timer in self._timers.values():
             timer.cancel()
         self._timers.clear()
 
     def received(self, peer: str, data: bytes) -> None:
-        """Take a frame from the link of a peer."""
+        """Deliver a peer's frame to the replica."""
         self.feed(Received(peer, data))
 
     def feed(self, event: Event) -> None:
-        """Give the replica an event and do what it says.
+        """Step the replica with an event and execute the effects.
 
         Raises:
-            StoreError: the disk or the signer refused; the host has stopped. What the replica has
-                in memory is not durable, and it would confirm that when it is next asked.
+            StoreError: the disk or the signer failed. The host has stopped, because the replica
+                would otherwise acknowledge in-memory state that is not durable.
         """
         if self._ended:
             return
         try:
-            self._do(self._step(event))
+            self._execute(self._step(event))
         except BaseException:
             self.stop()
             raise
 
     def _step(self, event: Event | None) -> list[Effect]:
-        """Give the replica an event, or start it, and return its effects."""
+        """Step the replica with an event, or start it on None, and return its effects."""
         now_ms = _now_ms()
         if self.recorder is not None:
-            self.recorder.given(now_ms, event)
+            self.recorder.record_event(now_ms, event)
         replica = self.replica
         effects = replica.start(now_ms) if event is None else replica.step(event, now_ms)
         if self.recorder is not None:
-            self.recorder.did(effects)
+            self.recorder.record_effects(effects)
         return effects
 
-    def _do(self, effects: list[Effect]) -> None:
+    def _execute(self, effects: list[Effect]) -> None:
         todo = deque(effects)
         while todo:
             effect = todo.popleft()
             if isinstance(effect, Send):
                 self._send(effect.peer, effect.data)
             elif isinstance(effect, Persist):
+                # Invariant: this blocks until the records are durable, so no later `Send` can
+                # acknowledge a vote or entry that a crash would lose.
                 self._persist(effect)
                 todo.extend(self._step(Persisted(effect.token)))
             elif isinstance(effect, SetTimer):
@@ -145,7 +147,7 @@ class Host:
                 self._note_late(effect)
             else:
                 self._tell(effect)
-        self._notice()
+        self._report_changes()
 
     def _persist(self, effect: Persist) -> None:
         self._records.persist(effect.records)
@@ -156,9 +158,9 @@ class Host:
             running.cancel()
         loop = asyncio.get_running_loop()
         delay_s = effect.delay_ms / 1000
-        self._timers[effect.timer] = loop.call_later(delay_s, self._fired, effect.timer)
+        self._timers[effect.timer] = loop.call_later(delay_s, self._on_timer, effect.timer)
 
-    def _fired(self, timer: str) -> None:
+    def _on_timer(self, timer: str) -> None:
         del self._timers[timer]
         self.feed(TimerFired(timer))
 
@@ -177,8 +179,8 @@ class Host:
                 bound_ms=effect.bound_ms,
             )
 
-    def _notice(self) -> None:
-        """Tell who leads when that has changed, and let the others hear news soon."""
+    def _report_changes(self) -> None:
+        """Report a leadership change and schedule the announcement of pending updates."""
         if ANNOUNCE not in self._timers and self._view.has_news():
             later = asyncio.get_running_loop().call_later(ANNOUNCE_S, self._announce)
             self._timers[ANNOUNCE] = later
@@ -188,7 +190,7 @@ class Host:
             self._tell(leadership)
 
     def _announce(self) -> None:
-        """Let a timer fire early, unless a message that is under way says as much."""
+        """Fire a protocol timer early, unless an in-flight message already carries the update."""
         del self._timers[ANNOUNCE]
         if timer := self._view.hurried():
             self.feed(TimerFired(timer))

@@ -1,7 +1,7 @@
-"""The leader's pool: transactions that may be in the next block, in the order in which they came.
+"""The leader's mempool: candidates for the next block, in order of arrival.
 
-Others' transactions are here at their node's wish: that node keeps them and offers them again, so
-what has no room, or leads to nothing, is dropped without a word.
+The node that admitted a transaction keeps it and forwards it again. The mempool may therefore
+silently drop transactions when it is full or when they are invalid.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES, Block
 POOL_MAX = 50_000
 POOL_BYTES_MAX = 256 * 2**20
 TRIES_MAX = 8
-"""Slices of the pool that are looked through for one block."""
+"""Maximum number of batches examined for one block."""
 
 
 class Pool:
@@ -23,7 +23,7 @@ class Pool:
         self._candidates: dict[bytes, Candidate] = {}
         self._bytes = 0
         self._later: set[bytes] = set()
-        """What the last block could not take: tried again after the next one."""
+        """Transactions that the last block could not include; retried after the next block."""
 
     def __len__(self) -> int:
         return len(self._candidates)
@@ -32,7 +32,7 @@ class Pool:
         return transaction_id in self._candidates
 
     def add(self, candidate: Candidate) -> bool:
-        """Take a candidate; return False when there is no room."""
+        """Add a candidate; return False if the mempool is full."""
         if candidate.transaction.id in self._candidates:
             return True
         size = _size(candidate)
@@ -43,26 +43,26 @@ class Pool:
         return True
 
     def clear(self) -> None:
-        """Forget everything: another validator leads."""
+        """Drop all candidates, after a change of leader."""
         self._candidates.clear()
         self._later.clear()
         self._bytes = 0
 
     def drop(self, transaction_id: bytes) -> None:
-        """Forget a transaction that is in a block, or will never be."""
+        """Remove a transaction that was committed or can never be."""
         candidate = self._candidates.pop(transaction_id, None)
         if candidate is not None:
             self._bytes -= _size(candidate)
             self._later.discard(transaction_id)
 
     def after_block(self) -> None:
-        """Try again what the last block could not take."""
+        """Make the deferred transactions eligible again."""
         self._later.clear()
 
     def next_block(self, application: Application, time_s: int) -> Block | None:
-        """Make the next block; None when nothing can be taken now.
+        """Build the next block, or return None if no transaction can be included now.
 
-        What the state refuses for ever is dropped on the way.
+        Permanently invalid transactions are dropped.
         """
         for _ in range(TRIES_MAX):
             batch = self._batch()
@@ -72,24 +72,24 @@ class Pool:
             in_block = {candidate.transaction.id for candidate in chosen}
             for candidate in batch:
                 if candidate.transaction.id not in in_block:
-                    self._put_off(application, candidate)
+                    self._defer_or_drop(application, candidate)
             if chosen:
                 items = [(candidate.transaction.raw, candidate.sealed) for candidate in chosen]
                 return Block(proposal.height, proposal.time_s, proposal.parent, items)
         return None
 
     def _batch(self) -> list[Candidate]:
-        found: list[Candidate] = []
+        batch: list[Candidate] = []
         size = 0
         for transaction_id, candidate in self._candidates.items():
             if transaction_id not in self._later:
                 size += _size(candidate)
-                if found and size > BLOCK_BYTES_MAX:
+                if batch and size > BLOCK_BYTES_MAX:
                     break
-                found.append(candidate)
-        return found
+                batch.append(candidate)
+        return batch
 
-    def _put_off(self, application: Application, candidate: Candidate) -> None:
+    def _defer_or_drop(self, application: Application, candidate: Candidate) -> None:
         verdict = application.check_tx(candidate)
         if verdict in (Verdict.ACCEPTED, Verdict.NONCE_AHEAD):
             self._later.add(candidate.transaction.id)

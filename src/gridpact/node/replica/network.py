@@ -1,4 +1,4 @@
-"""What runs in a validator's network thread: signer, log, replica, host and links, put together."""
+"""Assembly of a validator's network thread: signer, log, replica, host and peer connections."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from gridpact.node.replica.host import Host
 from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.settings import NODE, ReplicaMember, ReplicaSettings
-from gridpact.node.replica.thread import Made, NetworkThread
+from gridpact.node.replica.thread import NetworkThread, StartedHost
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
 from gridpact.node.runtime.ports import listening_on
@@ -37,7 +37,7 @@ from gridpact.node.signer.replica_signer import Begun, Status
 
 LINK_VERSION = 1
 REPLICA = 1
-"""Channel of the protocol's own messages; all others are the application's."""
+"""Channel of consensus messages; all other channels belong to the application."""
 _OTHER_ADDRESS = "name another one of this machine in listen_host and listen_port"
 
 _log = structlog.get_logger(__name__)
@@ -45,13 +45,13 @@ _log = structlog.get_logger(__name__)
 
 async def make_network(
     home: Path, settings: ReplicaSettings, genesis: Genesis, thread: NetworkThread
-) -> Made:
-    """Open the log, start the signer, listen, and start the replica.
+) -> StartedHost:
+    """Open the write-ahead log, start the signer, listen for peers and start the replica.
 
     Raises:
-        InputError: the folder is incomplete.
-        StoreError: log or signer refuse; the log lies behind what was signed.
-        AddressError: somebody else listens on the address.
+        InputError: the home folder is incomplete.
+        StoreError: the log or the signer failed, or the log is behind the sign state.
+        AddressError: the address is in use.
     """
     async with AsyncExitStack() as stack:
         chain = genesis_hash(genesis)
@@ -63,9 +63,13 @@ async def make_network(
         signer = SignerClient(home / SIGNER, chain, settings.name)
         stack.callback(signer.close)
         stored, position = protocol.recover(first, records)
+        # Recovery compares the log with the sign state before anything is signed. A log that is
+        # behind was restored from an older copy, and running on it could sign twice.
         begun = signer.begin(position)
         if begun.status is Status.BEHIND:
-            raise _behind(home, protocol.promises, position, begun)
+            raise _stale_log_error(home, protocol.promises, position, begun)
+        # The signer may know a term or vote that the log lacks. Persist it first, so that the
+        # replica starts bound by everything that its key has signed.
         if owed := protocol.promises.owed(position, begun.position):
             wal.append(owed)
             stored, position = protocol.recover(first, [*records, *owed])
@@ -87,7 +91,7 @@ async def make_network(
         host = Host(replica, protocol.view(replica), durable, send, thread.tell)
         host.recorder = recorder
 
-        def received(peer: str, channel: int, data: bytes) -> None:
+        def on_frame(peer: str, channel: int, data: bytes) -> None:
             if channel == REPLICA:
                 host.received(peer, data)
             else:
@@ -100,7 +104,7 @@ async def make_network(
             settings.others,
             chain=chain,
             version=LINK_VERSION,
-            received=received,
+            received=on_frame,
             chance=Random(SystemRandom().getrandbits(64)),
         )
         thread.links = mesh.counts
@@ -122,8 +126,10 @@ async def make_network(
     raise AssertionError  # an exit stack swallows nothing
 
 
-def _behind(home: Path, promises: Promises, log: Position, begun: Begun) -> SignerRefusedError:
-    """Make the error of a validator that was restored from an older copy."""
+def _stale_log_error(
+    home: Path, promises: Promises, log: Position, begun: Begun
+) -> SignerRefusedError:
+    """Return the error for a validator that was restored from an older copy."""
     (term, last), (signed_term, _) = promises.place(log), promises.place(begun.position)
     return SignerRefusedError(
         f"{home}: was restored from an older copy: its log ends at {last} in term {term}, but this "
@@ -133,7 +139,7 @@ def _behind(home: Path, promises: Promises, log: Position, begun: Begun) -> Sign
 
 
 def _origin(settings: ReplicaSettings, stored: object, chain: bytes) -> Origin:
-    """Describe what the replica begins with; `stored` may change no more."""
+    """Return the replica's initial conditions; `stored` must not be mutated afterwards."""
     return Origin(
         kind=settings.engine,
         chain=chain,

@@ -1,7 +1,7 @@
-"""Validators that are added to a network while it runs: new folders, and word of them to others.
+"""Adding validators to a running network: their home folders and their admission by peers.
 
-Nobody restarts: a validator looks at its `node.json` from time to time, and talks to members that
-were not there before. All else in that file counts from the next start on.
+No restart is needed: each validator polls its `node.json` and connects to new members. All other
+changes to that file take effect at the next start.
 """
 
 from __future__ import annotations
@@ -23,47 +23,51 @@ from gridpact.node.replica.settings import (
     NODE,
     ReplicaMember,
     ReplicaSettings,
+    find_invalid_values,
     read_settings,
     write_settings,
-    wrong_values,
 )
 
 LOOK_S = 1.0
-"""How often a validator looks whether its settings have changed."""
+"""Interval at which a validator polls its settings file."""
 
 _log = structlog.get_logger(__name__)
 
 
 def make_newcomer(home: Path, like: Path, name: str, host: str, port: int) -> ReplicaMember:
-    """Make the folder of a validator that a network does not know yet.
+    """Create the home folder of a validator that will join an existing network.
 
     Args:
-        home: of the newcomer, empty or absent.
-        like: folder with `node.json` and `genesis.json` of any validator of the network.
-        name: that nobody there has.
-        host: where the others will reach it, on `port`.
+        home: the new validator's folder, empty or absent.
+        like: a folder with the `node.json` and `genesis.json` of any existing validator.
+        name: a name that no member has.
+        host: the host at which peers reach the new validator, on `port`.
+
     Returns:
-        What the others have to know of it: see `admit`.
+        The member entry to pass to `admit` on the other validators.
+
     Raises:
-        InputError: the folder is not empty, the name is taken, the address is none, or the engine
-            of the network adds no validators.
+        InputError: the folder is not empty, the name is taken, the address is invalid, or the
+            network's engine cannot add validators.
     """
     settings = read_settings(like)
     _check_engine(settings, read_genesis(like / GENESIS), name)
-    return _make(home, like / GENESIS, settings, name, host, port)
+    return _write_home(home, like / GENESIS, settings, name, host, port)
 
 
 def make_founder(
     home: Path, genesis: Path, engine: str, name: str, host: str, port: int
 ) -> ReplicaMember:
-    """Make the folder of a validator of a network that begins; see `make_newcomer`.
+    """Create the home folder of a genesis validator; see `make_newcomer`.
 
     Args:
-        genesis: file of the chain, the same for all founders.
+        genesis: the chain's genesis file, identical for all founders.
         engine: one of `REPLICA_ENGINES`.
-        name: of one of the validators of the genesis file.
+        name: a validator named in the genesis file.
+
     Raises:
-        InputError: the folder is not empty, no such engine or validator, or the address is none.
+        InputError: the folder is not empty, the engine or validator is unknown, or the address is
+            invalid.
     """
     if engine not in REPLICA_ENGINES:
         text = f"{engine!r} is not one of: {', '.join(REPLICA_ENGINES)}"
@@ -74,33 +78,36 @@ def make_founder(
     if name not in founders:
         text = f"{name!r} is not one of the validators of {genesis}: {', '.join(founders)}"
         raise InputError([Problem("--name", text)])
-    return _make(home, genesis, ReplicaSettings(engine, name, [], 5, trace=False), name, host, port)
+    return _write_home(
+        home, genesis, ReplicaSettings(engine, name, [], 5, trace=False), name, host, port
+    )
 
 
-def _make(
+def _write_home(
     home: Path, genesis: Path, settings: ReplicaSettings, name: str, host: str, port: int
 ) -> ReplicaMember:
-    """Write the folder of a validator that knows the members of these settings, and itself."""
+    """Write a home folder whose members are those of `settings` plus the new validator."""
     if home.exists() and any(home.iterdir()):
         raise InputError([Problem(str(home), "is not empty; choose a new folder")])
     own = msgspec.structs.replace(settings, name=name, trace=False, listen_host="", listen_port=0)
     own = msgspec.structs.replace(own, metrics_port=0, changes=[])
     where = str(home / NODE)
-    _with(own, ReplicaMember(name, host, port, "", "0" * 64), where)  # or nothing is written
+    # Validate with placeholder keys first, so that bad input writes nothing.
+    _add_member(own, ReplicaMember(name, host, port, "", "0" * 64), where)
     chain = genesis_hash(read_genesis(genesis))
     member = make_keys(home, settings.engine, chain, name, host, port)
     write_durably(home / GENESIS, genesis.read_bytes())
-    write_settings(home, _with(own, member, where))
+    write_settings(home, _add_member(own, member, where))
     return member
 
 
 def write_member(path: Path, member: ReplicaMember) -> None:
-    """Write what others have to know of a validator."""
+    """Write a validator's public member entry as JSON."""
     write_atomically(path, msgspec.json.format(msgspec.json.encode(member)) + b"\n")
 
 
 def read_member(path: Path) -> ReplicaMember:
-    """Read what `write_member` wrote; InputError when it is something else."""
+    """Read a file written by `write_member`; raise InputError if it is invalid."""
     try:
         return msgspec.json.decode(path.read_bytes(), type=ReplicaMember)
     except (OSError, msgspec.MsgspecError, UnicodeDecodeError) as error:
@@ -109,19 +116,20 @@ def read_member(path: Path) -> ReplicaMember:
 
 
 def admit(home: Path, member: ReplicaMember) -> None:
-    """Add a member to the settings of a validator, which may run meanwhile.
+    """Add a member to the settings of a validator, which may be running.
 
     Raises:
-        InputError: another one has its name, address or keys, or the engine adds no validators.
+        InputError: another member has its name, address or keys, or the engine cannot add
+            validators.
     """
     settings = read_settings(home)
     _check_engine(settings, read_genesis(home / GENESIS), member.name)
     if member not in settings.members:
-        write_settings(home, _with(settings, member, str(home / NODE)))
+        write_settings(home, _add_member(settings, member, str(home / NODE)))
 
 
 def _check_engine(settings: ReplicaSettings, genesis: Genesis, name: str) -> None:
-    """Refuse a validator that neither founds the network nor can join it later."""
+    """Reject a validator that is not in the genesis if the engine cannot add validators."""
     founders = {validator.party for validator in genesis.validators}
     if name not in founders and not ENGINES[settings.engine].grows:
         able = ", ".join(name for name, engine in ENGINES.items() if engine.grows)
@@ -129,26 +137,27 @@ def _check_engine(settings: ReplicaSettings, genesis: Genesis, name: str) -> Non
         raise InputError([Problem("engine", text)])
 
 
-def _with(settings: ReplicaSettings, member: ReplicaMember, where: str) -> ReplicaSettings:
-    """Return settings with one more member; InputError when it is no new one."""
-    for held in settings.members:
-        taken = [
+def _add_member(settings: ReplicaSettings, member: ReplicaMember, where: str) -> ReplicaSettings:
+    """Return the settings with a member added; raise InputError on a duplicate or bad value."""
+    for existing in settings.members:
+        duplicates = [
             key
             for key, is_same in (
-                ("name", held.name == member.name),
-                ("address", (held.host, held.port) == (member.host, member.port)),
-                ("certificate", held.certificate == member.certificate),
-                ("public_key", held.public_key == member.public_key),
+                ("name", existing.name == member.name),
+                ("address", (existing.host, existing.port) == (member.host, member.port)),
+                ("certificate", existing.certificate == member.certificate),
+                ("public_key", existing.public_key == member.public_key),
             )
             if is_same
         ]
-        if taken:
-            text = f"{held.name} has the same {' and '.join(taken)} as the newcomer {member.name!r}"
+        if duplicates:
+            keys = " and ".join(duplicates)
+            text = f"{existing.name} has the same {keys} as the newcomer {member.name!r}"
             raise InputError([Problem(where, f"{text}; give it its own")])
-    found = msgspec.structs.replace(settings, members=[*settings.members, member])
-    if texts := list(wrong_values(found)):
+    extended = msgspec.structs.replace(settings, members=[*settings.members, member])
+    if texts := list(find_invalid_values(extended)):
         raise InputError([Problem(where, text) for text in texts])
-    return found
+    return extended
 
 
 async def watch_members(
@@ -156,10 +165,10 @@ async def watch_members(
 ) -> None:
     """Call `meet` for every member that is added to a validator's settings."""
     known = {member.name for member in settings.members}
-    read_ns = _changed_ns(home)
+    read_ns = _modified_ns(home)
     while True:
         await asyncio.sleep(LOOK_S)
-        changed_ns = _changed_ns(home)
+        changed_ns = _modified_ns(home)
         if changed_ns == read_ns:
             continue
         read_ns = changed_ns
@@ -174,7 +183,7 @@ async def watch_members(
             _log.warning("settings not taken up", reason=str(error))
 
 
-def _changed_ns(home: Path) -> int:
+def _modified_ns(home: Path) -> int:
     try:
         return (home / NODE).stat().st_mtime_ns
     except OSError:

@@ -1,4 +1,4 @@
-"""Proposals of other validators that the protocol asks about before it votes."""
+"""Validation of other validators' proposals before the replica votes on them."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from collections import deque
 from collections.abc import Callable
 
 from gridpact.consensus.state_machine import Judge, Judged
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 
 ACCEPTED = b"\x00"
-"""What an answer calls a proposal that has no block."""
+"""Subject reported for a valid proposal without a block."""
 QUESTIONS_MAX = 64
-"""Proposals that wait to be judged; a replica that has more has forgotten the oldest."""
+"""Maximum proposals awaiting validation; a replica with more has discarded the oldest."""
 
 
-class Questions:
-    """Judges proposals by the ledger; one ahead of it waits for the blocks before it.
+class ProposalChecks:
+    """Validates proposals against the ledger; one that is ahead waits for its predecessors.
 
     Args:
         weights: see `ReplicaEngine`.
@@ -24,7 +24,7 @@ class Questions:
 
     def __init__(
         self,
-        ledger: Replicated,
+        ledger: ReplicatedLedger,
         network: NetworkThread,
         weights: Callable[[], tuple[tuple[str, int], ...]],
     ) -> None:
@@ -32,7 +32,7 @@ class Questions:
         self._waiting: deque[Judge] = deque(maxlen=QUESTIONS_MAX)
 
     def ask(self, question: Judge) -> None:
-        """Answer, or keep the question until the ledger has the blocks before the proposal."""
+        """Validate a proposal, or defer it until the ledger holds the preceding blocks."""
         subject = self._ledger.judge(question.payload) if question.payload else ACCEPTED
         if subject is None:
             self._waiting.append(question)
@@ -43,7 +43,7 @@ class Questions:
         self._network.feed(Judged(question.token, subject))
 
     def ask_again(self) -> None:
-        """Look at those that wait: the ledger has grown."""
+        """Retry the deferred proposals after the ledger has grown."""
         waiting = tuple(self._waiting)
         self._waiting.clear()
         for question in waiting:

@@ -1,6 +1,6 @@
-"""Which transactions a validator wants in the next blocks, and the blocks that it proposes.
+"""Transaction forwarding and block proposals.
 
-A validator that follows sends to the leader what it was given; the leader makes blocks of its pool.
+A follower forwards its admitted transactions to the leader, which builds blocks from its mempool.
 """
 
 from __future__ import annotations
@@ -15,15 +15,15 @@ from gridpact.consensus.state_machine import Propose, Reconfigure
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Candidate
 from gridpact.node.engine.embedded import wall_time
-from gridpact.node.replica.blocks import Item, Offered, said_bytes
+from gridpact.node.replica.blocks import Item, Offered, encode_message
 from gridpact.node.replica.mempool import Pool
-from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.reads import APPLICATION_CHANNEL
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.runtime.frames import in_parts, item_bytes
 
 OFFER_BYTES = 256 * 2**10
-"""Envelopes and payloads in one message about transactions."""
+"""Maximum size of the envelopes and payloads in one forwarding message."""
 Weights = tuple[tuple[str, int], ...]
 """Voting weights by name."""
 
@@ -31,12 +31,12 @@ _log = structlog.get_logger(__name__)
 
 
 class Proposals:
-    """Offers transactions to the leader, and proposes blocks while this validator leads."""
+    """Forwards transactions to the leader, and proposes blocks while this validator leads."""
 
     def __init__(
         self,
         name: str,
-        ledger: Replicated,
+        ledger: ReplicatedLedger,
         network: NetworkThread,
         weights: Callable[[], Weights],
         tokens: Iterator[int],
@@ -44,12 +44,12 @@ class Proposals:
         *,
         leaders_lie: bool,
     ) -> None:
-        """Begin without a leader.
+        """Start without a known leader.
 
         Args:
-            tokens: numbers for requests to the replica.
-            is_behind: whether decided blocks wait to be executed; nothing is proposed meanwhile.
-            weights: see `ReplicaEngine`, also for the others.
+            tokens: source of request ids for the replica.
+            is_behind: whether committed blocks await execution; nothing is proposed until then.
+            weights: see `ReplicaEngine`, which also describes the other arguments.
         """
         self.leadership = Leadership(0, "", ready=False)
         self.leaders_lie = leaders_lie
@@ -57,24 +57,24 @@ class Proposals:
         self._name, self._ledger, self._network = name, ledger, network
         self._weights, self._tokens, self._is_behind = weights, tokens, is_behind
         self._proposed = 0
-        """Token of the block that is being decided; 0 for none."""
+        """Token of the proposal in flight, or 0. At most one is in flight at a time."""
         self._unsent: list[Item] = []
-        """For the leader, with the next message."""
-        self._is_called = False
-        """`_send_and_propose` is going to run."""
+        """Transactions to forward to the leader in the next message."""
+        self._is_scheduled = False
+        """Whether `_send_and_propose` is scheduled."""
 
     @property
     def _leads(self) -> bool:
         return self.leadership.leader == self._name
 
     def follow(self, leadership: Leadership) -> bool:
-        """Take note of who leads and who votes; return whether another leader or term began."""
+        """Record the leader and voters; return whether the leader or the term changed."""
         before, self.leadership = self.leadership, leadership
         if leadership.weights != before.weights:
             voters = dict(leadership.weights)
             _log.info("others vote", weights=voters, this_one=self._name in voters)
         if leadership.ready and (not before.ready or leadership.weights != before.weights):
-            self._proposed = 0  # whatever was to be decided is
+            self._proposed = 0  # any proposal in flight has been resolved
         if (leadership.term, leadership.leader) == (before.term, before.leader):
             return False
         self._proposed = 0
@@ -83,47 +83,47 @@ class Proposals:
         return True
 
     def offer(self, candidate: Candidate) -> None:
-        """Put a transaction into the leader's pool, together with all that come at this moment."""
+        """Queue a transaction for the leader's mempool, batched per event loop iteration."""
         if self._leads:
             self.pool.add(candidate)
         else:
             self._unsent.append((candidate.transaction.raw, candidate.sealed))
-        if not self._is_called:
-            self._is_called = True
+        if not self._is_scheduled:
+            self._is_scheduled = True
             asyncio.get_running_loop().call_soon(self._send_and_propose)
 
     def offer_all(self, candidates: Iterable[Candidate]) -> None:
-        """Offer these instead of what has not been sent yet."""
+        """Replace the queue of unsent transactions with these candidates."""
         self._unsent.clear()
         for candidate in candidates:
             self.offer(candidate)
 
     def take(self, items: Iterable[Item]) -> None:
-        """Take what another validator offers, as long as there is room."""
+        """Add transactions forwarded by a peer until the mempool is full."""
         if not self._leads and not self.leaders_lie:
-            return  # who offered it will hear who leads
+            return  # the sender forwards them again once it learns the leader
         for raw, sealed in items:
             candidate = self._ledger.checked.candidate(raw, sealed)
             if isinstance(candidate, Candidate) and not self.pool.add(candidate):
                 break
         self.propose()
 
-    def decided(self) -> None:
-        """Allow the next proposal: a block was decided, whoever proposed it."""
+    def on_commit(self) -> None:
+        """Allow the next proposal, because a block from any proposer was committed."""
         self._proposed = 0
 
-    def refused(self, token: int) -> bool:
-        """Allow the next proposal if the replica refused this one; return whether it did."""
+    def on_rejection(self, token: int) -> bool:
+        """Allow the next proposal if the rejected token is the one in flight; return whether so."""
         if token != self._proposed:
             return False
         self._proposed = 0
         return True
 
     def propose(self, *, idle: bool = False) -> None:
-        """Let the next block be decided, if this validator may and there is anything for one.
+        """Propose a reconfiguration or a block, if this validator may and there is one.
 
         Args:
-            idle: whether nothing has come for a while, so that the last block may be proved.
+            idle: whether the chain is idle, so that an empty block may prove the last one.
         """
         if not self.leadership.ready or self._proposed or self._is_behind():
             return
@@ -136,18 +136,18 @@ class Proposals:
         if block is None and idle:
             block = self._ledger.closing_block(wall_time())
         if block is None:
-            return  # it is looked at again soon
+            return  # retried at the next tick
         self._proposed = next(self._tokens)
         self._network.feed(Propose(self._proposed, encode(block)))
 
     def _send_and_propose(self) -> None:
-        self._is_called = False
+        self._is_scheduled = False
         unsent, self._unsent = self._unsent, []
         if not self._leads and self.leadership.leader:
             self.send(self.leadership.leader, unsent)
         self.propose()
 
     def send(self, peer: str, items: list[Item]) -> None:
-        """Send transactions to another validator, in messages of a size that links take."""
+        """Send transactions to a peer, split into messages within the frame limit."""
         for part in in_parts(items, item_bytes, OFFER_BYTES):
-            self._network.send(peer, SAID, said_bytes(Offered(part)))
+            self._network.send(peer, APPLICATION_CHANNEL, encode_message(Offered(part)))

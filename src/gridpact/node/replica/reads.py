@@ -1,6 +1,6 @@
-"""Reads that see everything decided before they were asked for: the leader is asked how far it is.
+"""Linearizable reads: a read waits for the leader's committed height, as in etcd's ReadIndex.
 
-Who leads answers once its replica has heard from a quorum that it still does.
+The leader responds only after a quorum has confirmed that it is still the leader.
 """
 
 from __future__ import annotations
@@ -10,44 +10,44 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from gridpact.consensus.state_machine import Overdue, ReadRequest
-from gridpact.node.replica.blocks import ReadAnswered, ReadAsked, said_bytes
+from gridpact.node.replica.blocks import ReadAnswered, ReadAsked, encode_message
 from gridpact.node.replica.thread import NetworkThread
 
-SAID = 2
-"""Channel of what validators say beside the protocol."""
+APPLICATION_CHANNEL = 2
+"""Channel of the messages that validators exchange outside the consensus protocol."""
 WAIT_S = 1.0
-"""How long a leader may take to answer a read before somebody is asked again."""
+"""Timeout for the leader's response, after which the request is repeated."""
 READS_MAX = 10_000
-"""Reads of others that wait at a time."""
+"""Maximum number of pending read requests, beyond which those of peers are dropped."""
 RETRY_S = 0.05
-"""Wait before a read that the replica could not serve is tried again."""
+"""Delay before a read that the replica rejected is retried."""
 AGAIN = -1
-"""In place of a height: there is no answer yet."""
+"""Placeholder for the height of a read that has no response yet."""
 
 
 @dataclass(slots=True, eq=False)
 class Read:
-    """A read of this validator, from its first question to an answer."""
+    """A local read, from its first request until a response arrives."""
 
     height: int = AGAIN
-    """At which everything decided before the read is executed, once a leader has said so."""
+    """Height that includes every block committed before the read, as reported by a leader."""
     tokens: list[int] = field(default_factory=list)
-    """Of its questions: the answer to any of them will do."""
+    """Ids of the requests sent for this read; a response to any of them is valid."""
     woken: asyncio.Future[None] | None = None
-    """Done when there is an answer, or another one is to be asked."""
+    """Resolved when a response arrives or the request must be repeated."""
 
     def wake(self) -> None:
-        """Let the reader go on."""
+        """Resume the waiting reader."""
         if self.woken is not None and not self.woken.done():
             self.woken.set_result(None)
 
 
 class Reads:
-    """All reads that wait at one validator, its own and those of others.
+    """The pending reads of one validator, both local and from peers.
 
     Args:
-        tokens: numbers for requests to the replica.
-        height: of the ledger here.
+        tokens: source of request ids for the replica.
+        height: returns the height of the local ledger.
     """
 
     def __init__(
@@ -55,13 +55,13 @@ class Reads:
     ) -> None:
         self._name, self._network, self._tokens, self._height = name, network, tokens, height
         self._waiting: dict[int, Read | tuple[str, int]] = {}
-        """One of ours, or (peer, its token)."""
+        """By request id: a local read, or (peer, the peer's request id)."""
 
     def __len__(self) -> int:
         return len(self._waiting)
 
     async def ask(self, leader: str, read: Read) -> None:
-        """Ask a leader; return when `read` has its height, or when it is time to ask again."""
+        """Request the read height from a leader; return on a response or when a retry is due."""
         token = next(self._tokens)
         self._waiting[token] = read
         read.tokens.append(token)
@@ -69,22 +69,23 @@ class Reads:
         if leader == self._name:
             self._network.feed(ReadRequest(token))
         else:
-            self._network.send(leader, SAID, said_bytes(ReadAsked(token)))
+            self._network.send(leader, APPLICATION_CHANNEL, encode_message(ReadAsked(token)))
         try:
             await asyncio.wait_for(read.woken, WAIT_S)
         except TimeoutError:
-            self._network.feed(Overdue())  # a protocol without heartbeats hears of it only here
+            # Without heartbeats, this is the protocol's only sign of a failed leader.
+            self._network.feed(Overdue())
 
     def end(self, read: Read) -> None:
-        """Forget the questions of a read."""
+        """Discard the outstanding requests of a read."""
         for token in read.tokens:
             self._waiting.pop(token, None)
 
     def ask_again(self) -> None:
-        """Go on with another leader, or none.
+        """Wake local reads and drop those of peers, after the leader has changed.
 
-        Answers of the one before still count. Where each leads for one block it may be the read
-        itself that has ended its turn, and the answer comes after the news.
+        Responses from the previous leader remain valid. If leadership rotates with every block, the
+        read itself may end the leader's turn, so that its response arrives after the change.
         """
         for token, waiting in tuple(self._waiting.items()):
             if isinstance(waiting, Read):
@@ -92,30 +93,32 @@ class Reads:
             else:
                 del self._waiting[token]
 
-    def asked(self, peer: str, token: int) -> None:
-        """Another validator takes this one for the leader."""
+    def on_request(self, peer: str, token: int) -> None:
+        """Handle a read request from a peer that considers this validator the leader."""
         if len(self._waiting) < READS_MAX:
             own = next(self._tokens)
             self._waiting[own] = (peer, token)
             self._network.feed(ReadRequest(own))
 
     def ready(self, token: int) -> None:
-        """Answer a read: the ledger has everything that was decided when the replica was asked."""
+        """Respond to a read, once the ledger holds all blocks committed before its request."""
         waiting = self._waiting.pop(token, None)
         height = self._height()
         if isinstance(waiting, Read):
             _answer(waiting, height)
         elif waiting is not None:
-            self._network.send(waiting[0], SAID, said_bytes(ReadAnswered(waiting[1], height)))
+            self._network.send(
+                waiting[0], APPLICATION_CHANNEL, encode_message(ReadAnswered(waiting[1], height))
+            )
 
-    def answered(self, token: int, height: int) -> None:
-        """Finish one of our reads with a leader's answer."""
+    def on_response(self, token: int, height: int) -> None:
+        """Complete a local read with the leader's response."""
         waiting = self._waiting.get(token)
         if isinstance(waiting, Read):
             _answer(waiting, height)
 
-    def refused(self, token: int) -> None:
-        """Try a read again soon: the replica does not lead, or has decided nothing in its term."""
+    def on_rejection(self, token: int) -> None:
+        """Schedule a retry: the replica is not the leader or has not committed in its term."""
         waiting = self._waiting.pop(token, None)
         if isinstance(waiting, Read):
             asyncio.get_running_loop().call_later(RETRY_S, waiting.wake)

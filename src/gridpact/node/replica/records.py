@@ -1,7 +1,7 @@
-"""Making records durable: in the log, and what they promise at the signer.
+"""Persistence of a replica's records in the write-ahead log and in the signer's sign state.
 
-What depends on them happens only after `persist` has returned. Whatever the disk or the signer
-refuses ends the host: a replica that goes on would promise what it cannot keep.
+Effects that depend on records run only after `persist` has returned. A disk or signer failure stops
+the host, because the replica would otherwise acknowledge state that is not durable.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from gridpact.node.signer import SignerClient
 
 
 class Records:
-    """The records of one replica.
+    """The durable records of one replica.
 
     Args:
-        signer: keeps the promises outside of the log.
-        position: what the log promises.
+        signer: stores the sign state separately from the log.
+        position: the sign state that the log's records imply.
         shortened: see `ConsensusProtocol.shortened`.
     """
 
@@ -34,11 +34,13 @@ class Records:
         self._position, self._shortened = position, shortened
 
     def persist(self, records: tuple[bytes, ...]) -> None:
-        """Return once records are durable and the signer knows.
+        """Append records to the log and advance the signer; both are durable on return.
 
         Raises:
-            StoreError: the disk or the signer refused.
+            StoreError: the disk or the signer failed.
         """
+        # Invariant: the log is synced before the signer advances. A crash in between leaves the log
+        # ahead, which recovery accepts; a log behind the signer means a stale restore.
         self._wal.append(records)
         self._position = self._promises.passed(self._position, records)
         self._signer.advance(self._position)

@@ -1,8 +1,8 @@
-"""A ledger that decided blocks are executed on.
+"""The ledger on which committed blocks are executed.
 
-The rule is the same on every replica and depends on the ledger alone: a block that names the tip as
-its parent and lacks nothing is executed, any other one is passed over. A leader that was replaced
-may leave such a block behind, and after a restart the log repeats what the ledger has already.
+The execution rule depends only on the ledger, so it is the same on every replica: a block is
+executed if its parent is the tip and it has all its payloads, and skipped otherwise. Skipped blocks
+come from deposed leaders, and from the log replaying executed blocks after a restart.
 """
 
 from __future__ import annotations
@@ -16,79 +16,81 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.blocks import header_hash, header_of
-from gridpact.node.engine.candidates import Checked
+from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.identity import require_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.replica.blocks import Block, Point, proposal_of
 from gridpact.node.storage.store import LedgerStore
-from gridpact.node.storage.tables import translated
+from gridpact.node.storage.tables import store_errors
 
 
-class Replicated(LiveLedger):
-    """Store and application of one validator."""
+class ReplicatedLedger(LiveLedger):
+    """The store and application of one validator."""
 
     def __init__(self, store: LedgerStore, engine: str) -> None:
-        """Bring the application to the store's height.
+        """Load the application at the store's height.
 
         Raises:
-            InputError: the ledger was made by another engine.
-            StoreError: what is stored does not add up; run `audit`.
+            InputError: the ledger was created by another engine.
+            StoreError: the stored data is inconsistent; run `audit`.
         """
         super().__init__(store, engine)
-        self.checked = Checked(lambda: self.application)
+        self.checked = CandidateCache(lambda: self.application)
         self.passed_over = 0
-        """Decided blocks that were not executed; without those that the ledger held when it was
-        opened: the log gives them again."""
+        """Number of skipped blocks, not counting those that the log replays after a restart."""
 
     def _load(self) -> None:
         store = self.store
         require_engine(store, self.engine)
-        with translated(store.folder):
-            _remove(_aside(store.folder))  # after a crash, nobody else would
+        with store_errors(store.folder):
+            _remove(_old_path(store.folder))  # left by `begin_with`, or by a crash in it
         super()._load()
         self._opened = self.application.height
         self._is_unproved = store.is_unproved()
 
     def begin_with(self, folder: Path) -> None:
-        """Replace this ledger by the one in another folder.
+        """Replace this ledger with the one in another folder.
 
-        A crash leaves this ledger, none or the new one, never a part of one: with none, the next
-        start gets it again.
+        A crash leaves the old ledger, the new one or none, but never a partial one. With none, the
+        next start fetches it again.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the disk operation failed.
         """
-        place = self.store.folder
+        target = self.store.folder
         self.store.close()
-        with translated(place):
-            _remove(_aside(place))
-            place.rename(_aside(place))
-            folder.rename(place)
-            sync_folder(place.parent)
-        self.store = LedgerStore.open(place)
+        with store_errors(target):
+            _remove(_old_path(target))
+            target.rename(_old_path(target))
+            folder.rename(target)
+            sync_folder(target.parent)
+        self.store = LedgerStore.open(target)
         self._load()
 
     @property
     def point(self) -> Point:
-        """Height and record of the last block."""
+        """Height and hash of the last block."""
         return Point(self.application.height, self.application.last_hash)
 
     def execute(self, block: Block, proof: bytes = b"") -> BlockResult | None:
-        """Execute a decided block and make it durable; None when it is to be passed over.
+        """Execute a committed block and make it durable; return None if it is skipped.
 
         Raises:
-            StoreError: the disk refused; the block is not executed.
+            StoreError: the write failed, and the block is not applied.
         """
         application = self.application
+        # Skipping blocks that do not extend the tip makes log replay idempotent.
         if block.height != application.height + 1 or block.parent != application.last_hash:
-            self.passed_over += block.height > self._opened
+            if block.height > self._opened:
+                self.passed_over += 1
             return None
         candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
-        if not all(self._is_whole(candidate) for candidate in candidates):
+        if not all(self._has_payload(candidate) for candidate in candidates):
             self.passed_over += 1
             return None
         proposal = proposal_of(block)
         result = application.finalize_block(proposal, candidates)
+        # Invariant: the block is saved before its state becomes visible to readers.
         self.store.save_block(proposal, candidates, result, proof)
         application.commit(result)
         self.checked.forget(receipt.transaction for receipt in result.receipts)
@@ -96,20 +98,20 @@ class Replicated(LiveLedger):
         return result
 
     def closing_block(self, time_s: int) -> Block | None:
-        """Return a block without transactions, whose decision proves the last record.
+        """Return an empty block whose commit proves the last record, or None if none is needed.
 
-        None where the last block proves nothing but the one before it, or its engine nothing.
+        None is needed if the last block is itself empty, or if the engine produces no proofs.
         """
         if not self._is_unproved:
             return None
         return Block(self.application.height + 1, time_s, self.application.last_hash, [])
 
     def judge(self, payload: bytes) -> bytes | None:
-        """Judge a proposal before it is voted for.
+        """Validate a proposal before the replica votes on it.
 
         Returns:
-            What it is called in proofs; empty when no honest replica votes for it; None while this
-            ledger lacks blocks before it.
+            The header hash that commit proofs name; empty if the proposal is invalid; None while
+            the ledger lacks its predecessors.
         """
         try:
             block = decode(Block, payload)
@@ -119,59 +121,59 @@ class Replicated(LiveLedger):
         if block.height > application.height + 1:
             return None
         if not block.items and not self._is_unproved:
-            return b""  # a leader could fill the chain with them
+            return b""  # otherwise a leader could flood the chain with empty blocks
         candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
         proposal = proposal_of(block)
-        if not all(self._is_whole(candidate) for candidate in candidates):
+        if not all(self._has_payload(candidate) for candidate in candidates):
             return b""
         if not application.process_proposal(proposal, candidates):
             return b""
         return header_hash(header_of(proposal))
 
-    def _is_whole(self, candidate: Candidate | Unreadable) -> bool:
-        """Tell whether a transaction comes with the payload that it names."""
+    def _has_payload(self, candidate: Candidate | Unreadable) -> bool:
+        """Return whether a transaction comes with the payload that its envelope commits to."""
         if isinstance(candidate, Unreadable):
             return True
         rules = self.application.rules
         return judge_payload(candidate.transaction, candidate.sealed, rules) == Verdict.ACCEPTED
 
-    def blocks(self, first: int, most: int, bytes_max: int) -> list[Block]:
-        """Return blocks as they were decided; none where payloads were removed.
+    def blocks(self, first: int, count_max: int, bytes_max: int) -> list[Block]:
+        """Return committed blocks, stopping at the first one with an erased payload.
 
         Args:
-            first: height of the first one.
-            most: how many at most.
-            bytes_max: of envelopes and payloads, unless the first alone has more.
+            first: the height of the first block.
+            count_max: the maximum number of blocks.
+            bytes_max: the size limit of envelopes and payloads; the first block may exceed it.
         """
-        found: list[Block] = []
+        blocks_read: list[Block] = []
         base = self.store.base()
         if base is not None and first < base.first:
-            return found
+            return blocks_read
         size = 0
-        for height in range(first, min(first + most, self.application.height + 1)):
+        for height in range(first, min(first + count_max, self.application.height + 1)):
             record = self.store.record(height)
             rows = self.store.transactions(height)
             items = [(row.envelope, row.sealed or b"") for row in rows]
             size += sum(len(raw) + len(sealed) for raw, sealed in items)
-            if found and size > bytes_max:
+            if blocks_read and size > bytes_max:
                 break
             if any(row.sealed is None and self._needs_payload(row.envelope) for row in rows):
                 break
-            found.append(Block(height, record.time_s, record.parent, items))
-        return found
+            blocks_read.append(Block(height, record.time_s, record.parent, items))
+        return blocks_read
 
     def _needs_payload(self, raw: bytes) -> bool:
         transaction = self.application.readable(raw)
         return not isinstance(transaction, Verdict) and bool(transaction.envelope.payload_hash)
 
     def close(self) -> None:
-        """Give the folder free."""
+        """Close the store and release its folder."""
         self.store.close()
 
 
-def _aside(place: Path) -> Path:
-    """Return where a ledger goes while another one replaces it."""
-    return place.with_name(f"{place.name}.old")
+def _old_path(folder: Path) -> Path:
+    """Return the path to which a ledger is moved while it is being replaced."""
+    return folder.with_name(f"{folder.name}.old")
 
 
 def _remove(folder: Path) -> None:

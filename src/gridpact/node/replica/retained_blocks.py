@@ -1,4 +1,4 @@
-"""Decided blocks that stay in a validator's log, for followers that lag a little."""
+"""Log compaction policy: recent committed blocks are retained for slightly lagging followers."""
 
 from __future__ import annotations
 
@@ -8,35 +8,36 @@ from gridpact.node.replica.blocks import Point
 
 PART_BLOCKS = 256
 PART_BYTES = 16 * 2**20
-"""The log is forgotten in parts of so many blocks, or bytes if that is earlier."""
+"""The log is compacted in segments of this many blocks or bytes, whichever comes first."""
 
 
-class KeptBlocks:
-    """Parts the log alike on every validator, so that they can vouch for each other's summaries.
+class RetainedBlocks:
+    """Segments the log identically on all validators, so that their snapshots can be compared.
 
-    The latest full part always stays.
+    The latest full segment is always retained.
     """
 
     def __init__(self) -> None:
         self._blocks = self._bytes = 0
-        """Of the part that is not full."""
+        """Blocks and bytes in the open segment."""
         self._before: tuple[int, Point] | None = None
-        """Place in the log, and ledger, where the latest full part begins."""
+        """Log index and ledger point at which the latest full segment ends."""
 
-    def add(self, place: int, point: Point, size: int) -> Compact | None:
-        """Count one more block.
+    def add(self, index: int, point: Point, size: int) -> Compact | None:
+        """Count a committed block.
 
         Args:
-            place: of the block in the log.
-            point: the ledger after it.
-            size: in bytes.
+            index: the block's log index.
+            point: the ledger point after the block.
+            size: the block's size in bytes.
+
         Returns:
-            What makes the log forget all parts but the latest full one, when one has become full.
+            If the block fills a segment, the event that compacts all earlier segments.
         """
         self._blocks += 1
         self._bytes += size
         if self._blocks < PART_BLOCKS and self._bytes < PART_BYTES:
             return None
-        before, self._before = self._before, (place, point)
+        before, self._before = self._before, (index, point)
         self._blocks = self._bytes = 0
         return None if before is None else Compact(before[0], encode(before[1]))

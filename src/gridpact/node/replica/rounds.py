@@ -1,6 +1,6 @@
-"""Whom this validator waited for when it led the last decision of a settlement round.
+"""The acknowledgements that this validator counted as leader at the end of a settlement round.
 
-The ledger asks for that where taking part counts in scores; nobody but the leader can say it.
+The ledger requests them when participation affects scores, and only the leader knows them.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class LedRounds:
-    """Remembers the last round of each market, since this process began."""
+    """Tracks the latest round of each market since the process started."""
 
     def __init__(self, markets: Sequence[str]) -> None:
         self._markets = {participation_key(market): market for market in markets}
@@ -24,20 +24,20 @@ class LedRounds:
         """(round, validators) by market."""
 
     def note(self, changes: Mapping[str, Entry | None], acknowledged: tuple[str, ...]) -> None:
-        """Look whether a block ended rounds.
+        """Record the settlement rounds that a block ended.
 
         Args:
-            changes: of the state, by the block.
+            changes: the block's write set.
             acknowledged: see `Decide`.
         """
         for key, market in self._markets.items():
             entry = changes.get(key)
             if entry is None or not isinstance(entry.value, Participation):
                 continue
-            if not entry.value.leader:  # asked for, and not the report itself
+            if not entry.value.leader:  # the request for a report, not the report
                 self._waited_for[market] = entry.value.number, acknowledged
 
     def waited_for(self, market: str, number: int) -> tuple[str, ...]:
-        """Return the validators; empty where another one led, or the round is not the last."""
-        held, validators = self._waited_for.get(market, (0, ()))
-        return validators if held == number else ()
+        """Return the acknowledging validators, if this one led and the round is the latest."""
+        latest, validators = self._waited_for.get(market, (0, ()))
+        return validators if latest == number else ()

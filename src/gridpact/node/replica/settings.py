@@ -1,4 +1,4 @@
-"""`node.json`: who a validator is, who the others are, and where each of them is found."""
+"""`node.json`: a validator's identity, its peers and their addresses."""
 
 from __future__ import annotations
 
@@ -16,73 +16,73 @@ from gridpact.node.p2p import Member
 NODE = "node.json"
 PUBLIC_KEY_BYTES = 32
 ONE_WAY_MS_MAX = 10_000
-"""Elections take twenty times as long: longer ones are of no use."""
+"""Upper limit of `one_way_ms`; an election takes twenty times as long."""
 PORT_MAX = 2**16 - 1
 
-Place = tuple[str, object, type[msgspec.Struct]]
-"""Where in the file something stands, what it is, and what it should be."""
+_Section = tuple[str, object, type[msgspec.Struct]]
+"""(key path in the file, decoded value, expected type)"""
 
 
 class ReplicaMember(Member, frozen=True):
-    """A validator as the others know it, with the key that signs what it says in the protocol."""
+    """A validator's public member entry, with the key that signs its consensus messages."""
 
     public_key: str
     """Ed25519, in hexadecimal."""
 
 
 class WeightChange(msgspec.Struct, frozen=True):
-    """Other voting weights, from a height of the ledger on."""
+    """New voting weights from a ledger height on."""
 
     height: int
     weights: dict[str, int]
 
 
 class ReplicaSettings(msgspec.Struct, frozen=True):
-    """What a validator's process needs to know, as `node.json` in its folder."""
+    """Settings of a validator process, stored as `node.json` in its home folder."""
 
     engine: str
     name: str
     """Party id of this validator."""
     members: list[ReplicaMember]
-    """All validators, this one too. `host` and `port` are where the others reach it."""
+    """All validators including this one; `host` and `port` are their advertised addresses."""
     one_way_ms: int
-    """99th percentile of how long a message takes; timeouts follow from it."""
+    """99th percentile of the one-way message delay, from which the timeouts are derived."""
     trace: bool
-    """Whether all events are written to a file, to replay them in the simulator."""
+    """Whether all events are recorded in a file, for replay in the simulator."""
     listen_host: str = ""
-    """Where this validator listens, when that is not where the others reach it; empty: there."""
+    """Host to listen on; empty means the advertised host."""
     listen_port: int = 0
-    """The same for its port; 0: the one that the others use."""
+    """Port to listen on; 0 means the advertised port."""
     metrics_port: int = 0
-    """Where figures are served on `metrics_host`; 0: nowhere."""
+    """Port on `metrics_host` at which metrics are served; 0 disables them."""
     metrics_host: str = "127.0.0.1"
     changes: list[WeightChange] = []
-    """In order of height; the same on all validators. Only on chains with a genesis file of version
-    3: later ones have their weights in the ledger."""
+    """Weight changes in order of height, identical on all validators. They apply only to chains
+    with a version 3 genesis file; later chains keep their weights in the ledger."""
 
     def weights_at(self, height: int, first: Mapping[str, int]) -> tuple[tuple[str, int], ...]:
-        """Return the voting weights that a height of the ledger leads to, two decisions later.
+        """Return the voting weights for a ledger height, which take effect two commits later.
 
-        Weights under which the heaviest minority could stop the others do not come into force.
+        A change is ignored if it would let the heaviest minority block the other validators.
 
         Args:
-            first: weights of the genesis.
+            first: the genesis weights.
         """
-        held = dict(first)
+        weights = dict(first)
         for change in self.changes:
             if change.height < height:
                 faulty = (len(change.weights) - 1) // 2
-                held = next_weights(held, change.weights, faulty, Faults.CRASH)
-        return tuple(sorted(held.items()))
+                weights = next_weights(weights, change.weights, faulty, Faults.CRASH)
+        return tuple(sorted(weights.items()))
 
     @property
     def own(self) -> ReplicaMember:
-        """This validator as the others reach it."""
+        """This validator with its advertised address."""
         return next(member for member in self.members if member.name == self.name)
 
     @property
     def listening(self) -> ReplicaMember:
-        """This validator at the address on which it listens."""
+        """This validator with its listen address."""
         own = self.own
         host, port = self.listen_host or own.host, self.listen_port or own.port
         return msgspec.structs.replace(own, host=host, port=port)
@@ -94,7 +94,7 @@ class ReplicaSettings(msgspec.Struct, frozen=True):
 
 
 def write_settings(home: Path, settings: ReplicaSettings) -> None:
-    """Write `node.json`, or write it anew: a validator reads it when it starts."""
+    """Write `node.json` atomically; a validator reads it at startup."""
     data = msgspec.json.format(msgspec.json.encode(settings)) + b"\n"
     write_atomically(home / NODE, data)
 
@@ -103,51 +103,51 @@ def read_settings(home: Path) -> ReplicaSettings:
     """Read a validator's `node.json`.
 
     Raises:
-        InputError: no such file, not one of ours, or keys and values that it cannot have: all of
-            them are named.
+        InputError: the file is missing or malformed, or has invalid keys or values, all of which
+            are listed.
     """
     path = home / NODE
     try:
         data = path.read_bytes()
-        found = msgspec.json.decode(data)
+        document = msgspec.json.decode(data)
     except (OSError, msgspec.MsgspecError, ValueError) as error:
         raise InputError([Problem(str(path), f"no settings of a validator: {error}")]) from error
-    unknown = list(_unknown_keys(found))
+    unknown = list(_unknown_keys(document))
     try:
-        settings = msgspec.convert(found, ReplicaSettings)
+        settings = msgspec.convert(document, ReplicaSettings)
     except msgspec.ValidationError as error:
         texts = [*unknown, f"no settings of a validator: {error}"]
         raise InputError([Problem(str(path), text) for text in texts]) from error
-    if texts := [*unknown, *wrong_values(settings)]:
+    if texts := [*unknown, *find_invalid_values(settings)]:
         raise InputError([Problem(str(path), text) for text in texts])
     return settings
 
 
-def _unknown_keys(found: object) -> Iterator[str]:
-    """Name keys that mean nothing: a misspelt one would leave its default in force."""
-    places: list[Place] = [("", found, ReplicaSettings)]
-    places += _listed(found, "members", ReplicaMember)
-    places += _listed(found, "changes", WeightChange)
-    for where, held, kind in places:
-        if not isinstance(held, dict):
+def _unknown_keys(document: object) -> Iterator[str]:
+    """Yield an error for each unknown key, since a misspelling would leave a default in force."""
+    sections: list[_Section] = [("", document, ReplicaSettings)]
+    sections += _list_sections(document, "members", ReplicaMember)
+    sections += _list_sections(document, "changes", WeightChange)
+    for where, section, kind in sections:
+        if not isinstance(section, dict):
             continue
         known = kind.__struct_fields__
-        for key in held.keys() - set(known):
+        for key in section.keys() - set(known):
             yield (
-                f"{where}{key} is {held[key]!r}, but there is no such key; remove it, or name one "
-                f"of: {', '.join(known)}"
+                f"{where}{key} is {section[key]!r}, but there is no such key; remove it, or name "
+                f"one of: {', '.join(known)}"
             )
 
 
-def _listed(found: object, key: str, kind: type[msgspec.Struct]) -> list[Place]:
-    """Return each entry of a list with its place, or nothing where there is no list."""
-    held = found.get(key) if isinstance(found, dict) else None
-    entries = held if isinstance(held, list) else []
-    return [(f"{key}[{i}].", one, kind) for i, one in enumerate(entries)]
+def _list_sections(document: object, key: str, kind: type[msgspec.Struct]) -> list[_Section]:
+    """Return each entry of the list under `key` with its path; empty if there is no list."""
+    value = document.get(key) if isinstance(document, dict) else None
+    entries = value if isinstance(value, list) else []
+    return [(f"{key}[{i}].", entry, kind) for i, entry in enumerate(entries)]
 
 
-def wrong_values(settings: ReplicaSettings) -> Iterator[str]:
-    """Name values that no validator can run with, each with its range."""
+def find_invalid_values(settings: ReplicaSettings) -> Iterator[str]:
+    """Yield an error for each invalid value, with its allowed range."""
     names = [member.name for member in settings.members]
     if settings.engine not in REPLICA_ENGINES:
         yield f"engine {settings.engine!r} is not one of: {', '.join(REPLICA_ENGINES)}"
@@ -170,9 +170,9 @@ def wrong_values(settings: ReplicaSettings) -> Iterator[str]:
                 f"members[{i}].public_key {member.public_key!r} is not 64 hexadecimal digits; "
                 f"`gridpact signer show` prints that of {member.name}"
             )
-    for key, value, least, most, remedy in numbers:
-        if not least <= value <= most:
-            yield f"{key} {value} is not in {least}..{most}; {remedy}"
+    for key, value, minimum, maximum, remedy in numbers:
+        if not minimum <= value <= maximum:
+            yield f"{key} {value} is not in {minimum}..{maximum}; {remedy}"
     for key, host in hosts:
         if not _is_host(host):
             yield f"{key} {host!r} is no name or address of a machine; correct it"
@@ -186,9 +186,9 @@ def _is_public_key(text: str) -> bool:
 
 
 def _is_host(host: str) -> bool:
-    """Whether the operating system can be asked for this name; that it knows it is another matter.
+    """Return whether the name can be passed to the resolver, whether or not it resolves.
 
-    Python raises UnicodeError, and no OSError, for names that can belong to nobody.
+    Python raises UnicodeError instead of OSError for malformed host names.
     """
     try:
         host.encode("idna")

@@ -1,9 +1,9 @@
-"""Getting from other validators what the log does not hold any more: blocks, or a snapshot.
+"""Block sync and state sync: fetches from peers the blocks that were compacted out of the log.
 
-Blocks are executed again here, each on the record that it names. A ledger that lacks very many, or
-blocks whose payloads others have removed, begins anew with a snapshot. Peers are believed as far as
-the protocol believes them: they may be away, slow or cut off, but do not lie. Where the log says
-which record a height has, another record stops the validator.
+Fetched blocks are re-executed, each on its parent. A ledger that is far behind, or that needs
+blocks whose payloads were erased, is replaced by a snapshot. Peers are trusted as in a crash fault
+model: they may be down, slow or partitioned, but not Byzantine. If the block hash at the target
+height differs from the one in the log, the validator stops.
 """
 
 from __future__ import annotations
@@ -25,61 +25,61 @@ from gridpact.node.replica.blocks import (
     SnapshotBegun,
     SnapshotSent,
 )
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
 
 BLOCKS_MOST = 64
 BLOCKS_BYTES = 512 * 2**10
-"""Blocks in one message."""
+"""Maximum number and size of the blocks in one message."""
 GAP_MAX = 2_000
-"""Who lacks more blocks than this begins with a snapshot."""
+"""A ledger that lacks more blocks than this is restored from a snapshot."""
 PART_BYTES = 512 * 2**10
 PARTS_MAX = 8_192
 ANSWER_WAITS_S = 3.0
-"""How long a peer may take to answer before the next one is asked. It may be away, or not connected
-yet: a request that is lost costs this much."""
+"""Timeout for a peer's response, after which the next peer is tried. A request to a peer that is
+down or not yet connected costs this long."""
 SNAPSHOT_WAITS_S = 30.0
-"""The same for the first part of a snapshot, once a peer has said that it takes one."""
+"""Timeout for the first chunk of a snapshot, once the peer has announced it."""
 RETRY_S = 0.1
-"""Wait before all are asked again, when none had anything."""
+"""Delay before all peers are tried again, after none of them helped."""
 
 _log = structlog.get_logger(__name__)
 
 
 class LedgerSync:
-    """Asks for what is missing, and gives what others miss."""
+    """Fetches missing blocks from peers and serves their requests for blocks."""
 
     def __init__(
         self,
-        ledger: Replicated,
+        ledger: ReplicatedLedger,
         peers: list[str],
         send: Callable[[str, Wire], None],
         executed: Callable[[BlockResult], None],
     ) -> None:
-        """Begin.
+        """Start with no request in progress.
 
         Args:
-            peers: the others; who is added to the list is asked too.
-            send: hands a message to one of them, or loses it.
-            executed: told of every block.
+            peers: the other validators; names appended later are used too.
+            send: sends a message to a peer, without a delivery guarantee.
+            executed: called with the result of every executed block.
         """
         self._ledger, self._peers = ledger, peers
         self._send, self._executed = send, executed
         self._asked = ""
-        """Whose answer is waited for."""
+        """The peer whose response is awaited."""
         self._answer: asyncio.Future[BlocksSent | SnapshotSent] | None = None
-        self._patience = asyncio.timeout(None)
-        """Deadline of the answer."""
+        self._deadline = asyncio.timeout(None)
+        """Deadline of the awaited response."""
         self._snapshot: tuple[int, bytes] | None = None
-        """(height, file) of the snapshot that is being given."""
+        """(height, file contents) of the snapshot being served."""
         self._taking: asyncio.Task[None] | None = None
 
     async def to(self, point: Point) -> None:
-        """Return when the ledger is at this point or beyond.
+        """Catch up until the ledger has reached this point.
 
         Raises:
-            StoreError: the ledger has another record at this height, there is nobody to ask, or
-                the disk refused.
+            StoreError: the ledger has another block hash at this height, there are no peers, or a
+                write failed.
         """
         _log.info("catching up", here=self._ledger.application.height, to=point.height)
         turn = 0
@@ -90,7 +90,7 @@ class LedgerSync:
                     "nobody else to get it from; restore a copy"
                 )
             peer = self._peers[turn % len(self._peers)]
-            if not await self._from(peer):
+            if not await self._fetch_from(peer):
                 turn += 1
                 if turn % len(self._peers) == 0:
                     await asyncio.sleep(RETRY_S)
@@ -102,8 +102,8 @@ class LedgerSync:
             )
         _log.info("caught up", here=here.height)
 
-    async def _from(self, peer: str) -> bool:
-        """Take what a peer gives; return whether the ledger got further by it."""
+    async def _fetch_from(self, peer: str) -> bool:
+        """Fetch blocks or a snapshot from a peer; return whether the ledger advanced."""
         before = self._ledger.application.height
         answer = await self._ask(peer, BlocksAsked(before + 1))
         if isinstance(answer, BlocksSent):
@@ -114,10 +114,10 @@ class LedgerSync:
                 self._executed(result)
                 await asyncio.sleep(0)
         elif answer is not None:
-            await self._begin_with(peer, answer)
+            await self._restore_snapshot(peer, answer)
         return self._ledger.application.height > before
 
-    async def _begin_with(self, peer: str, first: SnapshotSent) -> None:
+    async def _restore_snapshot(self, peer: str, first: SnapshotSent) -> None:
         parts = [first.data]
         while len(parts) < min(first.parts, PARTS_MAX):
             wanted = PartAsked(first.height, len(parts))
@@ -142,27 +142,27 @@ class LedgerSync:
         self._answer = asyncio.get_running_loop().create_future()
         self._send(peer, message)
         try:
-            async with asyncio.timeout(ANSWER_WAITS_S) as self._patience:
+            async with asyncio.timeout(ANSWER_WAITS_S) as self._deadline:
                 return await self._answer
         except TimeoutError:
             return None
         finally:
             self._asked, self._answer = "", None
 
-    def heard(self, peer: str, message: Wire) -> None:
-        """Take a message of another validator about blocks."""
+    def on_message(self, peer: str, message: Wire) -> None:
+        """Handle a peer's sync request or response."""
         if isinstance(message, BlocksAsked):
-            self._give(peer, message.first)
+            self._serve_blocks(peer, message.first)
         elif isinstance(message, PartAsked):
-            self._give_part(peer, message.height, message.part)
+            self._serve_chunk(peer, message.height, message.part)
         elif self._answer is None or self._answer.done() or peer != self._asked:
-            return  # too late
+            return  # a stale or unsolicited response
         elif isinstance(message, SnapshotBegun):
-            self._patience.reschedule(asyncio.get_running_loop().time() + SNAPSHOT_WAITS_S)
+            self._deadline.reschedule(asyncio.get_running_loop().time() + SNAPSHOT_WAITS_S)
         elif isinstance(message, BlocksSent | SnapshotSent):
             self._answer.set_result(message)
 
-    def _give(self, peer: str, first: int) -> None:
+    def _serve_blocks(self, peer: str, first: int) -> None:
         height = self._ledger.application.height
         lacking = height - first + 1
         blocks = self._ledger.blocks(first, BLOCKS_MOST, BLOCKS_BYTES) if lacking <= GAP_MAX else []
@@ -170,25 +170,25 @@ class LedgerSync:
             self._send(peer, BlocksSent(blocks))
         elif self._taking is None:
             self._send(peer, SnapshotBegun(first))
-            self._taking = asyncio.create_task(self._take_and_give(peer))
+            self._taking = asyncio.create_task(self._serve_snapshot(peer))
 
-    async def _take_and_give(self, peer: str) -> None:
+    async def _serve_snapshot(self, peer: str) -> None:
         try:
             data, record = await asyncio.to_thread(snapshot_ledger, self._ledger.store.folder)
             self._snapshot = (record.height, data)
-            self._give_part(peer, record.height, 0)
+            self._serve_chunk(peer, record.height, 0)
         except StoreError as error:
             _log.warning("no snapshot", reason=str(error))
         finally:
             self._taking = None
 
-    def _give_part(self, peer: str, height: int, part: int) -> None:
-        held, data = self._snapshot or (-1, b"")
+    def _serve_chunk(self, peer: str, height: int, part: int) -> None:
+        snapshot_height, data = self._snapshot or (-1, b"")
         parts = -(-len(data) // PART_BYTES)
-        if held != height or part >= parts:
+        if snapshot_height != height or part >= parts:
             self._send(peer, BlocksSent([]))
             return
-        at = part * PART_BYTES
-        self._send(peer, SnapshotSent(height, part, parts, data[at : at + PART_BYTES]))
+        offset = part * PART_BYTES
+        self._send(peer, SnapshotSent(height, part, parts, data[offset : offset + PART_BYTES]))
         if part + 1 == parts:
             self._snapshot = None

@@ -1,9 +1,8 @@
-"""The network thread: replica, log and links run here, blocks are executed elsewhere.
+"""The network thread, which runs the replica, its log and the peer connections.
 
-Two event loops talk by handing each other calls: the application's loop asks for things to be
-decided, this one tells it what was. Neither waits for the other, and the application's loop is
-woken once for many calls: what the operating system notes of wake-ups is little, and a signal that
-finds no room there is lost.
+Blocks are executed on the application's event loop. The two loops communicate by scheduling calls
+on each other and never block on each other. Calls to the application's loop are batched into one
+wake-up, because the loop's wake-up pipe is small and a signal is lost when it is full.
 """
 
 from __future__ import annotations
@@ -19,39 +18,43 @@ from typing import Any
 
 from gridpact.consensus.state_machine import Event
 from gridpact.node.p2p import Counts
-from gridpact.node.replica.host import Host, Told
+from gridpact.node.replica.host import Host, ReplicaOutput
 
 AT_ONCE = 16
-"""Calls that the application's loop takes before others have their turn: each may be a block."""
-Made = tuple[Host, Callable[[str, int, bytes], object], Callable[[], Coroutine[Any, Any, None]]]
-"""A host that has started, how to send to a peer on a channel, and how to close the links."""
+"""Calls that the application's loop runs before it yields; each may execute a block."""
+StartedHost = tuple[
+    Host, Callable[[str, int, bytes], object], Callable[[], Coroutine[Any, Any, None]]
+]
+"""(started host, function that sends to a peer on a channel, function that shuts down)"""
 
 
 class NetworkThread:
-    """Runs a host; to be used from one event loop."""
+    """Runs a host in its own thread; must be used from a single event loop."""
 
     def __init__(
         self,
-        make: Callable[[NetworkThread], Coroutine[Any, Any, Made]],
-        tell: Callable[[Told], None],
+        make: Callable[[NetworkThread], Coroutine[Any, Any, StartedHost]],
+        tell: Callable[[ReplicaOutput], None],
         received: Callable[[str, int, bytes], None],
         failed: Callable[[Exception], None],
     ) -> None:
-        """Prepare; nothing happens before `start`.
+        """Prepare the thread, which runs only after `start`.
+
+        The three callbacks run on the loop that called `start`.
 
         Args:
-            make: builds everything, in the thread; is given this object for its callbacks.
-            tell: hears the replica, on the loop that called `start`.
-            received: hears what peers say beside the protocol, there too.
-            failed: hears what made the thread stop, there too.
+            make: builds the host inside the thread, given this object for its callbacks.
+            tell: receives the replica's outputs.
+            received: receives peer messages outside the consensus protocol.
+            failed: receives the error that stopped the thread.
         """
         self._make, self._tell_to = make, tell
         self._received_to, self._failed_to = received, failed
         self.links: Counts | None = None
-        """What the links have done, once they are up."""
+        """Counters of the peer connections, once they are set up."""
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._run, name="network", daemon=True)
-        self._home: _Calls | None = None
+        self._home: _CallQueue | None = None
         self._host: Host | None = None
         self._send: Callable[[str, int, bytes], object] = lambda _peer, _channel, _data: None
         self._end = asyncio.Event()
@@ -59,29 +62,30 @@ class NetworkThread:
 
     @property
     def suspected(self) -> int:
-        """Messages of peers that broke the protocol."""
+        """Number of peer messages that violated the protocol."""
         return 0 if self._host is None else self._host.suspected
 
     @property
     def late(self) -> int:
-        """Messages that took longer than the protocol assumes."""
+        """Number of messages that exceeded the protocol's delay bound."""
         return 0 if self._host is None else self._host.late
 
-    # From the application's loop
+    # Called from the application's loop
 
     async def start(self) -> None:
-        """Start the thread; returns when links and replica are up.
+        """Start the thread and return once the listener and the replica are running.
 
         Raises:
-            Exception: what kept it from starting.
+            Exception: any error that prevented the start.
         """
-        self._home = _Calls(asyncio.get_running_loop())
-        self._started.set_running_or_notify_cancel()  # the thread goes on if nobody waits for it
+        self._home = _CallQueue(asyncio.get_running_loop())
+        # cancelling the caller must not cancel the start
+        self._started.set_running_or_notify_cancel()
         self._thread.start()
         await asyncio.wrap_future(self._started)
 
     async def close(self) -> None:
-        """Stop and wait until the thread has ended; only failures are heard from now on."""
+        """Stop the thread and wait for it; from now on only failures are delivered."""
         if self._home is None:
             self._loop.close()
         else:
@@ -90,30 +94,30 @@ class NetworkThread:
             await asyncio.to_thread(self._thread.join)
 
     def feed(self, event: Event) -> None:
-        """Give the replica an event, soon; nothing happens once the thread has ended."""
+        """Schedule an event for the replica; it is ignored once the thread has ended."""
         self._call_thread(self._feed, event)
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
-        """Send to a peer, soon, or lose it."""
+        """Schedule a frame for a peer, without a delivery guarantee."""
         self._call_thread(lambda: self._send(peer, channel, data))
 
     def _call_thread(self, call: Callable[..., object], *arguments: object) -> None:
-        # the thread may end, and its loop with it, at any moment: whoever cares is told by `failed`
+        # The thread may close its loop at any moment; the cause is reported through `failed`.
         with contextlib.suppress(RuntimeError):
             self._loop.call_soon_threadsafe(call, *arguments)
 
-    # From the thread
+    # Called from the network thread
 
-    def tell(self, told: Told) -> None:
-        """Hand on what the replica says."""
-        self._call_home(self._tell_to, told)
+    def tell(self, output: ReplicaOutput) -> None:
+        """Pass an output of the replica to the application's loop."""
+        self._call_home(self._tell_to, output)
 
     def received(self, peer: str, channel: int, data: bytes) -> None:
-        """Hand on what a peer says beside the protocol."""
+        """Pass a peer's non-consensus message to the application's loop."""
         self._call_home(self._received_to, peer, channel, data)
 
     def failed(self, error: Exception) -> None:
-        """Hand on what makes further work impossible, and stop."""
+        """Report a fatal error to the application's loop and stop the thread."""
         self._call_failed(error)
         self._end.set()
 
@@ -137,7 +141,7 @@ class NetworkThread:
             self._call_failed(error)
 
     async def _live(self) -> None:
-        self._loop.set_exception_handler(self._unhandled)
+        self._loop.set_exception_handler(self._on_loop_error)
         try:
             host, self._send, close = await self._make(self)
         except Exception as error:  # noqa: BLE001 - raised by `start`
@@ -152,8 +156,8 @@ class NetworkThread:
             host.stop()
             await close()
 
-    def _unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """Stop: a callback raised, for the disk, the signer, or our own bug."""
+    def _on_loop_error(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        """Stop on an exception in a callback: a disk failure, a signer failure or a bug."""
         error = context.get("exception")
         if isinstance(error, Exception):
             self.failed(error)
@@ -161,18 +165,18 @@ class NetworkThread:
             loop.default_exception_handler(context)
 
 
-class _Calls:
-    """What another thread wants a loop to do, in order."""
+class _CallQueue:
+    """A FIFO queue of calls that another thread schedules on an event loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._calls: deque[Callable[[], object]] = deque()
         self._lock = threading.Lock()
         self._woken = self._ended = False
-        """`_take` is going to run; only what is to be done always is taken."""
+        """Whether `_take` is scheduled, and whether only calls marked `always` are accepted."""
 
     def put(self, call: Callable[[], object], *, always: bool = False) -> None:
-        """Add a call from any thread; after the end, only one that is to be done always."""
+        """Add a call from any thread; after `end`, only calls marked `always` are accepted."""
         with self._lock:
             if (self._ended and not always) or self._loop.is_closed():
                 return
@@ -182,7 +186,7 @@ class _Calls:
                 self._loop.call_soon_threadsafe(self._take)
 
     def end(self) -> None:
-        """Drop the calls that wait; to be called on the loop."""
+        """Drop the pending calls; must be called on the loop."""
         with self._lock:
             self._ended = True
             self._calls.clear()

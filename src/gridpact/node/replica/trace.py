@@ -1,8 +1,8 @@
-"""Writing a trace: each step of the replica is in the file before any of its effects is done.
+"""Trace recording: each step of the replica is written before any of its effects runs.
 
-So whatever others can have seen of a killed validator is in its trace. It is not synced: after a
-power failure the last steps may be missing. A trace is there to look at, nothing depends on it;
-when the disk refuses or the file is full, it ends and the validator goes on.
+The trace of a killed validator therefore covers everything that its peers can have observed. The
+file is not synced, so a power failure may lose the last steps. Traces are only diagnostic: if a
+write fails or the size limit is reached, recording stops and the validator continues.
 """
 
 from __future__ import annotations
@@ -26,31 +26,31 @@ from gridpact.consensus.trace import (
 )
 
 TRACE_BYTES_MAX = 2**30
-"""Of one file."""
+"""Maximum size of one trace file."""
 
 _log = structlog.get_logger(__name__)
 
 
 class Recorder:
-    """Writes down what one replica is given and does; also its signer and its verifier."""
+    """Records a replica's events and effects, and wraps its signer and verifier."""
 
     def __init__(self, home: Path, origin: Origin, signer: Signer, verifier: Verifier) -> None:
-        """Begin a new trace in the folder of a validator.
+        """Start a new trace file in a validator's home folder.
 
         Args:
-            origin: what its replica begins with.
-            signer: of the replica.
-            verifier: of everybody's frames.
+            origin: the replica's initial conditions.
+            signer: the replica's signer.
+            verifier: verifies the frames of all validators.
         """
         self._signer, self._verifier = signer, verifier
         self._state_hash = protocol_of(origin.kind).state_hash
-        self._given: tuple[int, Event | None] | None = None
-        """What the replica was given and has not answered yet."""
+        self._current: tuple[int, Event | None] | None = None
+        """(time, event) of the step in progress."""
         self._signatures: list[bytes] = []
         self._verdicts: list[bool] = []
         self.path, self._size = home / TRACE, 0
         self._file = -1
-        """Its descriptor; -1 once it has ended."""
+        """File descriptor, or -1 once recording has stopped."""
         for number in count(1):
             try:
                 self._file = os.open(self.path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -63,28 +63,28 @@ class Recorder:
         self._write(begin_bytes(origin))
 
     def sign(self, data: bytes) -> bytes:
-        """See `Signer.sign`."""
+        """Sign the data and record the signature."""
         signature = self._signer.sign(data)
         self._signatures.append(signature)
         return signature
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
-        """See `Verifier.verify`."""
+        """Verify a signature and record the result."""
         verdict = self._verifier.verify(sender, data, signature)
         self._verdicts.append(verdict)
         return verdict
 
-    def given(self, now_ms: int, event: Event | None) -> None:
-        """Note the event that the replica is given next; None when it starts."""
-        self._given = (now_ms, event)
+    def record_event(self, now_ms: int, event: Event | None) -> None:
+        """Record the replica's next event; None stands for its start."""
+        self._current = (now_ms, event)
 
-    def did(self, effects: list[Effect]) -> None:
-        """Note the answer of the replica, before any of it is done."""
+    def record_effects(self, effects: list[Effect]) -> None:
+        """Record the effects of the current step, before any of them runs."""
         self._step([digest(effect) for effect in effects])
 
     def close(self, replica: Replica) -> None:
-        """End the trace with the state of the replica, if it raised nothing."""
-        if self._given is None:
+        """End the trace with the replica's state hash, unless its last step raised."""
+        if self._current is None:
             self._write(frame_bytes(End(self._state_hash(replica))))
         else:
             self._step(None)
@@ -93,10 +93,10 @@ class Recorder:
             self._file = -1
 
     def _step(self, digests: list[bytes] | None) -> None:
-        if self._given is not None:
-            step = Step(*self._given, self._signatures, self._verdicts, digests)
+        if self._current is not None:
+            step = Step(*self._current, self._signatures, self._verdicts, digests)
             self._write(frame_bytes(step))
-        self._given = None
+        self._current = None
         self._signatures.clear()
         self._verdicts.clear()
 

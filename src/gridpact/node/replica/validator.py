@@ -1,4 +1,4 @@
-"""One validator in this process: signer, log, links, replica, ledger, local API."""
+"""A validator process: signer, write-ahead log, peer connections, replica, ledger and RPC."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from gridpact.consensus.state_machine import Finality
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.voting import FIXED
-from gridpact.node.replica.blocks import said_bytes
+from gridpact.node.replica.blocks import encode_message
 from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis
-from gridpact.node.replica.host import Told
+from gridpact.node.replica.host import ReplicaOutput
 from gridpact.node.replica.network import make_network
 from gridpact.node.replica.proposals import Weights
-from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.reads import APPLICATION_CHANNEL
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.settings import NODE, read_settings
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
@@ -32,14 +32,14 @@ _log = structlog.get_logger(__name__)
 
 
 class ReplicaValidator(Validator):
-    """A validator in this process; its signer is a child of it."""
+    """A validator running in this process, with its signer as a child process."""
 
     def __init__(self, home: Path) -> None:
-        """Open or make the ledger of a folder that `write_homes` made; `start` joins the network.
+        """Open or create the ledger in a folder from `write_homes`; `start` joins the network.
 
         Raises:
-            InputError: no such folder, or one whose files do not fit together.
-            StoreError: the ledger is damaged or used by another process.
+            InputError: the folder is missing, or its files are inconsistent.
+            StoreError: the ledger is corrupt or in use by another process.
         """
         self.settings = read_settings(home)
         genesis = read_genesis(home / GENESIS)
@@ -52,16 +52,16 @@ class ReplicaValidator(Validator):
         else:
             store = LedgerStore.create(home / LEDGER, genesis)
         try:
-            self.ledger = Replicated(store, self.settings.engine)
+            self.ledger = ReplicatedLedger(store, self.settings.engine)
         except BaseException:
             store.close()
             raise
         others = [member.name for member in self.settings.others]
         self._network = NetworkThread(
             partial(make_network, home, self.settings, genesis),
-            self._told,
-            lambda peer, _channel, data: self.engine.said(peer, data),
-            self._failed,
+            self._on_output,
+            lambda peer, _channel, data: self.engine.on_message(peer, data),
+            self._on_failure,
         )
         self.engine = ReplicaEngine(
             self.settings.name,
@@ -71,19 +71,21 @@ class ReplicaValidator(Validator):
             others,
             leaders_lie=protocol_of(self.settings.engine).finality is Finality.BYZANTINE,
         )
-        self.engine.failed = self._failed
-        self.engine.catch_up = LedgerSync(self.ledger, others, self._say, self.engine.after_block)
+        self.engine.failed = self._on_failure
+        self.engine.catch_up = LedgerSync(
+            self.ledger, others, self._send_message, self.engine.after_block
+        )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
         self._genesis = genesis
 
     @classmethod
     async def start(cls, home: Path) -> ReplicaValidator:
-        """Begin to take part.
+        """Open the validator and join the network.
 
         Raises:
-            InputError: no such folder.
-            StoreError: ledger, log or signer refuse.
-            AddressError: somebody else listens on the address of its links.
+            InputError: the folder is missing.
+            StoreError: the ledger, the log or the signer failed.
+            AddressError: the listen address is in use.
         """
         validator = cls(home)
         settings, voting = validator.settings, validator._genesis.voting
@@ -98,16 +100,16 @@ class ReplicaValidator(Validator):
         return validator
 
     async def close(self) -> None:
-        """See `Validator.close`."""
+        """Stop the RPC server, the network thread and the engine, and close the ledger."""
         await self._stop_serving()
         await self._network.close()
         await self.engine.close()
         self.ledger.close()
 
     def _weights(self) -> Weights:
-        """Return who decides the next block, by the ledger or by `node.json` on a released chain.
+        """Return the next block's voting weights, from the ledger or, on old chains, `node.json`.
 
-        Empty where the protocol finds out by itself.
+        The result is empty if the protocol chooses its voters itself.
         """
         if not ENGINES[self.settings.engine].weighted:
             return ()
@@ -118,7 +120,7 @@ class ReplicaValidator(Validator):
         return self.settings.weights_at(application.height, dict(weights))
 
     def health(self) -> Health:
-        """See `Validator.health`."""
+        """Report whether a leader is known, the ledger is current and a quorum is reachable."""
         if self.failure is not None:
             return Health(is_well=False, reason=str(self.failure))
         missing = {} if self._network.links is None else dict(self._network.links.missing)
@@ -136,23 +138,23 @@ class ReplicaValidator(Validator):
         return Health(is_well=False, reason="; ".join([fact, *away]), voters=sorted(weights))
 
     def _counts(self) -> Counts:
-        found = verdict_counts(self.engine.transactions)
-        found["blocks_passed_over", ()] = self.ledger.passed_over
-        found["messages_suspected", ()] = self._network.suspected
-        found["messages_late", ()] = self._network.late
+        counts = verdict_counts(self.engine.transactions)
+        counts["blocks_passed_over", ()] = self.ledger.passed_over
+        counts["messages_suspected", ()] = self._network.suspected
+        counts["messages_late", ()] = self._network.late
         if self._network.links is not None:
-            found.update(link_counts(self._network.links))
-        return found
+            counts.update(link_counts(self._network.links))
+        return counts
 
-    def _say(self, peer: str, message: Wire) -> None:
-        self._network.send(peer, SAID, said_bytes(message))
+    def _send_message(self, peer: str, message: Wire) -> None:
+        self._network.send(peer, APPLICATION_CHANNEL, encode_message(message))
 
-    def _told(self, told: Told) -> None:
-        self.engine.told(told)
+    def _on_output(self, output: ReplicaOutput) -> None:
+        self.engine.on_output(output)
 
 
 async def serve(home: Path) -> None:
-    """Run a validator until SIGTERM or SIGINT; raises what else made it stop."""
+    """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await ReplicaValidator.start(home)
     own = validator.settings.listening
     await validator.serve(home, f"{own.host}:{own.port}")

@@ -1,8 +1,8 @@
-"""The write-ahead log of a replica: one file of appends, each with place, length, checksum.
+"""The write-ahead log of a replica: one file of appends, each with offset, length and checksum.
 
-What `append` has returned from is on the disk. A crash may tear the last append, which nobody has
-been told of; it is cut off at the next start. Damage anywhere else is no crash: such a file is
-refused, and so is that of another replica or chain.
+Records are durable when `append` returns. A crash can tear only the last append, which was never
+acknowledged, and the next start truncates it. Corruption anywhere else cannot come from a crash, so
+such a file is rejected, as is the log of another replica or chain.
 """
 
 from __future__ import annotations
@@ -20,37 +20,39 @@ from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, write_durably
 
 REWRITE_BYTES = 32 * 2**20
-"""A longer file is written anew without what snapshots have made superfluous."""
+"""Growth after which the file is rewritten without the records that snapshots cover."""
 _TAG = b"gridpact/wal/v1"
 _HEADER_BYTES = 32
 _HEAD = struct.Struct("<QII")
-"""Where in the file it stands, length, checksum of what follows."""
+"""Header of an append: its own file offset, and the length and CRC-32 of its body."""
 _encoder = msgspec.msgpack.Encoder()
 _decoder = msgspec.msgpack.Decoder(list[bytes])
 
 
 class WriteAheadLog:
-    """The records of one replica."""
+    """The durable records of one replica."""
 
     def __init__(self, path: Path, header: bytes, descriptor: int, size: int) -> None:
         self.path = path
         self._header, self._file, self.size = header, descriptor, size
-        """`size` in bytes."""
+        """`size` is the length of the file in bytes."""
         self._rewritten = size
 
     @classmethod
     def open(cls, path: Path, chain: bytes, name: str) -> tuple[WriteAheadLog, list[bytes]]:
-        """Open a log or begin one; return it with all its records in order.
+        """Open or create a log and return it with all its records in order.
 
         Args:
-            chain: genesis hash.
-            name: of the replica.
+            chain: the genesis hash.
+            name: the replica's name.
+
         Raises:
-            StoreError: the file is of another replica, or damaged, or cannot be written.
+            StoreError: the file belongs to another replica, is corrupt or cannot be written.
         """
         header = tagged_hash(_TAG, chain + name.encode())
         try:
             if not path.exists():
+                # Created by rename, so a crash never leaves a log with a partial header.
                 aside = path.with_suffix(".new")
                 aside.unlink(missing_ok=True)
                 write_durably(aside, header, OWNER_ONLY)
@@ -59,50 +61,53 @@ class WriteAheadLog:
             data = path.read_bytes()
             records, size = _read(path, data, header)
             descriptor = os.open(path, os.O_WRONLY)
+            # Remove a torn tail durably, so that its remains cannot follow a later append.
             if size < len(data):
                 os.ftruncate(descriptor, size)
                 os.fsync(descriptor)
         except OSError as error:
-            raise _refused(path, error) from error
+            raise _write_error(path, error) from error
         return cls(path, header, descriptor, size), records
 
     def append(self, records: tuple[bytes, ...]) -> None:
-        """Make records durable.
+        """Append records and sync them to disk.
 
         Raises:
-            StoreError: the disk refused; nothing that depends on the records may happen.
+            StoreError: the write failed; no effect that depends on the records may run.
         """
-        data = _append(self.size, records)
+        data = _encode_append(self.size, records)
         try:
             written = os.pwrite(self._file, data, self.size)
             while written < len(data):
                 written += os.pwrite(self._file, data[written:], self.size + written)
             os.fdatasync(self._file)
         except OSError as error:
-            raise _refused(self.path, error) from error
+            raise _write_error(self.path, error) from error
         self.size += len(data)
 
     def shorten(self, shortened: Callable[[Sequence[bytes]], list[bytes]]) -> None:
-        """Write the file anew when it has grown long since the last time.
+        """Compact the file if it has grown by `REWRITE_BYTES` since it was opened or compacted.
 
         Args:
             shortened: see `ConsensusProtocol.shortened`.
+
         Raises:
-            StoreError: the disk refused, or the file is damaged.
+            StoreError: the write failed, or the file is corrupt.
         """
         if self.size < self._rewritten + REWRITE_BYTES:
             return
         aside = self.path.with_suffix(".new")
         try:
-            held, _ = _read(self.path, self.path.read_bytes(), self._header)
-            data = self._header + _append(_HEADER_BYTES, shortened(held))
+            records, _ = _read(self.path, self.path.read_bytes(), self._header)
+            data = self._header + _encode_append(_HEADER_BYTES, shortened(records))
             aside.unlink(missing_ok=True)
+            # Sync, rename, sync the folder: a crash leaves the old or the new log, both complete.
             write_durably(aside, data, OWNER_ONLY)
             aside.rename(self.path)
             sync_folder(self.path.parent)
             descriptor = os.open(self.path, os.O_WRONLY)
         except OSError as error:
-            raise _refused(self.path, error) from error
+            raise _write_error(self.path, error) from error
         os.close(self._file)
         self._file, self.size, self._rewritten = descriptor, len(data), len(data)
 
@@ -111,49 +116,48 @@ class WriteAheadLog:
         os.close(self._file)
 
 
-def _append(place: int, records: Iterable[bytes]) -> bytes:
-    """Return the bytes of one append at a place of the file."""
+def _encode_append(offset: int, records: Iterable[bytes]) -> bytes:
+    """Encode one append for the given file offset."""
     body = _encoder.encode(list(records))
-    return _HEAD.pack(place, len(body), zlib.crc32(body)) + body
+    return _HEAD.pack(offset, len(body), zlib.crc32(body)) + body
 
 
-def _body(data: bytes, place: int) -> bytes | None:
-    """Return what was appended at a place, if it is whole."""
-    if place + _HEAD.size > len(data):
+def _read_append(data: bytes, offset: int) -> bytes | None:
+    """Return the body of the append at an offset, or None if it is torn or corrupt."""
+    if offset + _HEAD.size > len(data):
         return None
-    named, size, checksum = _HEAD.unpack_from(data, place)
-    if named != place:  # nearly always, where it is looked for at every byte: copy nothing
+    stored_offset, size, checksum = _HEAD.unpack_from(data, offset)
+    # Checked before copying, because recovery probes every byte after a damaged append.
+    if stored_offset != offset:
         return None
-    body = data[place + _HEAD.size : place + _HEAD.size + size]
+    body = data[offset + _HEAD.size : offset + _HEAD.size + size]
     return body if len(body) == size and zlib.crc32(body) == checksum else None
 
 
 def _read(path: Path, data: bytes, header: bytes) -> tuple[list[bytes], int]:
-    """Return all whole records, and where they end.
-
-    Each append began after the one before was durable: where one follows a damaged one, the damage
-    came later than the write.
-    """
+    """Return the records of all intact appends and the offset at which they end."""
     if data[:_HEADER_BYTES] != header:
         raise StoreError(
             f"{path}: is the log of another replica or chain, or its first bytes are damaged; name "
-            f"the right folder, or {_anew(path)}"
+            f"the right folder, or {_recovery_advice(path)}"
         )
     records: list[bytes] = []
-    place = _HEADER_BYTES
-    while (body := _body(data, place)) is not None:
+    offset = _HEADER_BYTES
+    while (body := _read_append(data, offset)) is not None:
         records.extend(_decoder.decode(body))
-        place += _HEAD.size + len(body)
-    if any(_body(data, later) is not None for later in range(place + 1, len(data))):
+        offset += _HEAD.size + len(body)
+    # Invariant: an append starts only after its predecessor is durable. An intact append after a
+    # damaged one therefore proves corruption of acknowledged data, not a torn write.
+    if any(_read_append(data, later) is not None for later in range(offset + 1, len(data))):
         raise StoreError(
-            f"{path}: damaged at byte {place}, and what follows is not, so this is no crash; "
-            f"{_anew(path)}"
+            f"{path}: damaged at byte {offset}, and what follows is not, so this is no crash; "
+            f"{_recovery_advice(path)}"
         )
-    return records, place
+    return records, offset
 
 
-def _anew(path: Path) -> str:
-    """Say how a validator begins without its log, and keeps the key that only its folder has."""
+def _recovery_advice(path: Path) -> str:
+    """Return the instructions for restarting without the log while keeping the signing key."""
     return (
         f"move {path} away, and nothing else: the signer beside it has the only key. At the next "
         f"start the validator waits for `gridpact signer allow {path.parent}`, then it gets from "
@@ -161,7 +165,7 @@ def _anew(path: Path) -> str:
     )
 
 
-def _refused(path: Path, error: OSError) -> StoreError:
+def _write_error(path: Path, error: OSError) -> StoreError:
     return StoreError(
         f"{path}: the log cannot be written: {error.strerror}; make room or give permission, "
         "then start the validator again"

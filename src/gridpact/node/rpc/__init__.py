@@ -1,4 +1,4 @@
-"""The local API of a node: programs on its machine use its engine over a Unix socket."""
+"""A node's local RPC API, through which programs on its machine use its engine."""
 
 from gridpact.node.rpc.client import RemoteEngine
 from gridpact.node.rpc.messages import NodeStatus

@@ -1,7 +1,7 @@
-"""The engine port over the local API of one or several nodes.
+"""The engine port as an RPC client of one or more nodes.
 
-What was submitted and not answered is submitted again, to another node when one does not answer: a
-transaction has one nonce, so no node executes it twice. An answer comes from a node whose ledger
+Unanswered transactions are resubmitted, to another node if one fails. This is safe because each
+transaction has a nonce, so it is never executed twice. A receipt comes from a node whose ledger
 holds the block.
 """
 
@@ -29,28 +29,28 @@ from gridpact.node.runtime.frames import FrameError, in_parts, item_bytes
 from gridpact.node.runtime.ports import unix_address
 
 SUBMIT_MAX = 512
-"""Transactions in one request."""
+"""Maximum number of transactions in one request."""
 SUBMIT_BYTES = 4 * 2**20
-"""Envelopes and payloads in one request, unless the first alone has more."""
+"""Maximum size of the envelopes and payloads in one request; a single item may exceed it."""
 RETRY_S = 0.1
-"""Wait before another node, or a full one, is tried again."""
+"""Delay before trying the next node, or retrying one whose mempool is full."""
 SILENT_S = 2.0
-"""How long each node may take to say whom it waited for."""
+"""Timeout for each node's response to `WhoAcknowledged`."""
 ASKED_MAX = 50
-"""How often all are asked for that while some have not executed the end of the round."""
+"""Maximum rounds of `WhoAcknowledged` while some nodes have not executed the round's end."""
 KNOWN_MAX = 1000
-"""Transactions with a used nonce that are submitted again to the next node."""
+"""Maximum remembered transactions with a used nonce, which are resubmitted on failover."""
 _FULL = int(Verdict.MEMPOOL_FULL)
 
 AnswerType = TypeVar("AnswerType", bound=api.Answer)
 Item = tuple[bytes, bytes]
 """(envelope, sealed payload)"""
-HandedIn = tuple[Item, asyncio.Future[Verdict]]
-"""What was handed in, and who waits for the verdict."""
+_Submission = tuple[Item, asyncio.Future[Verdict]]
+"""A submitted transaction and the future of its verdict."""
 
 
 class DisconnectedError(LocalApiError):
-    """The connection ended before the answer; the request may have been served."""
+    """The connection ended before the response; the request may have been served."""
 
 
 class _Connection:
@@ -64,16 +64,16 @@ class _Connection:
         self._task = asyncio.create_task(self._listen())
 
     async def ask(self, make: Callable[[int], api.Request]) -> api.Answer:
-        """Send a request, made with its number, and wait for its answer.
+        """Send the request that `make` builds for a request id, and wait for its response.
 
         Raises:
             DisconnectedError: the connection ended first.
-            FrameError: no node takes so large a request.
+            FrameError: the request exceeds the message size limit.
         """
         if not self.is_open:
             raise DisconnectedError("the connection is closed")
         number = next(self._numbers)
-        data = api.framed(make(number))
+        data = api.encode_frame(make(number))
         future: asyncio.Future[api.Answer] = asyncio.get_running_loop().create_future()
         self._waiting[number] = future
         self._writer.write(data)
@@ -100,14 +100,14 @@ class _Connection:
             for future in self._waiting.values():
                 if not future.done():
                     future.set_exception(DisconnectedError("the node ended the connection"))
-                    future.exception()  # seen: somebody may have stopped waiting
+                    future.exception()  # mark as retrieved, in case the caller was cancelled
 
 
 class RemoteEngine:
     """The engine port of a node in another process.
 
     Args:
-        doors: sockets of nodes of one chain, the first of which is tried first.
+        doors: the RPC sockets of nodes of one chain, in the order in which they are tried.
     """
 
     def __init__(self, doors: Sequence[Path]) -> None:
@@ -117,13 +117,13 @@ class RemoteEngine:
         self._connecting = asyncio.Lock()
         self._closed = False
         self.genesis_hash = b""
-        """Name of the chain, once it is connected."""
-        self._unsent: list[HandedIn] = []
+        """Genesis hash of the chain, set on connecting."""
+        self._unsent: list[_Submission] = []
         self._sending: set[asyncio.Task[None]] = set()
         self._items: dict[bytes, Item] = {}
-        """What was taken in and not answered yet, by transaction id."""
+        """Accepted transactions without a receipt yet, by transaction id."""
         self._known: dict[bytes, Item] = {}
-        """The latest of what a node had before: it may wait there, and nowhere else."""
+        """Recent transactions with a used nonce, which may be pending on that node only."""
 
     @classmethod
     async def connect(cls, doors: Sequence[Path]) -> RemoteEngine:
@@ -131,44 +131,45 @@ class RemoteEngine:
         engine = cls(doors)
         try:
             engine.genesis_hash = (await engine.status()).genesis
-        except BaseException:  # also when nobody waits any longer
+        except BaseException:  # including cancellation
             await engine.close()
             raise
         return engine
 
     async def close(self) -> None:
-        """End the connection and fail pending calls; what was submitted stays with the node."""
+        """Disconnect and fail pending calls; submitted transactions stay with the node."""
         self._closed = True
         if self._connection is not None:
             await self._connection.close()
         await asyncio.gather(*self._sending, return_exceptions=True)
 
     async def status(self) -> NodeStatus:
-        """Ask how the node is."""
+        """Return the node's status."""
         return await self._ask(NodeStatus, api.Status)
 
-    async def acknowledged(self, market: str, round_number: int) -> api.Acknowledged | None:
-        """Ask whose acknowledgements the last decision of a settlement round waited for.
+    async def acknowledged(self, market: str, round_number: int) -> api.Acknowledgements | None:
+        """Return the acknowledgements that the last commit of a settlement round waited for.
 
         Args:
-            round_number: of the last one, as `participation/MARKET` has it.
+            round_number: the latest round, as stored in `participation/MARKET`.
+
         Returns:
-            None where none of these nodes says so: see `Acknowledged.validators`.
+            None if none of the nodes reports them; see the response's `validators`.
         """
         height = (await self.status()).height
         for _ in range(ASKED_MAX):
-            asked = (_who_acknowledged(door, market, round_number) for door in self._doors)
-            found = [answer for answer in await asyncio.gather(*asked) if answer is not None]
-            for answer in found:
+            requests = (_who_acknowledged(path, market, round_number) for path in self._doors)
+            answers = [answer for answer in await asyncio.gather(*requests) if answer is not None]
+            for answer in answers:
                 if answer.validators:
                     return answer
-            if all(answer.height >= height for answer in found):
+            if all(answer.height >= height for answer in answers):
                 break
             await asyncio.sleep(RETRY_S)
         return None
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`; calls made together go in one request, in their order."""
+        """Submit a transaction; concurrent calls are batched into one request, in order."""
         loop = asyncio.get_running_loop()
         future: asyncio.Future[Verdict] = loop.create_future()
         if not self._unsent:
@@ -177,9 +178,9 @@ class RemoteEngine:
         return await future
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """See `EnginePort.receipts`."""
+        """Wait for the receipt or the rejection of each transaction."""
         wanted = list(ids)
-        # What waits is submitted again to the next node.
+        # On failover, pending transactions are resubmitted to the next node first.
         answer = await self._ask(api.Outcomes, partial(api.Receipts, ids=wanted))
         for transaction_id in wanted:
             self._items.pop(transaction_id, None)
@@ -190,16 +191,16 @@ class RemoteEngine:
         ]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """See `EnginePort.values`."""
-        found = (await self._ask(api.Found, partial(api.Values, keys=list(keys)))).values
+        """Return the state value of each key, or None where there is none."""
+        encoded = (await self._ask(api.StateValues, partial(api.Values, keys=list(keys)))).values
         return [
             None if data is None else decode(_type_of(key), data)
-            for key, data in zip(keys, found, strict=True)
+            for key, data in zip(keys, encoded, strict=True)
         ]
 
     async def query(self, key: str) -> QueryResult:
-        """See `EnginePort.query`."""
-        proved = await self._ask(api.Proved, partial(api.Query, key=key))
+        """Return a state entry with its Merkle proof."""
+        proved = await self._ask(api.StateProof, partial(api.Query, key=key))
         entry = None
         if proved.entry is not None:
             salt, value = proved.entry
@@ -207,7 +208,7 @@ class RemoteEngine:
         return QueryResult(read_record(proved.record), entry, decode(MapProof, proved.proof))
 
     async def _ask(self, kind: type[AnswerType], make: Callable[[int], api.Request]) -> AnswerType:
-        """Ask what may be asked twice."""
+        """Send an idempotent request, retrying after a disconnect."""
         while True:
             connection = await self._open()
             with contextlib.suppress(DisconnectedError):
@@ -222,17 +223,17 @@ class RemoteEngine:
             self._sending.add(task)
             task.add_done_callback(self._sending.discard)
 
-    async def _submit(self, batch: list[HandedIn]) -> None:
-        """Submit a batch; to the next node when the connection ends before the answer."""
+    async def _submit(self, batch: list[_Submission]) -> None:
+        """Submit a batch, failing over if the connection ends before the response."""
         items = [item for item, _ in batch]
         try:
-            again = False
+            is_retry = False
             while True:
                 connection = await self._open()
                 try:
                     answer = await connection.ask(partial(api.Submit, items=items))
                 except DisconnectedError:
-                    again = True
+                    is_retry = True
                     continue
                 break
             verdicts = [Verdict(number) for number in _expect(api.Verdicts, answer).verdicts]
@@ -241,9 +242,9 @@ class RemoteEngine:
                 if not future.done():
                     future.set_exception(error)
             return
-        for (item, future), said in zip(batch, verdicts, strict=True):
-            # taken in by the first node, perhaps: `receipts` tells
-            verdict = Verdict.ACCEPTED if again and said == Verdict.NONCE_USED else said
+        for (item, future), reported in zip(batch, verdicts, strict=True):
+            # The first attempt may have used the nonce; `receipts` gives the real outcome.
+            verdict = Verdict.ACCEPTED if is_retry and reported == Verdict.NONCE_USED else reported
             if verdict == Verdict.ACCEPTED:
                 self._items[sha256(item[0])] = item
             elif verdict == Verdict.NONCE_USED:
@@ -272,14 +273,14 @@ class RemoteEngine:
                     await asyncio.sleep(RETRY_S)
                     continue
                 self._connection = _Connection(reader, writer)
-                await self._hand_in_again(self._connection)
+                await self._resubmit(self._connection)
             return self._connection
 
-    async def _hand_in_again(self, connection: _Connection) -> None:
-        """Submit what another node has taken in and not answered.
+    async def _resubmit(self, connection: _Connection) -> None:
+        """Resubmit the transactions that another node accepted without giving a receipt.
 
-        A full node is asked again. Whatever else it refuses may still come from the other one:
-        `receipts` says that this node has no such transaction.
+        A full mempool is retried. Any other rejected transaction may still be committed through the
+        previous node; `receipts` then reports that this node does not know it.
         """
         items = list((self._items | self._known).values())
         with contextlib.suppress(DisconnectedError):
@@ -287,25 +288,29 @@ class RemoteEngine:
                 full: list[Item] = []
                 for part in in_parts(items, item_bytes, SUBMIT_BYTES, SUBMIT_MAX):
                     answer = await connection.ask(partial(api.Submit, items=part))
-                    said = answer.verdicts if isinstance(answer, api.Verdicts) else ()
+                    verdicts = answer.verdicts if isinstance(answer, api.Verdicts) else ()
                     full += [
-                        one for one, verdict in zip(part, said, strict=False) if verdict == _FULL
+                        item
+                        for item, verdict in zip(part, verdicts, strict=False)
+                        if verdict == _FULL
                     ]
                 items = full
                 if items:
                     await asyncio.sleep(RETRY_S)
 
 
-async def _who_acknowledged(door: Path, market: str, round_number: int) -> api.Acknowledged | None:
-    """Ask one node; None when it is away, silent or older than the question."""
+async def _who_acknowledged(
+    path: Path, market: str, round_number: int
+) -> api.Acknowledgements | None:
+    """Query one node; return None if it is down, times out or is too old for the request."""
     with contextlib.suppress(OSError, LocalApiError):
         async with asyncio.timeout(SILENT_S):
-            with unix_address(door) as address:
+            with unix_address(path) as address:
                 connection = _Connection(*await asyncio.open_unix_connection(address))
             try:
-                asked = partial(api.WhoAcknowledged, market=market, round=round_number)
-                answer = await connection.ask(asked)
-                return _expect(api.Acknowledged, answer)
+                make_request = partial(api.WhoAcknowledged, market=market, round=round_number)
+                answer = await connection.ask(make_request)
+                return _expect(api.Acknowledgements, answer)
             finally:
                 await connection.close()
     return None
@@ -316,7 +321,7 @@ def _type_of(key: str) -> type[Wire]:
 
 
 def _expect(kind: type[AnswerType], answer: api.Answer) -> AnswerType:
-    if isinstance(answer, api.Failed):
+    if isinstance(answer, api.Failure):
         if answer.where:
             raise InputError([Problem(answer.where, answer.text)])
         raise LocalApiError(answer.text)

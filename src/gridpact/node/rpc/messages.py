@@ -1,7 +1,7 @@
-"""The messages of a node's local API: requests with a number, and the answers to them.
+"""Messages of a node's local RPC API: numbered requests and their responses.
 
-Each is a frame with a MessagePack array. The socket belongs to whoever runs the node, so
-nobody needs to show who it is; transactions are signed anyway.
+Each message is a frame with a MessagePack array. Only the user that runs the node can open the
+socket, and transactions are signed, so there is no further authentication.
 """
 
 from __future__ import annotations
@@ -18,44 +18,44 @@ MESSAGE_BYTES_MAX = 16 * 2**20
 
 
 class LocalApiError(GridpactError):
-    """A node that cannot be reached, or that could not answer."""
+    """A node is unreachable or could not serve a request."""
 
 
 class _Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     number: int
-    """Of the request."""
+    """Request id, which the response repeats."""
 
 
 class Submit(_Message, frozen=True, tag=1):
-    """Transactions, as (envelope, sealed payload)."""
+    """Request to submit transactions, each as (envelope, sealed payload)."""
 
     items: list[tuple[bytes, bytes]]
 
 
 class Receipts(_Message, frozen=True, tag=2):
-    """What became of these."""
+    """Request for the outcomes of transactions."""
 
     ids: list[bytes]
 
 
 class Values(_Message, frozen=True, tag=3):
-    """State values."""
+    """Request for state values."""
 
     keys: list[str]
 
 
 class Query(_Message, frozen=True, tag=4):
-    """A state entry with its proof."""
+    """Request for a state entry with its proof."""
 
     key: str
 
 
 class Status(_Message, frozen=True, tag=5):
-    """How is the node?"""
+    """Request for the node's status."""
 
 
 class WhoAcknowledged(_Message, frozen=True, tag=6):
-    """Whose acknowledgements did the last decision of a settlement round wait for?"""
+    """Request for the acknowledgements that a settlement round's last commit waited for."""
 
     market: str
     round: int
@@ -65,24 +65,24 @@ Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged
 
 
 class Verdicts(_Message, frozen=True, tag=11):
-    """The verdict on each transaction when it was submitted."""
+    """The admission verdict of each submitted transaction."""
 
     verdicts: list[int]
 
 
 class Outcomes(_Message, frozen=True, tag=12):
-    """(verdict, postings hash) of each; None in place of the hash for one in no block."""
+    """(verdict, postings hash) per transaction; the hash is None if it is in no block."""
 
     outcomes: list[tuple[int, bytes | None]]
 
 
-class Found(_Message, frozen=True, tag=13):
-    """Canonical values; None where there is none."""
+class StateValues(_Message, frozen=True, tag=13):
+    """Canonically encoded state values; None for an absent key."""
 
     values: list[bytes | None]
 
 
-class Proved(_Message, frozen=True, tag=14):
+class StateProof(_Message, frozen=True, tag=14):
     """Record, entry as (salt, value), and proof, each in canonical bytes."""
 
     record: bytes
@@ -91,52 +91,52 @@ class Proved(_Message, frozen=True, tag=14):
 
 
 class NodeStatus(_Message, frozen=True, tag=15):
-    """How a node is."""
+    """Status of a node."""
 
     name: str
     engine: str
     genesis: bytes
     height: int
-    """Of its ledger."""
+    """Height of the node's ledger."""
     record: bytes
-    """Hash of its last record."""
+    """Hash of the last block."""
     market_root: bytes
     leader: str
-    """Empty: none known, or the engine has none."""
+    """Name of the leader; empty if it is unknown or the engine has none."""
     term: int
     waiting: int
-    """Transactions that it has taken in and not answered."""
+    """Number of admitted transactions that are still pending."""
 
 
-class Failed(_Message, frozen=True, tag=16):
-    """No answer, and why."""
+class Failure(_Message, frozen=True, tag=16):
+    """Error response."""
 
     where: str
-    """What is wrong with the request; empty when nothing is."""
+    """The invalid part of the request; empty if the request is not at fault."""
     text: str
 
 
-class Acknowledged(_Message, frozen=True, tag=17):
-    """Whom this node waited for when it led that decision."""
+class Acknowledgements(_Message, frozen=True, tag=17):
+    """The validators whose acknowledgements this node waited for as leader of that commit."""
 
     name: str
-    """Of this node."""
+    """Name of the responding node."""
     height: int
-    """Of its ledger."""
+    """Height of its ledger."""
     validators: list[str]
-    """By name, itself left out; empty: another one led, it was not the last round or it does not
-    count, the node has started since, or its engine does not say."""
+    """Validator names, excluding this node. Empty if another node led, the round is not the latest
+    or does not count, the node has restarted since, or its engine does not report them."""
 
 
-Answer = Verdicts | Outcomes | Found | Proved | NodeStatus | Failed | Acknowledged
+Answer = Verdicts | Outcomes | StateValues | StateProof | NodeStatus | Failure | Acknowledgements
 Said = TypeVar("Said")
 _encoder = msgspec.msgpack.Encoder()
 REQUESTS: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 ANSWERS: msgspec.msgpack.Decoder[Answer] = msgspec.msgpack.Decoder(Answer)
 
 
-def framed(message: _Message) -> bytes:
-    """Return the frame of a message; FrameError when the other end would not take it."""
+def encode_frame(message: _Message) -> bytes:
+    """Encode a message as a frame; raise FrameError if it exceeds the size limit."""
     return frame(_encoder.encode(message), MESSAGE_BYTES_MAX)
 
 
@@ -145,9 +145,10 @@ async def read(reader: asyncio.StreamReader, expected: msgspec.msgpack.Decoder[S
 
     Args:
         expected: `REQUESTS` or `ANSWERS`.
+
     Raises:
-        FrameError: it is too long, or none.
-        asyncio.IncompleteReadError: the other end is gone.
+        FrameError: the frame is too long or not a valid message.
+        asyncio.IncompleteReadError: the other end has disconnected.
     """
     data = await read_frame(reader, MESSAGE_BYTES_MAX)
     try:

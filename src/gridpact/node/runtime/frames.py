@@ -1,7 +1,7 @@
-"""Frames: the length of a message, then the message. Every socket and pipe of a node has them.
+"""Length-prefixed framing, used on every socket and pipe of a node.
 
-A frame that is too long is refused by its first bytes, before any of it is kept. Who waits for one
-sets the deadline: the timeout of its socket, `asyncio.timeout`, or a timer while one has `begun`.
+An oversized frame is rejected on its length prefix, before its body is buffered. Deadlines are the
+caller's job: a socket timeout, `asyncio.timeout`, or a timer while `FrameReader.begun` is true.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ class FrameError(GridpactError):
 
 
 def frame(message: bytes, bytes_max: int) -> bytes:
-    """Put the length before a message, 4 bytes, big-endian.
+    """Prefix a message with its length as 4 big-endian bytes.
 
     Raises:
-        FrameError: the other end would refuse it.
+        FrameError: the message is longer than `bytes_max`.
     """
-    return _allowed(len(message), bytes_max).to_bytes(LENGTH_BYTES, "big") + message
+    return _check_length(len(message), bytes_max).to_bytes(LENGTH_BYTES, "big") + message
 
 
 async def read_frame(stream: asyncio.StreamReader, bytes_max: int) -> bytes:
@@ -40,11 +40,11 @@ async def read_frame(stream: asyncio.StreamReader, bytes_max: int) -> bytes:
         asyncio.IncompleteReadError: the stream ended.
     """
     length = int.from_bytes(await stream.readexactly(LENGTH_BYTES), "big")
-    return await stream.readexactly(_allowed(length, bytes_max))
+    return await stream.readexactly(_check_length(length, bytes_max))
 
 
 def read_length(data: bytearray, at: int) -> tuple[int, int] | None:
-    """Return the length that stands at a place and where it ends; None when it is cut off."""
+    """Return the length at an offset and the offset after it, or None if it is incomplete."""
     end = at + LENGTH_BYTES
     return (int.from_bytes(data[at:end], "big"), end) if len(data) >= end else None
 
@@ -52,22 +52,22 @@ def read_length(data: bytearray, at: int) -> tuple[int, int] | None:
 def in_parts(
     items: Iterable[Part], size_of: Callable[[Part], int], bytes_max: int, most: int = sys.maxsize
 ) -> Iterator[list[Part]]:
-    """Split items into messages of a size that is taken.
+    """Split items into batches that each fit one message.
 
     Args:
-        size_of: returns the bytes of an item.
-        bytes_max: of all items in a message, unless the first alone has more.
-        most: items in a message.
+        size_of: returns the size of an item in bytes.
+        bytes_max: the size limit of a batch; a single item may exceed it.
+        most: the maximum number of items in a batch.
     """
     part: list[Part] = []
     size = 0
     for item in items:
-        own = size_of(item)
-        if part and (len(part) >= most or size + own > bytes_max):
+        item_size = size_of(item)
+        if part and (len(part) >= most or size + item_size > bytes_max):
             yield part
             part, size = [], 0
         part.append(item)
-        size += own
+        size += item_size
     if part:
         yield part
 
@@ -78,11 +78,11 @@ def item_bytes(item: tuple[bytes, bytes]) -> int:
 
 
 class FrameReader:
-    """Cuts bytes into messages, however they were split on their way.
+    """Reassembles messages from arbitrarily split bytes.
 
     Args:
-        bytes_max: length of the longest message; may be changed between two.
-        length_at: reads the length of a message; CometBFT writes it in another way.
+        bytes_max: the maximum message length, which may be changed between messages.
+        length_at: decodes a length prefix; CometBFT uses varints instead.
     """
 
     __slots__ = ("_at", "_buffer", "_length_at", "bytes_max")
@@ -99,11 +99,11 @@ class FrameReader:
 
     @property
     def begun(self) -> bool:
-        """Whether bytes are here that `next` has not returned."""
+        """Whether the buffer holds bytes that `next` has not returned."""
         return len(self._buffer) > self._at
 
     def feed(self, data: bytes) -> None:
-        """Take bytes as they came."""
+        """Append received bytes to the buffer."""
         if self._at:
             del self._buffer[: self._at]
             self._at = 0
@@ -115,11 +115,11 @@ class FrameReader:
         Raises:
             FrameError: it is too long.
         """
-        found = self._length_at(self._buffer, self._at)
-        if found is None:
+        prefix = self._length_at(self._buffer, self._at)
+        if prefix is None:
             return None
-        length, start = found
-        end = start + _allowed(length, self.bytes_max)
+        length, start = prefix
+        end = start + _check_length(length, self.bytes_max)
         if len(self._buffer) < end:
             return None
         with memoryview(self._buffer) as view:
@@ -128,13 +128,14 @@ class FrameReader:
         return message
 
     def wait(self, read: Callable[[int], bytes]) -> bytes:
-        """Read until a message is whole, and return it.
+        """Read until a message is complete, and return it.
 
         Args:
-            read: returns some bytes, at most as many as it is told; none at the end.
+            read: returns up to the given number of bytes, or none at the end of the stream.
+
         Raises:
             FrameError: the message is too long.
-            ConnectionResetError: the end came first.
+            ConnectionResetError: the stream ended first.
         """
         while (message := self.next()) is None:
             data = read(READ_BYTES)
@@ -144,7 +145,7 @@ class FrameReader:
         return message
 
 
-def _allowed(length: int, bytes_max: int) -> int:
+def _check_length(length: int, bytes_max: int) -> int:
     if length > bytes_max:
         raise FrameError(f"a frame of {length} bytes; at most {bytes_max} are taken")
     return length

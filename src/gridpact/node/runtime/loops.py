@@ -13,9 +13,9 @@ Answer = TypeVar("Answer")
 
 
 def starts_a_loop(work: Callable[Arguments, Answer]) -> Callable[Arguments, Answer]:
-    """Let a function call `asyncio.run` also where a loop is running, as in a notebook.
+    """Let a function call `asyncio.run` even if a loop is already running, as in a notebook.
 
-    There all of it runs in another thread: what SQLite opens is used in one thread only.
+    The whole call then runs in another thread, because SQLite connections are bound to one thread.
     """
 
     @wraps(work)

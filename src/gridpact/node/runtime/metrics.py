@@ -1,7 +1,6 @@
-"""Figures of a node over HTTP: for Prometheus at /metrics, and /health.
+"""A node's HTTP endpoints for monitoring: /metrics for Prometheus, and /health.
 
-Served by a thread of its own, on an address of the operator's choosing. It only reads numbers that
-the node counts anyway.
+A separate thread serves them at a configurable address. It only reads the node's existing counters.
 """
 
 from __future__ import annotations
@@ -23,11 +22,11 @@ if TYPE_CHECKING:
     from prometheus_client.core import Metric
 
 REQUEST_WAITS_S = 5.0
-"""How long a client may take to say what it wants."""
+"""Timeout for reading a client's request."""
 
 Labels = tuple[tuple[str, str], ...]
 Counts = Mapping[tuple[str, Labels], float]
-"""By name and labels: what only ever grows."""
+"""Monotonic counters, by name and labels."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,13 +35,13 @@ class Health:
 
     is_well: bool
     reason: str
-    """What is amiss, also with other nodes; empty when nothing is."""
+    """Description of any problems, including unreachable peers; empty if there are none."""
     voters: Sequence[str] = ()
-    """Who decides the next block, as far as this node knows."""
+    """The validators that vote on the next block, as far as this node knows."""
 
 
 def verdict_counts(transactions: Counter[str]) -> dict[tuple[str, Labels], float]:
-    """Count transactions in blocks, by verdict."""
+    """Return the counters of committed transactions, by verdict."""
     return {
         ("transactions", (("verdict", verdict),)): count
         for verdict, count in list(transactions.items())
@@ -50,23 +49,23 @@ def verdict_counts(transactions: Counter[str]) -> dict[tuple[str, Labels], float
 
 
 def link_counts(links: LinkCounts) -> dict[tuple[str, Labels], float]:
-    """Count what the links to other validators have done."""
-    found: dict[tuple[str, Labels], float] = {}
-    for way, frames, size in (
+    """Return the counters of the peer connections."""
+    counts: dict[tuple[str, Labels], float] = {}
+    for direction, frames, size in (
         ("in", links.frames_in, links.bytes_in),
         ("out", links.frames_out, links.bytes_out),
     ):
-        found["link_frames", (("way", way),)] = frames
-        found["link_bytes", (("way", way),)] = size
-    for why, count in (("away", links.away), ("behind", links.behind)):
-        found["link_frames_dropped", (("reason", why),)] = count
+        counts["link_frames", (("way", direction),)] = frames
+        counts["link_bytes", (("way", direction),)] = size
+    for cause, count in (("away", links.away), ("behind", links.behind)):
+        counts["link_frames_dropped", (("reason", cause),)] = count
     for (peer, reason), count in list(links.refusals.items()):
-        found["link_refusals", (("peer", peer), ("reason", reason.value))] = count
-    return found
+        counts["link_refusals", (("peer", peer), ("reason", reason.value))] = count
+    return counts
 
 
 class Metrics:
-    """The figures of one node."""
+    """The monitoring server of one node."""
 
     def __init__(
         self,
@@ -74,29 +73,29 @@ class Metrics:
         counts: Callable[[], Counts],
         health: Callable[[], Health],
     ) -> None:
-        """Prepare; nothing is served before `start`."""
+        """Prepare the server, which listens only after `start`."""
         self._status, self._counts, self._health = status, counts, health
         self._server: WSGIServer | None = None
         self._thread: threading.Thread | None = None
 
     def start(self, host: str, port: int) -> None:
-        """Serve.
+        """Start serving in a background thread.
 
         Raises:
-            StoreError: the address is not to be had.
+            StoreError: the address is not available.
         """
         from prometheus_client import CollectorRegistry, make_wsgi_app
 
         registry = CollectorRegistry()
         registry.register(_Collector(self._status, self._counts))
-        figures = make_wsgi_app(registry)
+        metrics_app = make_wsgi_app(registry)
 
         def answer(environ: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
             if environ.get("PATH_INFO") == "/health":
                 return self._answer_health(start)
             if environ.get("PATH_INFO") == "/metrics":
-                found: Iterable[bytes] = figures(environ, start)
-                return found
+                body: Iterable[bytes] = metrics_app(environ, start)
+                return body
             start("404 Not Found", [("Content-Type", "text/plain")])
             return [b"/metrics or /health\n"]
 
@@ -139,7 +138,7 @@ class Metrics:
 
 
 class _Collector:
-    """Turns what a node knows into Prometheus' families."""
+    """Converts a node's status and counters into Prometheus metric families."""
 
     def __init__(self, status: Callable[[int], NodeStatus], counts: Callable[[], Counts]) -> None:
         self._status, self._counts = status, counts
@@ -184,4 +183,4 @@ class _Quiet(WSGIRequestHandler):
     timeout = REQUEST_WAITS_S
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - the name that it has
-        """Log nothing: a monitoring system asks all the time."""
+        """Suppress the access log, since monitoring systems poll constantly."""

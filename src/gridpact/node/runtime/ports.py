@@ -1,4 +1,4 @@
-"""Addresses on this machine: free ports, names of Unix sockets, errors for what is taken."""
+"""Local addresses: free TCP ports, Unix socket paths and errors for unavailable addresses."""
 
 from __future__ import annotations
 
@@ -16,35 +16,35 @@ from random import SystemRandom
 from gridpact.core.errors import GridpactError
 
 _RANGE = range(10_240, 32_768)
-"""Below the ports that operating systems give to connections that go out: a validator that is away
-for a moment finds its own port free again."""
+"""Ports below the ephemeral range, so that a restarting validator finds its port still free."""
 
 UNIX_ADDRESS_MAX = 100
-"""Bytes; longer paths do not fit the address of a Unix socket."""
+"""Maximum length in bytes of a path in a Unix socket address."""
 
 _MOVE = "change the address here and where the other validators have it"
 
 
 class AddressError(GridpactError):
-    """The machine does not let us listen on an address: it is taken, or not of this machine."""
+    """An address cannot be bound, because it is in use or does not belong to this machine."""
 
 
 @contextmanager
 def listening_on(
     host: str, port: int, settings: Path, other_address: str = _MOVE
 ) -> Iterator[None]:
-    """Explain an OSError of a socket that is to listen.
+    """Convert an OSError from binding a socket into an AddressError with a remedy.
 
     Args:
-        settings: file that names the address.
-        other_address: how its reader makes us listen elsewhere.
+        settings: the file that configures the address.
+        other_address: the instructions for choosing another address.
+
     Raises:
         AddressError: the body raised an OSError.
     """
     try:
         yield
     except OSError as error:
-        # Without what `socket` adds to the text, which is the address once more.
+        # Strip the suffix in which `socket` repeats the address.
         reason = str(error.strerror).partition(" (while")[0]
         taken = error.errno == errno.EADDRINUSE
         remedy = f"end the program that uses this port, or {other_address}"
@@ -56,10 +56,10 @@ def listening_on(
 
 @contextmanager
 def unix_address(path: Path) -> Iterator[str]:
-    """Give the address with which to bind a Unix socket, or to connect to it.
+    """Yield an address for binding or connecting to the Unix socket at `path`.
 
-    A path that is too long for one gets a link in the system's temporary folder until the block
-    ends. The socket itself is always at `path`, so a killed process leaves nothing elsewhere.
+    A path that is too long is reached through a temporary symbolic link, which exists until the
+    block ends. The socket itself is always at `path`, so a killed process leaves none elsewhere.
     """
     if len(os.fsencode(path)) <= UNIX_ADDRESS_MAX:
         yield str(path)
@@ -78,10 +78,10 @@ class OwnerServer(ABC):
         self._path: Path | None = None
         self._clients: set[asyncio.StreamWriter] = set()
         self._tasks: set[asyncio.Task[None]] = set()
-        """Those that answer clients."""
+        """Tasks that are serving client requests."""
 
     async def start(self, path: Path) -> None:
-        """Listen; a socket that a killed process has left there is replaced."""
+        """Start listening, replacing any stale socket file from a killed process."""
         before = os.umask(0o177)
         try:
             with unix_address(path) as address:
@@ -114,16 +114,16 @@ class OwnerServer(ABC):
 
 
 def free_ports(host: str, count: int) -> list[int]:
-    """Return ports that nothing listens on now; another program may take one before we do."""
-    chance = SystemRandom()
-    found: list[int] = []
+    """Return currently unused ports; another program may still bind one first."""
+    rng = SystemRandom()
+    ports: list[int] = []
     with ExitStack() as stack:
-        while len(found) < count:
-            port = chance.choice(_RANGE)
-            tried = stack.enter_context(socket.socket())
+        while len(ports) < count:
+            port = rng.choice(_RANGE)
+            probe = stack.enter_context(socket.socket())
             try:
-                tried.bind((host, port))
+                probe.bind((host, port))
             except OSError:
                 continue
-            found.append(port)
-    return found
+            ports.append(port)
+    return ports

@@ -1,4 +1,4 @@
-"""Private keys of a validator, which only their owner may read."""
+"""Permission check of a validator's private key files."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from pathlib import Path
 from gridpact.core.errors import InputError, Problem
 
 KEYS = ("link.key", "link_key.pem", "signer/key-*.json")
-"""Of the links, whichever the engine, and of the signer."""
+"""Glob patterns of the TLS keys of both engine types, and of the signer's keys."""
 _OTHERS = stat.S_IRWXG | stat.S_IRWXO
 
 
 def check_private_files(home: Path) -> None:
-    """Refuse a folder whose keys others can read, as those of a copied one often are.
+    """Reject a folder whose keys other users can read, as often happens after copying.
 
-    Links and signer check their own keys, each when it starts; here all are named together.
+    The mesh and the signer each check their own key at startup; this reports all keys at once.
 
     Raises:
-        InputError: names the command that puts all of them right.
+        InputError: the message gives the command that fixes all permissions.
     """
     keys = [path for pattern in KEYS for path in sorted(home.glob(pattern))]
     open_to_others = [str(path) for path in keys if path.stat().st_mode & _OTHERS]

@@ -1,4 +1,4 @@
-"""Processes that share the work of one command, and end with it."""
+"""A process pool whose lifetime is bound to one command."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from multiprocessing.context import BaseContext
 def worker_pool(
     workers: int | None = None, context: BaseContext | None = None
 ) -> Iterator[ProcessPoolExecutor]:
-    """Give a pool that begins nothing more once the block fails or is interrupted.
+    """Yield a process pool that cancels its queued work if the block fails or is interrupted.
 
-    The executor's own context would first do all that was submitted.
+    The executor's own context manager would finish all submitted work first.
 
     Args:
-        workers: processes; as many as there are cores when None.
-        context: how processes start; the usual way of this system when None.
+        workers: the number of processes; None uses one per core.
+        context: the multiprocessing context; None uses the platform's default.
     """
     pool = ProcessPoolExecutor(workers, context)
     try:
         yield pool
     finally:
-        pool.shutdown(cancel_futures=True)  # nothing is left to cancel after a block that ended
+        pool.shutdown(cancel_futures=True)  # after a normal exit there is nothing to cancel

@@ -1,4 +1,4 @@
-"""Keys at rest, and a signer in a process of its own that only moves forward."""
+"""Encrypted key files, and a signer process that protects against double-signing."""
 
 from gridpact.node.signer.client import Ed25519Verifier, SignerClient, is_withheld
 from gridpact.node.signer.errors import SignerGoneError, SignerRefusedError

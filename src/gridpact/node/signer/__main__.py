@@ -1,4 +1,4 @@
-"""A signer as a process of its own: `python -m gridpact.node.signer FOLDER`."""
+"""Entry point of the signer process: `python -m gridpact.node.signer FOLDER`."""
 
 import sys
 

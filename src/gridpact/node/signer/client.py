@@ -1,4 +1,4 @@
-"""The node's side of the signer's Unix socket, and checking what others have signed."""
+"""The node's client for the signer's Unix socket, and verification of peers' signatures."""
 
 from __future__ import annotations
 
@@ -21,19 +21,22 @@ from gridpact.node.signer.folder import SOCKET
 from gridpact.node.signer.replica_signer import WITHHELD, Begun
 
 _encode = msgspec.msgpack.Encoder().encode
-_Expected = TypeVar("_Expected", wire.Known, wire.Compared, wire.Advanced, wire.Signed)
+_Expected = TypeVar(
+    "_Expected", wire.HelloResponse, wire.BeginResponse, wire.AdvanceResponse, wire.SignResponse
+)
 
 
 class SignerClient:
-    """The node's end of the signer's socket: each call waits for its answer.
+    """Blocking client of a signer process.
 
-    Implements the consensus `Signer`, so that a replica signs in the middle of a step.
+    It implements the consensus `Signer`, so that a replica can sign in the middle of a step.
 
     Args:
-        timeout_s: how long the signer's disk may take.
+        timeout_s: the timeout of each request, which must allow for the signer's disk sync.
+
     Raises:
-        SignerGoneError: no signer listens.
-        SignerRefusedError: another chain or name, or another process uses the signer.
+        SignerGoneError: no signer is listening.
+        SignerRefusedError: the chain or name differs, or another process uses the signer.
     """
 
     def __init__(self, folder: Path, chain: bytes, name: str, *, timeout_s: float = 30.0) -> None:
@@ -43,7 +46,7 @@ class SignerClient:
         try:
             with unix_address(folder / SOCKET) as address:
                 self._connection.connect(address)
-            known = self._ask(wire.Hello(wire.VERSION, chain, name), wire.Known)
+            known = self._ask(wire.Hello(wire.VERSION, chain, name), wire.HelloResponse)
         except OSError as error:
             self._connection.close()
             raise self._gone(error) from error
@@ -51,24 +54,24 @@ class SignerClient:
             self._connection.close()
             raise
         self.public = known.public
-        """Key in use."""
+        """Public half of the active key."""
 
     def sign(self, data: bytes) -> bytes:
-        """See `ReplicaSigner.sign`; the node stops on any error."""
-        return self._ask(wire.Sign(data), wire.Signed).signature
+        """Request a signature from `ReplicaSigner.sign`; any error stops the node."""
+        return self._ask(wire.Sign(data), wire.SignResponse).signature
 
     def begin(self, log: Position) -> Begun:
-        """See `ReplicaSigner.begin`."""
-        begun = self._ask(wire.Begin(_raw(log)), wire.Compared).begun
+        """Have the signer compare the log with its sign state; see `ReplicaSigner.begin`."""
+        begun = self._ask(wire.Begin(_raw(log)), wire.BeginResponse).begun
         position = msgspec.convert(begun.position, type(log))
         return Begun(begun.status, position, begun.reach)
 
     def advance(self, log: Position) -> None:
-        """See `ReplicaSigner.advance`; returns once it is durable."""
-        self._ask(wire.Advance(_raw(log)), wire.Advanced)
+        """Advance the sign state to the log's position; it is durable on return."""
+        self._ask(wire.Advance(_raw(log)), wire.AdvanceResponse)
 
     def close(self) -> None:
-        """Let the signer serve another process."""
+        """Disconnect, so that the signer can serve another process."""
         self._connection.close()
 
     def _ask(self, request: wire.Request, expected: type[_Expected]) -> _Expected:
@@ -78,7 +81,7 @@ class SignerClient:
         except (OSError, msgspec.MsgspecError, FrameError) as error:
             self._connection.close()
             raise self._gone(error) from error
-        if isinstance(answer, wire.No):
+        if isinstance(answer, wire.ErrorResponse):
             raise SignerRefusedError(answer.reason)
         if not isinstance(answer, expected):
             raise self._gone(f"answered {type(answer).__name__}")
@@ -96,7 +99,7 @@ class Ed25519Verifier:
     """Implements the consensus `Verifier`.
 
     Args:
-        keys: public key of each member by name, 32 bytes; changes in it count at once.
+        keys: each member's 32-byte public key, by name; later changes take effect at once.
     """
 
     def __init__(self, keys: Mapping[str, bytes]) -> None:
@@ -109,5 +112,5 @@ class Ed25519Verifier:
 
 
 def is_withheld(frame: bytes) -> bool:
-    """Tell whether a frame has no signature, since its replica catches up: it is not sent."""
+    """Return whether a frame is unsigned because its replica is catching up; it is not sent."""
     return msgspec.msgpack.decode(frame, type=Frame).signature == WITHHELD

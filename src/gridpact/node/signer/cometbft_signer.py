@@ -1,8 +1,8 @@
-"""Signs for a validator of CometBFT: one block at each height, round and step.
+"""Double-sign protection for a CometBFT validator: one signature per height, round and step.
 
-As CometBFT's own signer: never back, and at the same place the same again. Beyond that a validator
-whose first request lies more than a height behind was restored from an older copy and gets nothing
-before an operator allows it.
+As in CometBFT's own signer, (height, round, step) never regresses, and a repeated request gets the
+same signature. In addition, a validator whose first request is more than one height behind is taken
+to be restored from an older copy, and gets no signature until an operator allows it.
 """
 
 from __future__ import annotations
@@ -21,25 +21,25 @@ from gridpact.node.signer.sign_state import PositionFile
 NOTHING, PROPOSE, PREVOTE, PRECOMMIT = range(4)
 """Steps, in their order within a round."""
 USUAL_LAG = 1
-"""Heights that a validator may lie behind after a crash without having lost anything."""
+"""Number of heights by which a validator may lag after a crash without data loss."""
 
 
 class CometbftPosition(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What was signed last."""
+    """Last sign state: the most recent vote or proposal that was signed."""
 
     height: int = 0
     round: int = 0
     step: int = NOTHING
     digest: bytes = b""
-    """SHA-256 of what was signed."""
+    """SHA-256 of the sign bytes."""
     seconds: int = 0
     nanos: int = 0
-    """Its time."""
+    """Timestamp of the signed message."""
     signature: bytes = b""
 
     @property
     def place(self) -> tuple[int, int, int]:
-        """Height, round and step, which only grow."""
+        """(height, round, step), which never decreases."""
         return self.height, self.round, self.step
 
 
@@ -48,23 +48,23 @@ Time = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
-    """Something to be signed."""
+class SignRequest:
+    """A request to sign a vote or a proposal."""
 
     height: int
     round: int
     step: int
     time: Time
     covered: Callable[[Time], bytes]
-    """What the signature covers, if this were its time."""
+    """Returns the message's sign bytes for a given timestamp."""
 
 
 class CometbftSigner:
-    """Signs for one validator.
+    """Signs for one CometBFT validator.
 
     Args:
-        file: what it has signed last.
-        recovery: whether it was restored from an older copy.
+        file: the durable last sign state.
+        recovery: tracks whether the validator was restored from an older copy.
     """
 
     def __init__(
@@ -75,64 +75,67 @@ class CometbftSigner:
 
     @property
     def public(self) -> bytes:
-        """Key in use."""
+        """Public half of the active key."""
         return self._key.public
 
     @property
     def position(self) -> CometbftPosition:
-        """The position on the disk."""
+        """The durable sign state."""
         return self._file.position
 
     def end(self) -> None:
-        """Treat the next request as the first one of a started CometBFT."""
+        """Treat the next request as the first one after a CometBFT restart."""
         self._is_first = True
 
-    def sign(self, wanted: Wanted) -> tuple[bytes, Time]:
-        """Return a signature and the time that it covers.
+    def sign(self, request: SignRequest) -> tuple[bytes, Time]:
+        """Return a signature and the timestamp that it covers.
 
-        Where only the time differs from what was signed at this place, both are those of the first.
+        A request that differs from the last one only in its timestamp gets the stored signature and
+        timestamp.
 
         Raises:
-            SignerRefusedError: behind what was signed, or against it; nothing has moved.
-            StoreError: the position cannot be kept.
+            SignerRefusedError: the request regresses or conflicts; the sign state is unchanged.
+            StoreError: the sign state cannot be written.
         """
-        if wanted.height < 1 or wanted.round < 0:
-            raise SignerRefusedError(f"no such place: {_words(wanted)}")
-        self._compare(wanted)
-        held = self.position
-        place = (wanted.height, wanted.round, wanted.step)
-        if place < held.place:
-            raise SignerRefusedError(f"{_words(wanted)} comes before {_words(held)}")
-        if place == held.place:
-            first = (held.seconds, held.nanos)
-            if sha256(wanted.covered(first)).digest() != held.digest:
-                raise SignerRefusedError(f"{_words(wanted)} was signed with something else")
-            return held.signature, first
-        covered = wanted.covered(wanted.time)
+        if request.height < 1 or request.round < 0:
+            raise SignerRefusedError(f"no such place: {_format_step(request)}")
+        self._check_restore(request)
+        last = self.position
+        place = (request.height, request.round, request.step)
+        if place < last.place:
+            raise SignerRefusedError(f"{_format_step(request)} comes before {_format_step(last)}")
+        if place == last.place:
+            first = (last.seconds, last.nanos)
+            if sha256(request.covered(first)).digest() != last.digest:
+                raise SignerRefusedError(f"{_format_step(request)} was signed with something else")
+            return last.signature, first
+        covered = request.covered(request.time)
         signature = self._key.sign(covered)
         digest = sha256(covered).digest()
-        self._file.write(CometbftPosition(*place, digest, *wanted.time, signature))
+        # Invariant: the sign state is durable before the signature leaves the signer, so no crash
+        # can lead to a second, different signature for this height, round and step.
+        self._file.write(CometbftPosition(*place, digest, *request.time, signature))
         if self._recovery.allowed is not None:
-            self._recovery.reached()
-        return signature, wanted.time
+            self._recovery.clear_permission()
+        return signature, request.time
 
-    def sign_beside(self, covered: bytes) -> bytes:
-        """Sign the extension of a vote, which may differ each time and promises nothing."""
+    def sign_extension(self, covered: bytes) -> bytes:
+        """Sign a vote extension, which may differ each time and does not affect the sign state."""
         return self._key.sign(covered)
 
-    def _compare(self, wanted: Wanted) -> None:
-        """Find out at the first request after a start whether the validator was restored."""
-        held, allowed = self.position, self._recovery.allowed
-        stated = (wanted.height, wanted.round)
+    def _check_restore(self, request: SignRequest) -> None:
+        """Detect a restore from an older copy at the first request after a start."""
+        last, allowed = self.position, self._recovery.allowed
+        stated = (request.height, request.round)
         if self._is_first and self._recovery.behind is None:
-            lags = wanted.height + USUAL_LAG < held.height
+            lags = request.height + USUAL_LAG < last.height
             if lags and (allowed is None or stated < allowed.forgiven):
-                self._recovery.note_behind(stated, (held.height, held.round))
+                self._recovery.note_behind(stated, (last.height, last.round))
         self._is_first = False
         if self._recovery.behind is not None:
-            text = f"restored? {_words(wanted)}, after {_words(held)}; an operator must allow it"
-            raise SignerRefusedError(text)
+            steps = f"{_format_step(request)}, after {_format_step(last)}"
+            raise SignerRefusedError(f"restored? {steps}; an operator must allow it")
 
 
-def _words(at: Wanted | CometbftPosition) -> str:
+def _format_step(at: SignRequest | CometbftPosition) -> str:
     return f"height {at.height} round {at.round} step {at.step}"

@@ -1,4 +1,4 @@
-"""Errors of a signer that refuses, and of one that is gone."""
+"""Errors for a signer that rejects a request or is unreachable."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from gridpact.core.errors import GridpactError, StoreError
 
 
 class SignerRefusedError(GridpactError):
-    """A signature that would break a promise, or a call that does not fit; nothing was signed."""
+    """A request that would double-sign or is out of protocol; nothing was signed."""
 
 
 class SignerGoneError(StoreError):
-    """The signer's process cannot be reached; without it nothing is sent and the node stops."""
+    """The signer process is unreachable; the node cannot send anything and stops."""

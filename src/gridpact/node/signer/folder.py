@@ -1,6 +1,6 @@
-"""A signer's folder: its settings, its keys, how far it has gone.
+"""A signer's folder: its settings, keys and sign state.
 
-The folder is not part of a backup of the node: an older copy of it would let a key sign twice.
+The folder is excluded from node backups, because an older copy would allow double-signing.
 """
 
 from __future__ import annotations
@@ -27,42 +27,42 @@ from gridpact.node.signer.keyfile import (
     rotation_bytes,
     unlock,
 )
-from gridpact.node.signer.recovery import Allowed, Behind, Recovery
+from gridpact.node.signer.recovery import Behind, Permission, Recovery
 from gridpact.node.signer.sign_state import PositionFile, create_position, read_position
 
 SETTINGS = "signer.json"
 POSITION = "position"
 SOCKET = "signer.sock"
-"""Where a replica reaches its signer, and where CometBFT listens for its own."""
+"""Socket on which the signer listens for a replica, or CometBFT listens for the signer."""
 FORMAT = "gridpact/signer/v1"
 
 
 class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a signer needs to know, as `signer.json` in its folder."""
+    """Settings of a signer, stored as `signer.json` in its folder."""
 
     format: str
     kind: str
-    """Engine for whose replicas it signs; of a family of protocols the first."""
+    """Engine that the signer serves; for a protocol family, its first engine."""
     chain: str
-    """Name of the chain, 32 bytes in hexadecimal."""
+    """Genesis hash, 32 bytes in hexadecimal."""
     name: str
-    """Of the member."""
+    """Name of the validator."""
     key: int = 1
-    """Number of the key in use."""
+    """Number of the active key."""
     chain_id: str = ""
-    """What CometBFT calls the chain."""
+    """CometBFT's chain ID."""
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
-    """What a person may see of a signer."""
+class SignerInfo:
+    """The public state of a signer."""
 
     settings: Settings
     public: bytes
-    """Of the key in use."""
+    """Public half of the active key."""
     position: Position
     behind: Behind | None
-    allowed: Allowed | None
+    allowed: Permission | None
 
 
 def make_key(
@@ -75,18 +75,19 @@ def make_key(
     effort: Effort | None = None,
     chain_id: str = "",
 ) -> bytes:
-    """Make the folder of a signer that has signed nothing, and return its first public key.
+    """Create the folder of a new signer and return its first public key.
 
     Args:
-        folder: empty or absent.
-        kind: engine for which it signs.
-        chain: name of the chain, 32 bytes.
-        passphrase: seals the key; None leaves it unprotected.
-        effort: to be spent on each try of the passphrase.
-        chain_id: what CometBFT calls the chain.
+        folder: an empty or absent folder.
+        kind: the engine that the signer serves.
+        chain: the genesis hash, 32 bytes.
+        passphrase: encrypts the key; None leaves it unencrypted.
+        effort: the cost of deriving a key from the passphrase.
+        chain_id: CometBFT's chain ID.
+
     Raises:
-        InputError: the folder is not empty, or the passphrase is.
-        StoreError: the disk refused.
+        InputError: the folder is not empty, or the passphrase is empty.
+        StoreError: a write failed.
     """
     if folder.exists() and any(folder.iterdir()):
         raise InputError([Problem(str(folder), "is not empty; a signer begins in a new folder")])
@@ -98,7 +99,7 @@ def make_key(
 
 
 def read_settings(folder: Path) -> Settings:
-    """Read `signer.json`; InputError when it is missing or not one of ours."""
+    """Read `signer.json`; raise InputError if it is missing or invalid."""
     path = folder / SETTINGS
     try:
         settings = msgspec.json.decode(path.read_bytes(), type=Settings)
@@ -112,16 +113,16 @@ def read_settings(folder: Path) -> Settings:
     return settings
 
 
-def show(folder: Path) -> Shown:
-    """Return what people may see of a signer, also while it runs.
+def show(folder: Path) -> SignerInfo:
+    """Return the public state of a signer, which may be running.
 
     Raises:
-        InputError: no folder of a signer.
-        StoreError: damaged.
+        InputError: the folder is not a signer's.
+        StoreError: its files are corrupt.
     """
     settings = read_settings(folder)
     recovery = Recovery(folder)
-    return Shown(
+    return SignerInfo(
         settings,
         public_key(key_path(folder, settings.key)),
         read_position(folder / POSITION, type(first_position(settings.kind))),
@@ -130,46 +131,49 @@ def show(folder: Path) -> Shown:
     )
 
 
-def allow(folder: Path) -> Allowed:
-    """Let a host go on that was restored from an older copy; its position stays where it is.
+def allow(folder: Path) -> Permission:
+    """Allow a node that was restored from an older copy to resume; the sign state is unchanged.
 
     Raises:
-        InputError: no start was refused.
-        StoreError: the signer runs; stop it first.
+        InputError: no start was rejected.
+        StoreError: the signer is running; stop it first.
     """
     position_type = type(first_position(read_settings(folder).kind))
-    held = PositionFile(folder / POSITION, position_type)
+    # Opening the sign state takes its lock, which proves that no signer is running.
+    locked_file = PositionFile(folder / POSITION, position_type)
     try:
         return Recovery(folder).allow()
     finally:
-        held.close()
+        locked_file.close()
 
 
 def add_key(folder: Path, passphrase: bytes | None, *, effort: Effort | None = None) -> Rotation:
-    """Make the next key beside the one in use, sealed with the same passphrase.
+    """Create the next key beside the active one, encrypted with the same passphrase.
 
-    Nothing signs with it before `use_key`: the others must know it first.
+    The key stays inactive until `use_key`, because the other validators must learn it first.
 
     Raises:
-        InputError: as `unlock` and `new_key`.
+        InputError: as for `unlock` and `new_key`.
     """
     settings = read_settings(folder)
     old = unlock(key_path(folder, settings.key), passphrase)
     number = settings.key + 1
     new_public = new_key(key_path(folder, number), passphrase, effort=effort)
-    said = rotation_bytes(bytes.fromhex(settings.chain), settings.name, old.public, new_public)
-    return Rotation(number, old.public, new_public, old.sign(said))
+    sign_bytes = rotation_bytes(
+        bytes.fromhex(settings.chain), settings.name, old.public, new_public
+    )
+    return Rotation(number, old.public, new_public, old.sign(sign_bytes))
 
 
 def use_key(folder: Path, number: int) -> bytes:
-    """Sign with another key of the folder from the next start on, and return its public half."""
+    """Activate another key of the folder from the next start on, and return its public half."""
     public = public_key(key_path(folder, number))
     _write_settings(folder, msgspec.structs.replace(read_settings(folder), key=number))
     return public
 
 
 def first_position(kind: str) -> Position:
-    """Return the position of a signer that has signed nothing."""
+    """Return the sign state of a signer that has signed nothing."""
     return protocol_of(kind).promises.none if ENGINES[kind].protocol else CometbftPosition()
 
 
@@ -180,13 +184,14 @@ def _write_settings(folder: Path, settings: Settings) -> None:
 
 
 def reseal(folder: Path, prompt: Callable[[str], str]) -> None:
-    """Seal the key in use with another passphrase; the signer should not run.
+    """Encrypt the active key with a new passphrase; the signer should be stopped.
 
     Args:
-        prompt: asks a person; an empty new passphrase is refused.
+        prompt: asks the operator for a passphrase; an empty new one is rejected.
+
     Raises:
-        InputError: the old passphrase is wrong, or the new one was not repeated.
-        StoreError: the disk refused; the old file is still there.
+        InputError: the old passphrase is wrong, or the new one was not repeated correctly.
+        StoreError: the write failed; the old file is intact.
     """
     path = key_path(folder, read_settings(folder).key)
     old = prompt(f"Passphrase of {path}").encode() if is_sealed(path) else None

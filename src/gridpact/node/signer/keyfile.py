@@ -1,8 +1,8 @@
-"""Ed25519 keys in files: the public half in clear, the secret sealed with a passphrase.
+"""Ed25519 key files: the public key in clear text, the seed encrypted with a passphrase.
 
-Argon2id makes the key of a SecretBox out of the passphrase; the file says with which effort. A key
-without a passphrase is for tests and networks of one machine, and is written only when asked for.
-Secrets are in no log, no error and no representation.
+Argon2id derives a SecretBox key from the passphrase, with cost parameters stored in the file.
+Unencrypted keys are for tests and single-machine networks, and are written only on request. Secrets
+never appear in logs, errors or `repr`.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ PASSPHRASE = "GRIDPACT_PASSPHRASE"  # noqa: S105 (the name of a variable)
 SEED_BYTES = 32
 SIGNATURE_BYTES = 64
 MEMORY_MAX = 1 << 30
-"""Bytes; a damaged file must not ask for more."""
+"""Maximum Argon2id memory in bytes, so that a corrupt file cannot demand more."""
 OPERATIONS_MAX = 16
 FORMAT = "gridpact/key/v1"
 _ROTATION = b"gridpact/rotation/v1"
@@ -45,33 +45,33 @@ _OTHERS = stat.S_IRWXG | stat.S_IRWXO
 
 @dataclass(frozen=True, slots=True)
 class Effort:
-    """What each try of a passphrase costs."""
+    """Argon2id cost parameters, paid on each attempt at a passphrase."""
 
     operations: int = argon2id.OPSLIMIT_MODERATE
     memory: int = argon2id.MEMLIMIT_MODERATE
-    """Bytes."""
+    """Memory cost in bytes."""
 
 
-class _Sealed(msgspec.Struct, frozen=True, forbid_unknown_fields=True, tag="sealed"):
+class _SealedSeed(msgspec.Struct, frozen=True, forbid_unknown_fields=True, tag="sealed"):
     salt: bytes
     operations: Annotated[int, Meta(ge=1, le=OPERATIONS_MAX)]
     memory: Annotated[int, Meta(ge=argon2id.MEMLIMIT_MIN, le=MEMORY_MAX)]
     box: bytes
 
 
-class _Unprotected(msgspec.Struct, frozen=True, forbid_unknown_fields=True, tag="unprotected"):
+class _PlainSeed(msgspec.Struct, frozen=True, forbid_unknown_fields=True, tag="unprotected"):
     seed: bytes
 
 
 class _Document(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     format: str
     public: str
-    """Hexadecimal."""
-    secret: _Sealed | _Unprotected
+    """Public key in hexadecimal."""
+    secret: _SealedSeed | _PlainSeed
 
 
 class SigningKey:
-    """A key that is unlocked. Shows its public half only."""
+    """An unlocked key that exposes only its public half."""
 
     __slots__ = ("_secret", "public")
 
@@ -83,7 +83,7 @@ class SigningKey:
         return crypto_sign(data, self._secret)[:SIGNATURE_BYTES]
 
     def open(self, box: bytes) -> bytes:
-        """Open a `SealedBox`; CryptoError says that it is for another key, or damaged."""
+        """Decrypt a `SealedBox`; raise CryptoError if it is for another key or corrupt."""
         secret = crypto_sign_ed25519_sk_to_curve25519(self._secret)
         return bytes(SealedBox(PrivateKey(secret)).decrypt(box))
 
@@ -95,10 +95,10 @@ class SigningKey:
 
 
 class Rotation(msgspec.Struct, frozen=True):
-    """The old key's word for the new one; a peer checks it with `check_rotation`."""
+    """A new key endorsed by the old one; peers verify it with `check_rotation`."""
 
     number: int
-    """Of the new key."""
+    """Number of the new key."""
     old_public: bytes
     new_public: bytes
     signature: bytes
@@ -112,14 +112,15 @@ def key_path(folder: Path, number: int) -> Path:
 def new_key(
     path: Path, passphrase: bytes | None, *, effort: Effort | None = None, seed: bytes | None = None
 ) -> bytes:
-    """Write a key that is not there yet, and return its public half.
+    """Write a new key file and return the public key.
 
     Args:
-        passphrase: seals it; None leaves it unprotected.
-        seed: 32 bytes of a key that is known already; else the operating system's randomness.
+        passphrase: encrypts the key; None leaves it unencrypted.
+        seed: the 32-byte seed of an existing key; by default a random one is generated.
+
     Raises:
-        InputError: there is a key, or the passphrase is empty.
-        StoreError: the disk refused.
+        InputError: the file exists, or the passphrase is empty.
+        StoreError: the write failed.
     """
     if path.exists():
         raise InputError([Problem(str(path), "is there; a key is never overwritten")])
@@ -129,25 +130,25 @@ def new_key(
 
 
 def public_key(path: Path) -> bytes:
-    """Return the public half, 32 bytes, without a passphrase.
+    """Return the 32-byte public key, which needs no passphrase.
 
     Raises:
-        InputError: no such file, damaged, or readable by others.
+        InputError: the file is missing, corrupt or readable by other users.
     """
     return bytes.fromhex(_read(path).public)
 
 
 def is_sealed(path: Path) -> bool:
-    """Tell whether a passphrase is needed; raises like `public_key`."""
-    return isinstance(_read(path).secret, _Sealed)
+    """Return whether the key needs a passphrase; raises like `public_key`."""
+    return isinstance(_read(path).secret, _SealedSeed)
 
 
 def unlock(path: Path, passphrase: bytes | None = None) -> SigningKey:
-    """Read a key.
+    """Read and decrypt a key.
 
     Raises:
-        InputError: no such file, damaged, readable by others, or the passphrase is missing or
-            wrong.
+        InputError: the file is missing, corrupt or readable by other users, or the passphrase is
+            missing or wrong.
     """
     return SigningKey(_seed(path, passphrase))
 
@@ -158,13 +159,14 @@ def unlock_with(
     passphrase_file: Path | None = None,
     prompt: Callable[[str], str] | None = None,
 ) -> SigningKey:
-    """Read a key, with the passphrase from a file, the environment or a person.
+    """Unlock a key with a passphrase from a file, the environment or a prompt.
 
     Args:
-        passphrase_file: for unattended starts; only its owner may read it.
-        prompt: asks a person; called only when nothing else has the passphrase.
+        passphrase_file: a file for unattended starts, readable only by its owner.
+        prompt: asks the operator; called only if no other source has the passphrase.
+
     Raises:
-        InputError: as `unlock`; also when others can read the passphrase.
+        InputError: as for `unlock`, or other users can read the passphrase file.
     """
     if not is_sealed(path):
         return unlock(path)
@@ -174,11 +176,11 @@ def unlock_with(
 def find_passphrase(
     what: str, passphrase_file: Path | None, prompt: Callable[[str], str] | None
 ) -> bytes | None:
-    """Take a passphrase from a file, the environment or a person; None without any of them."""
+    """Return the passphrase from a file, the environment or a prompt, or None without a source."""
     if passphrase_file is not None:
         return _read_private(passphrase_file).removesuffix(b"\n").removesuffix(b"\r")
-    if (named := os.environ.get(PASSPHRASE)) is not None:
-        return named.encode()
+    if (from_environment := os.environ.get(PASSPHRASE)) is not None:
+        return from_environment.encode()
     return None if prompt is None else prompt(f"Passphrase for {what}: ").encode()
 
 
@@ -190,51 +192,54 @@ def change_passphrase(
     effort: Effort | None = None,
     into: Path | None = None,
 ) -> None:
-    """Seal a key anew; the file is replaced whole or not at all.
+    """Re-encrypt a key and replace its file atomically.
 
     Args:
-        into: another file for it, so that both passphrases open the key.
+        into: a separate output file, so that both passphrases unlock the key.
+
     Raises:
-        InputError: as `unlock` for the old passphrase, or the new one is empty.
-        StoreError: the disk refused; the old file is still there.
+        InputError: as for `unlock` with the old passphrase, or the new one is empty.
+        StoreError: the write failed; the old file is intact.
     """
     _write(into or path, _seed(path, old), new, effort or Effort())
 
 
 def check_rotation(rotation: Rotation, *, chain: bytes, name: str, known: bytes) -> bool:
-    """Check that the known key of a member vouches for the new one."""
-    said = rotation_bytes(chain, name, rotation.old_public, rotation.new_public)
-    return rotation.old_public == known and verify_signature(known, said, rotation.signature)
+    """Return whether the member's known key has signed the new one."""
+    sign_bytes = rotation_bytes(chain, name, rotation.old_public, rotation.new_public)
+    return rotation.old_public == known and verify_signature(known, sign_bytes, rotation.signature)
 
 
 def rotation_bytes(chain: bytes, name: str, old: bytes, new: bytes) -> bytes:
-    """Return what the old key signs; only the name has no fixed length, so all is unambiguous."""
+    """Return a rotation's sign bytes, which are unambiguous as only the name varies in length."""
     return b"".join((_ROTATION, chain, name.encode(), old, new))
 
 
 def _seed(path: Path, passphrase: bytes | None) -> bytes:
     document = _read(path)
     secret = document.secret
-    if isinstance(secret, _Unprotected):
+    if isinstance(secret, _PlainSeed):
         seed = secret.seed
     elif passphrase is None:
-        raise _bad(path, f"is sealed; name a passphrase file, or set {PASSPHRASE}")
+        raise _key_error(path, f"is sealed; name a passphrase file, or set {PASSPHRASE}")
     else:
         key = _box_key(path, passphrase, secret)
         try:
             seed = SecretBox(key).decrypt(secret.box)
         except (CryptoError, ValueError, TypeError) as error:
-            raise _bad(path, "wrong passphrase, or damaged; try again, or restore it") from error
+            raise _key_error(
+                path, "wrong passphrase, or damaged; try again, or restore it"
+            ) from error
     if len(seed) != SEED_BYTES or crypto_sign_seed_keypair(seed)[0].hex() != document.public:
-        raise _bad(path, "damaged: its two halves do not belong together; restore it")
+        raise _key_error(path, "damaged: its two halves do not belong together; restore it")
     return seed
 
 
-def _box_key(path: Path, passphrase: bytes, sealed: _Sealed) -> bytes:
-    """Derive the key of the box.
+def _box_key(path: Path, passphrase: bytes, sealed: _SealedSeed) -> bytes:
+    """Derive the SecretBox key from the passphrase.
 
     Raises:
-        InputError: there is too little memory for the work that makes guessing slow.
+        InputError: there is not enough memory for Argon2id.
     """
     try:
         return argon2id.kdf(
@@ -242,18 +247,20 @@ def _box_key(path: Path, passphrase: bytes, sealed: _Sealed) -> bytes:
         )
     except CryptoError as error:
         mib = sealed.memory // 2**20
-        raise _bad(path, f"opening it takes {mib} MiB of memory; give this process more") from error
+        raise _key_error(
+            path, f"opening it takes {mib} MiB of memory; give this process more"
+        ) from error
 
 
 def _write(path: Path, seed: bytes, passphrase: bytes | None, effort: Effort) -> None:
-    secret: _Sealed | _Unprotected
+    secret: _SealedSeed | _PlainSeed
     if passphrase is None:
-        secret = _Unprotected(seed)
+        secret = _PlainSeed(seed)
     elif not passphrase:
-        raise _bad(path, "an empty passphrase protects nothing; choose one")
+        raise _key_error(path, "an empty passphrase protects nothing; choose one")
     else:
         salt = random(argon2id.SALTBYTES)
-        sealed = _Sealed(salt, effort.operations, effort.memory, b"")
+        sealed = _SealedSeed(salt, effort.operations, effort.memory, b"")
         box = bytes(SecretBox(_box_key(path, passphrase, sealed)).encrypt(seed))
         secret = msgspec.structs.replace(sealed, box=box)
     document = _Document(FORMAT, SigningKey(seed).public.hex(), secret)
@@ -266,9 +273,9 @@ def _read(path: Path) -> _Document:
         document = msgspec.json.decode(data, type=_Document)
         public = bytes.fromhex(document.public)
     except (msgspec.MsgspecError, ValueError) as error:
-        raise _bad(path, f"not a key file, or damaged ({error}); restore it") from error
+        raise _key_error(path, f"not a key file, or damaged ({error}); restore it") from error
     if document.format != FORMAT or len(public) != SEED_BYTES:
-        raise _bad(path, f"not a key of the format {FORMAT}; use the program that made it")
+        raise _key_error(path, f"not a key of the format {FORMAT}; use the program that made it")
     return document
 
 
@@ -278,11 +285,13 @@ def _read_private(path: Path) -> bytes:
         with path.open("rb") as file:
             mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
             if mode & _OTHERS:
-                raise _bad(path, f"mode {mode:03o} lets others read it; chmod 600 {path.name}")
+                raise _key_error(
+                    path, f"mode {mode:03o} lets others read it; chmod 600 {path.name}"
+                )
             return file.read()
     except OSError as error:
-        raise _bad(path, f"cannot be read: {error.strerror}") from error
+        raise _key_error(path, f"cannot be read: {error.strerror}") from error
 
 
-def _bad(path: Path, text: str) -> InputError:
+def _key_error(path: Path, text: str) -> InputError:
     return InputError([Problem(str(path), text)])

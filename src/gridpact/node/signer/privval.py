@@ -1,6 +1,6 @@
-"""The remote signer of CometBFT 0.38: CometBFT listens, we dial, it asks and we answer.
+"""Remote signer (privval) for CometBFT 0.38: it dials CometBFT and answers its requests.
 
-Messages are protocol buffers, each with its length first.
+Messages are length-prefixed protocol buffers.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import structlog
 from msgspec.structs import replace
 
 from gridpact.node.cometbft.messages import PublicKey, Timestamp
-from gridpact.node.cometbft.protobuf import WireError, decode, delimited, encode, read_varint
+from gridpact.node.cometbft.protobuf import WireError, decode, encode, prefix_length, read_varint
 from gridpact.node.runtime.frames import FrameError, FrameReader
 from gridpact.node.runtime.ports import unix_address
 from gridpact.node.signer.cometbft_signer import (
@@ -23,8 +23,8 @@ from gridpact.node.signer.cometbft_signer import (
     PREVOTE,
     PROPOSE,
     CometbftSigner,
+    SignRequest,
     Time,
-    Wanted,
 )
 from gridpact.node.signer.errors import SignerRefusedError
 from gridpact.node.signer.privval_messages import (
@@ -49,7 +49,7 @@ from gridpact.node.signer.privval_messages import (
 )
 
 MESSAGE_MAX = 10 * 1024
-"""Bytes; CometBFT's own limit."""
+"""CometBFT's own message size limit, in bytes."""
 DIAL_EVERY_S = 0.1
 ANSWER_WAITS_S = 5.0
 _STEPS = {PREVOTE_TYPE: PREVOTE, PRECOMMIT_TYPE: PRECOMMIT}
@@ -59,21 +59,21 @@ _log = structlog.get_logger(__name__)
 
 
 class CometbftService:
-    """Answers one CometBFT, and connects again when it has gone.
+    """Serves one CometBFT process and reconnects when the connection ends.
 
     Args:
-        path: of the Unix socket where CometBFT listens.
-        chain_id: CometBFT's name of the chain.
+        path: the Unix socket on which CometBFT listens.
+        chain_id: CometBFT's chain ID.
     """
 
     def __init__(self, path: Path, chain_id: str, signer: CometbftSigner) -> None:
         self._path, self._chain_id, self._signer = path, chain_id, signer
 
     def serve(self, end: int) -> None:
-        """Answer until a descriptor can be read, or its other end is closed.
+        """Serve requests until the descriptor `end` becomes readable or its peer closes.
 
         Raises:
-            StoreError: the position cannot be kept any more.
+            StoreError: the sign state cannot be written.
         """
         while not select([end], [], [], DIAL_EVERY_S)[0]:
             with socket.socket(socket.AF_UNIX) as connection:
@@ -97,76 +97,93 @@ class CometbftService:
                 return
             requests.feed(data)
             while (request := requests.next()) is not None:
-                told = self.answer(decode(PrivvalMessage, request))
-                connection.sendall(delimited(encode(told)))
+                response = self.answer(decode(PrivvalMessage, request))
+                connection.sendall(prefix_length(encode(response)))
 
     def answer(self, request: PrivvalMessage) -> PrivvalMessage:
-        """Return the answer to a request, which may be a refusal.
+        """Return the response to a request, which may carry an error.
 
         Raises:
-            WireError: not a request to a remote signer.
-            StoreError: the position cannot be kept.
+            WireError: the message is not a remote signer request.
+            StoreError: the sign state cannot be written.
         """
         if request.ping_request is not None:
             return PrivvalMessage(ping_response=Ping())
         if request.pub_key_request is not None:
-            return PrivvalMessage(pub_key_response=self._tell_key(request.pub_key_request))
+            return PrivvalMessage(
+                pub_key_response=self._public_key_response(request.pub_key_request)
+            )
         if request.sign_vote_request is not None:
             return PrivvalMessage(signed_vote_response=self._sign_vote(request.sign_vote_request))
         if request.sign_proposal_request is not None:
-            told = self._sign_proposal(request.sign_proposal_request)
-            return PrivvalMessage(signed_proposal_response=told)
+            response = self._sign_proposal(request.sign_proposal_request)
+            return PrivvalMessage(signed_proposal_response=response)
         raise WireError("not a request to a remote signer")
 
-    def _tell_key(self, request: PubKeyRequest) -> PubKeyResponse:
+    def _public_key_response(self, request: PubKeyRequest) -> PubKeyResponse:
         try:
-            self._must_be_ours(request.chain_id)
+            self._check_chain_id(request.chain_id)
         except SignerRefusedError as refusal:
             return PubKeyResponse(error=_error(refusal))
         return PubKeyResponse(PublicKey(self._signer.public))
 
     def _sign_vote(self, request: SignVoteRequest) -> SignedVoteResponse:
-        vote, beside = request.vote, b""
+        vote, extension_signature = request.vote, b""
         is_extended = vote.type == PRECOMMIT_TYPE and not is_nil(vote.block_id)
         try:
             if vote.type not in _STEPS:
                 raise SignerRefusedError(f"no vote of type {vote.type}")
             if vote.extension and not is_extended:
                 raise SignerRefusedError("an extension without a precommit for a block")
-            signed = self._signed(vote, request.chain_id, _STEPS[vote.type], vote_bytes)
+            signed = self._sign_message(vote, request.chain_id, _STEPS[vote.type], vote_bytes)
         except SignerRefusedError as refusal:
             return SignedVoteResponse(error=_error(refusal))
         if is_extended:
-            beside = self._signer.sign_beside(extension_bytes(request.chain_id, vote))
-        return SignedVoteResponse(replace(signed, extension_signature=beside))
+            extension_signature = self._signer.sign_extension(
+                extension_bytes(request.chain_id, vote)
+            )
+        return SignedVoteResponse(replace(signed, extension_signature=extension_signature))
 
     def _sign_proposal(self, request: SignProposalRequest) -> SignedProposalResponse:
         proposal = request.proposal
         try:
             if proposal.type != PROPOSAL_TYPE:
                 raise SignerRefusedError(f"no proposal of type {proposal.type}")
-            signed = self._signed(proposal, request.chain_id, PROPOSE, proposal_bytes)
+            signed = self._sign_message(proposal, request.chain_id, PROPOSE, proposal_bytes)
         except SignerRefusedError as refusal:
             return SignedProposalResponse(error=_error(refusal))
         return SignedProposalResponse(signed)
 
-    def _signed(
-        self, of: _Signable, chain_id: str, step: int, covered: Callable[[str, _Signable], bytes]
+    def _sign_message(
+        self,
+        message: _Signable,
+        chain_id: str,
+        step: int,
+        covered: Callable[[str, _Signable], bytes],
     ) -> _Signable:
-        """Return a vote or a proposal with its signature, and the time that this covers."""
-        self._must_be_ours(chain_id)
-        if {len(of.block_id.hash), len(of.block_id.parts.hash)} - {0, 32}:  # as CometBFT does
+        """Return the vote or proposal with its signature and the timestamp that was signed."""
+        self._check_chain_id(chain_id)
+        if {len(message.block_id.hash), len(message.block_id.parts.hash)} - {
+            0,
+            32,
+        }:  # as CometBFT does
             raise SignerRefusedError("a hash that is neither absent nor 32 bytes long")
 
-        def at(time: Time) -> _Signable:
-            return replace(of, timestamp=Timestamp(*time))
+        def with_time(time: Time) -> _Signable:
+            return replace(message, timestamp=Timestamp(*time))
 
-        stated = (of.timestamp.seconds, of.timestamp.nanos)
-        wanted = Wanted(of.height, of.round, step, stated, lambda time: covered(chain_id, at(time)))
-        signature, time = self._signer.sign(wanted)
-        return replace(at(time), signature=signature)
+        stated = (message.timestamp.seconds, message.timestamp.nanos)
+        request = SignRequest(
+            message.height,
+            message.round,
+            step,
+            stated,
+            lambda time: covered(chain_id, with_time(time)),
+        )
+        signature, time = self._signer.sign(request)
+        return replace(with_time(time), signature=signature)
 
-    def _must_be_ours(self, chain_id: str) -> None:
+    def _check_chain_id(self, chain_id: str) -> None:
         if chain_id != self._chain_id:
             raise SignerRefusedError(f"signs for the chain {self._chain_id} only")
 

@@ -1,7 +1,7 @@
 """Messages between CometBFT 0.38 and its remote signer (package `tendermint.privval`).
 
-Numbers are those of the public interface definition. What is signed has fields of fixed length,
-which nothing else of ours uses: it is written by hand, below.
+Field numbers follow the public interface definition. The canonical sign bytes use fixed-width
+fields, which no other message here needs, so they are encoded by hand below.
 """
 
 from __future__ import annotations
@@ -10,23 +10,30 @@ import struct
 from typing import Annotated
 
 from gridpact.node.cometbft.messages import PublicKey, Timestamp
-from gridpact.node.cometbft.protobuf import Message, Unsigned, delimited, encode, tagged, varint
+from gridpact.node.cometbft.protobuf import (
+    Message,
+    Unsigned,
+    encode,
+    encode_bytes_field,
+    prefix_length,
+    varint,
+)
 
 PREVOTE_TYPE, PRECOMMIT_TYPE, PROPOSAL_TYPE = 1, 2, 32
-"""Types of what is signed."""
+"""Values of CometBFT's `SignedMsgType`."""
 _FIXED64 = 1
 _NO_TIME, _NO_KEY = Timestamp(), PublicKey()
 
 
 class PartSetHeader(Message, frozen=True):
-    """In how many parts a block is sent, and the hash over them."""
+    """The number of parts in which a block is sent, and their hash."""
 
     total: Annotated[Unsigned, 1] = 0
     hash: Annotated[bytes, 2] = b""
 
 
 class BlockId(Message, frozen=True):
-    """A block; empty: none."""
+    """Identifier of a block; empty means nil."""
 
     hash: Annotated[bytes, 1] = b""
     parts: Annotated[PartSetHeader, 2] = PartSetHeader()
@@ -48,40 +55,40 @@ class Vote(Message, frozen=True):
 
 
 class Proposal(Message, frozen=True):
-    """A block that a proposer offers."""
+    """A proposer's block proposal."""
 
     type: Annotated[int, 1] = 0
     height: Annotated[int, 2] = 0
     round: Annotated[int, 3] = 0
     pol_round: Annotated[int, 4] = 0
-    """Round in which it had enough prevotes; -1: none."""
+    """Proof-of-lock round, in which the block had a quorum of prevotes; -1 for none."""
     block_id: Annotated[BlockId, 5] = BlockId()
     timestamp: Annotated[Timestamp, 6] = _NO_TIME
     signature: Annotated[bytes, 7] = b""
 
 
 class SignerError(Message, frozen=True):
-    """Why the signer refuses; CometBFT does not ask again."""
+    """The signer's reason for a rejection, which CometBFT does not retry."""
 
     code: Annotated[int, 1] = 0
     description: Annotated[str, 2] = ""
 
 
 class PubKeyRequest(Message, frozen=True):
-    """Which key?"""
+    """Request for the validator's public key."""
 
     chain_id: Annotated[str, 1] = ""
 
 
 class PubKeyResponse(Message, frozen=True):
-    """This one."""
+    """The validator's public key."""
 
     pub_key: Annotated[PublicKey, 1] = _NO_KEY
     error: Annotated[SignerError | None, 2] = None
 
 
 class SignVoteRequest(Message, frozen=True):
-    """Sign this vote."""
+    """Request to sign a vote."""
 
     vote: Annotated[Vote, 1] = Vote()
     chain_id: Annotated[str, 2] = ""
@@ -95,7 +102,7 @@ class SignedVoteResponse(Message, frozen=True):
 
 
 class SignProposalRequest(Message, frozen=True):
-    """Sign this proposal."""
+    """Request to sign a proposal."""
 
     proposal: Annotated[Proposal, 1] = Proposal()
     chain_id: Annotated[str, 2] = ""
@@ -109,11 +116,11 @@ class SignedProposalResponse(Message, frozen=True):
 
 
 class Ping(Message, frozen=True):
-    """Still there? Request and response."""
+    """Keep-alive message, used as both request and response."""
 
 
 class PrivvalMessage(Message, frozen=True):
-    """Exactly one of these."""
+    """Envelope in which exactly one field is set."""
 
     pub_key_request: Annotated[PubKeyRequest | None, 1] = None
     pub_key_response: Annotated[PubKeyResponse | None, 2] = None
@@ -125,58 +132,61 @@ class PrivvalMessage(Message, frozen=True):
     ping_response: Annotated[Ping | None, 8] = None
 
 
-# What is signed
+# Canonical sign bytes
 
 
 def vote_bytes(chain_id: str, vote: Vote) -> bytes:
-    """Return what the signature of a vote covers, its length first."""
-    return delimited(
-        _number(1, vote.type)
-        + _fixed(2, vote.height)
-        + _fixed(3, vote.round)
-        + _block(4, vote.block_id)
-        + tagged(5, encode(vote.timestamp))
-        + _text(6, chain_id)
+    """Return the length-prefixed sign bytes of a vote."""
+    return prefix_length(
+        _varint_field(1, vote.type)
+        + _fixed64_field(2, vote.height)
+        + _fixed64_field(3, vote.round)
+        + _block_id_field(4, vote.block_id)
+        + encode_bytes_field(5, encode(vote.timestamp))
+        + _string_field(6, chain_id)
     )
 
 
 def extension_bytes(chain_id: str, vote: Vote) -> bytes:
-    """Return what the signature of a vote's extension covers, its length first."""
-    extension = tagged(1, vote.extension) if vote.extension else b""
-    return delimited(
-        extension + _fixed(2, vote.height) + _fixed(3, vote.round) + _text(4, chain_id)
+    """Return the length-prefixed sign bytes of a vote extension."""
+    extension = encode_bytes_field(1, vote.extension) if vote.extension else b""
+    return prefix_length(
+        extension
+        + _fixed64_field(2, vote.height)
+        + _fixed64_field(3, vote.round)
+        + _string_field(4, chain_id)
     )
 
 
 def proposal_bytes(chain_id: str, proposal: Proposal) -> bytes:
-    """Return what the signature of a proposal covers, its length first."""
-    return delimited(
-        _number(1, PROPOSAL_TYPE)
-        + _fixed(2, proposal.height)
-        + _fixed(3, proposal.round)
-        + _number(4, proposal.pol_round)
-        + _block(5, proposal.block_id)
-        + tagged(6, encode(proposal.timestamp))
-        + _text(7, chain_id)
+    """Return the length-prefixed sign bytes of a proposal."""
+    return prefix_length(
+        _varint_field(1, PROPOSAL_TYPE)
+        + _fixed64_field(2, proposal.height)
+        + _fixed64_field(3, proposal.round)
+        + _varint_field(4, proposal.pol_round)
+        + _block_id_field(5, proposal.block_id)
+        + encode_bytes_field(6, encode(proposal.timestamp))
+        + _string_field(7, chain_id)
     )
 
 
 def is_nil(block_id: BlockId) -> bool:
-    """Tell whether it names no block."""
+    """Return whether the block ID is nil."""
     return block_id == BlockId()
 
 
-def _number(number: int, value: int) -> bytes:
+def _varint_field(number: int, value: int) -> bytes:
     return varint(number << 3) + varint(value % 2**64) if value else b""
 
 
-def _fixed(number: int, value: int) -> bytes:
+def _fixed64_field(number: int, value: int) -> bytes:
     return varint(number << 3 | _FIXED64) + struct.pack("<q", value) if value else b""
 
 
-def _text(number: int, value: str) -> bytes:
-    return tagged(number, value.encode()) if value else b""
+def _string_field(number: int, value: str) -> bytes:
+    return encode_bytes_field(number, value.encode()) if value else b""
 
 
-def _block(number: int, block_id: BlockId) -> bytes:
-    return b"" if is_nil(block_id) else tagged(number, encode(block_id))
+def _block_id_field(number: int, block_id: BlockId) -> bytes:
+    return b"" if is_nil(block_id) else encode_bytes_field(number, encode(block_id))

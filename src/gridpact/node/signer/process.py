@@ -1,4 +1,4 @@
-"""Running a signer: this process as one, or one as a child of a node."""
+"""Running a signer, either in this process or as a child process of a node."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ from gridpact.node.signer.service import SignerService
 from gridpact.node.signer.sign_state import PositionFile
 
 READY = b"ready\n"
-"""What a child writes once it can be reached."""
+"""Line that a child writes once it accepts connections."""
 LOCK_WAITS_S = 3.0
-"""How long the signer of a node that has just been killed may take to end."""
+"""How long to wait for the signer of a just-killed node to release the lock."""
 STOP_WAITS_S = 5.0
 
 _log = structlog.get_logger(__name__)
@@ -48,20 +48,21 @@ def run(
     parent: int | None = None,
     ready: Callable[[], None] = lambda: None,
 ) -> None:
-    """Be the signer of a folder until SIGTERM or SIGINT.
+    """Serve as the signer of a folder until SIGTERM or SIGINT.
 
     Args:
         passphrase_file: see `unlock_with`.
-        parent: descriptor of a pipe; when its other end closes, this ends too.
+        parent: a pipe descriptor; the signer exits when the pipe's other end closes.
         ready: called once nodes can connect.
+
     Raises:
-        InputError: no such folder, or no way to unlock its key.
-        StoreError: the position is damaged or used by another signer, or cannot be kept.
+        InputError: the folder is missing, or its key cannot be unlocked.
+        StoreError: the sign state is corrupt, locked by another signer or cannot be written.
     """
     settings = read_settings(folder)
     key = unlock_with(key_path(folder, settings.key), passphrase_file=passphrase_file)
     woken, waker = socket.socketpair()
-    with _opened(folder, settings, key) as serve:
+    with _open_service(folder, settings, key) as serve:
         for number in (signal.SIGTERM, signal.SIGINT):
             if parent is None:
                 signal.signal(number, lambda *_: waker.close())
@@ -76,12 +77,14 @@ def run(
 
 
 @contextmanager
-def _opened(folder: Path, settings: Settings, key: SigningKey) -> Iterator[Callable[[int], None]]:
-    """Take the position, and give what serves until its argument can be read."""
+def _open_service(
+    folder: Path, settings: Settings, key: SigningKey
+) -> Iterator[Callable[[int], None]]:
+    """Lock the sign state and yield a function that serves until a descriptor is readable."""
     recovery, kind = Recovery(folder), type(first_position(settings.kind))
     with closing(PositionFile[Any](folder / POSITION, kind, wait_s=LOCK_WAITS_S)) as file:
         if not ENGINES[settings.kind].protocol:
-            # the protocol of CometBFT loads all of its room, which needs this one
+            # Imported late, because privval loads the cometbft package, which imports this one.
             from gridpact.node.signer.privval import CometbftService
 
             cometbft_signer = CometbftSigner(key, file, recovery)
@@ -94,12 +97,13 @@ def _opened(folder: Path, settings: Settings, key: SigningKey) -> Iterator[Calla
 
 
 class SignerProcess:
-    """A signer as a child; it also ends when this process ends or is killed.
+    """A signer in a child process, which exits when this process exits or is killed.
 
     Args:
-        passphrase_file: see `unlock_with`; the child knows the environment too.
+        passphrase_file: see `unlock_with`; the child also inherits the environment.
+
     Raises:
-        SignerGoneError: it did not start; says why.
+        SignerGoneError: the child did not start; the message gives the reason.
     """
 
     def __init__(self, folder: Path, *, passphrase_file: Path | None = None) -> None:
@@ -119,26 +123,28 @@ class SignerProcess:
             )
         if self._output.readline() != READY:
             self.stop()
-            said = log.read_text(encoding="utf-8", errors="replace").splitlines()
-            raise SignerGoneError(f"{folder}: the signer did not start: {said[-1] if said else ''}")
+            lines = log.read_text(encoding="utf-8", errors="replace").splitlines()
+            raise SignerGoneError(
+                f"{folder}: the signer did not start: {lines[-1] if lines else ''}"
+            )
 
     @property
     def pid(self) -> int:
-        """Of the child."""
+        """Process ID of the child."""
         return self._process.pid
 
     def fileno(self) -> int:
-        """Return a descriptor that can be read once the child has ended."""
+        """Return a descriptor that becomes readable when the child exits."""
         return self._output.fileno()
 
     @property
     def _output(self) -> IO[bytes]:
-        """The child's standard output, on which it only says that it is ready."""
+        """The child's standard output, which carries only the `READY` line."""
         invariant(self._process.stdout is not None, "the child was started with pipes")
         return cast("IO[bytes]", self._process.stdout)
 
     def stop(self) -> None:
-        """Ask the child to end, and kill it when it does not."""
+        """Ask the child to exit, and kill it after `STOP_WAITS_S`."""
         for pipe in (self._process.stdin, self._process.stdout):
             if pipe is not None:
                 pipe.close()

@@ -1,6 +1,6 @@
-"""Notes that a host was restored from an older copy, and that an operator allowed it to go on.
+"""Markers that a node was restored from an older copy, and that an operator let it resume.
 
-Two small files beside the position, for people to read. The position itself never moves back.
+They are two human-readable files beside the sign state, which itself never moves back.
 """
 
 from __future__ import annotations
@@ -19,77 +19,78 @@ BEHIND = "behind.json"
 ALLOWED = "allowed.json"
 
 Place = tuple[int, int]
-"""(term, last index) of a Raft log, (height, round) of CometBFT: what is later is larger."""
+"""(term, last index) of a Raft log, or (height, round) of CometBFT; later compares greater."""
 
 
 class Behind(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A start that was refused."""
+    """Marker of a start that was rejected because the node was behind the sign state."""
 
     noted_ms: int
-    """Time since 1970."""
+    """Time of the rejection, in Unix milliseconds."""
     stated: Place
-    """What the host has."""
+    """Position that the node reported."""
     reach: Place
-    """What was signed for: the host must come so far again."""
+    """Highest signed position, which the node must reach again."""
 
 
-class Allowed(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """An operator's word that a refused host may go on."""
+class Permission(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """An operator's permission for a rejected node to resume."""
 
     allowed_ms: int
-    """Time since 1970."""
+    """Time of the permission, in Unix milliseconds."""
     forgiven: Place
-    """No host that has less may start with this."""
+    """Lowest position from which a node may start under this permission."""
     reach: Place
 
 
-_Mark = TypeVar("_Mark", Behind, Allowed)
+_Mark = TypeVar("_Mark", Behind, Permission)
 
 
 def system_ms() -> int:
-    """Return the time since 1970, in milliseconds."""
+    """Return the current time in Unix milliseconds."""
     return int(time() * 1000)
 
 
 class Recovery:
-    """The two files of one signer."""
+    """The recovery markers of one signer."""
 
     def __init__(self, folder: Path, now_ms: Callable[[], int] = system_ms) -> None:
         self._folder, self._now_ms = folder, now_ms
         self.behind = _read(folder / BEHIND, Behind)
-        """The start that was refused last, until an operator allows it."""
-        self.allowed = _read(folder / ALLOWED, Allowed)
-        """What a restored host may do, until it has come far enough."""
+        """The last rejected start, until an operator allows it."""
+        self.allowed = _read(folder / ALLOWED, Permission)
+        """The permission of a restored node, until it has caught up."""
 
     def note_behind(self, stated: Place, reach: Place) -> None:
-        """Remember a refused start; StoreError when the disk refuses."""
+        """Record a rejected start; raise StoreError if the write fails."""
         self.behind = Behind(self._now_ms(), stated, reach)
         _write(self._folder / BEHIND, self.behind)
 
-    def allow(self) -> Allowed:
-        """Allow the start that was refused last.
+    def allow(self) -> Permission:
+        """Allow the last rejected start.
 
         Raises:
-            InputError: none was refused.
-            StoreError: the disk refused.
+            InputError: no start was rejected.
+            StoreError: the write failed.
         """
         if self.behind is None:
             text = "no start was refused, so there is nothing to allow"
             raise InputError([Problem(str(self._folder), text)])
-        self.allowed = Allowed(self._now_ms(), self.behind.stated, self.behind.reach)
+        self.allowed = Permission(self._now_ms(), self.behind.stated, self.behind.reach)
+        # Written before the rejection is removed, so a crash in between loses neither.
         _write(self._folder / ALLOWED, self.allowed)
         self._remove(BEHIND)
         self.behind = None
         return self.allowed
 
-    def not_behind(self) -> None:
-        """Forget the refused start: a host came whose log has everything."""
+    def clear_behind(self) -> None:
+        """Clear the rejected start, because a node with a complete log has connected."""
         if self.behind is not None:
             self._remove(BEHIND)
             self.behind = None
 
-    def reached(self) -> None:
-        """Remove the permission: the host has all again that it had signed for."""
+    def clear_permission(self) -> None:
+        """Remove the permission, because the node has caught up with everything it signed."""
         self._remove(ALLOWED)
         self.allowed = None
 
@@ -108,5 +109,5 @@ def _read(path: Path, mark_type: type[_Mark]) -> _Mark | None:
         raise StoreError(text) from error
 
 
-def _write(path: Path, mark: Behind | Allowed) -> None:
+def _write(path: Path, mark: Behind | Permission) -> None:
     write_atomically(path, msgspec.json.format(msgspec.json.encode(mark)) + b"\n", OWNER_ONLY)

@@ -1,9 +1,9 @@
-"""Signs for a replica of any protocol, and breaks no earlier promise.
+"""Double-sign protection for the replica of any consensus protocol.
 
-A replica seals a message before its records are durable, and the host sends it afterwards. So what
-is signed is remembered here at once, and becomes durable with `advance`, which the host calls once
-its own log is durable and before it counts its own word or sends anything. Which message binds to
-what is the protocol's matter: see `Promises`.
+A replica signs a message before its records are durable, and the host sends it afterwards. Each
+signature therefore updates the in-memory sign state at once, and `advance` makes that state
+durable. The host calls `advance` after syncing its log, and before it counts its own vote or sends
+anything. The protocol defines which messages conflict; see `Promises`.
 """
 
 from __future__ import annotations
@@ -20,41 +20,41 @@ from gridpact.node.signer.recovery import Recovery
 from gridpact.node.signer.sign_state import PositionFile
 
 FRAME_TAG = b"gridpact/frame/v1"
-"""With which everything begins that a replica's signature covers."""
+"""Domain separation prefix of everything that a replica signs."""
 WITHHELD = b""
-"""In place of a signature, while a replica catches up; no other replica accepts it."""
+"""Placeholder signature while a replica catches up; no other replica accepts it."""
 
 
 class Status(Enum):
-    """What a signer does after `begin`."""
+    """State of a signer after `begin`."""
 
     READY = "ready"
     CATCHING_UP = "catching up"
-    """Allowed after a restore: confirms entries, but neither votes nor helps to decide."""
+    """Allowed after a restore: acknowledges entries, but neither votes nor counts for commits."""
     BEHIND = "behind"
-    """The host's log was restored from an older copy: nothing is signed."""
+    """The host's log was restored from an older copy, so nothing is signed."""
 
 
 class Begun(msgspec.Struct, frozen=True, array_like=True):
-    """The answer to `begin`: from this position the replica must start.
+    """Result of `begin`: the position from which the replica must start.
 
-    Where its log promises less, the host first writes what is owed there (`Promises.owed`).
+    If the log is behind that position, the host first appends the records of `Promises.owed`.
     """
 
     status: Status
     position: Position
     reach: int
-    """Catching up, or behind: how far the log must be confirmed again."""
+    """Log index that must be confirmed again when the status is catching up or behind."""
 
 
 class ReplicaSigner:
     """Signs the frames of one replica.
 
     Args:
-        promises: of its protocol.
-        chain: name of the chain, 32 bytes.
-        file: the promises that are durable.
-        recovery: whether the host was restored from an older copy.
+        promises: the protocol's double-sign rules.
+        chain: the genesis hash, 32 bytes.
+        file: the durable sign state.
+        recovery: tracks whether the host was restored from an older copy.
     """
 
     def __init__(
@@ -72,65 +72,69 @@ class ReplicaSigner:
         self._decode = msgspec.msgpack.Decoder[Any](promises.grammar).decode
         self._status: Status | None = None
         self._signed = file.position
-        """What was signed for, durable or not."""
+        """Sign state including signatures that are not durable yet; never behind `position`."""
 
     @property
     def position(self) -> Position:
-        """The promises on the disk."""
+        """The durable sign state."""
         return self._file.position
 
     def end(self) -> None:
-        """Expect another host, which has to begin; what was signed is not forgotten."""
+        """Require a new `begin` from the next host; the in-memory sign state is kept."""
         self._status = None
 
     def begin(self, log: Position) -> Begun:
-        """Compare a host's log with what was signed; nothing is signed before.
+        """Compare a host's log with the sign state; nothing is signed before this call.
 
         Args:
-            log: what all its records promise.
+            log: the position that the log's records imply.
+
         Raises:
-            StoreError: the disk refused.
+            StoreError: a write failed.
         """
-        promises, held, allowed = self._promises, self.position, self._recovery.allowed
-        term, highest = promises.place(held)
+        promises, durable, allowed = self._promises, self.position, self._recovery.allowed
+        term, highest = promises.place(durable)
         reach = max(highest, allowed.reach[1] if allowed else 0)
-        if promises.breaks(held, self._signed, log) or promises.lacks(held, log):
-            place = promises.place(log)
-            if allowed is None or place < allowed.forgiven:
+        # The host syncs its log before it advances the signer, so a crash cannot leave the log
+        # behind the durable sign state. Such a log was restored and needs an operator's permission.
+        if promises.breaks(durable, self._signed, log) or promises.lacks(durable, log):
+            log_position = promises.place(log)
+            if allowed is None or log_position < allowed.forgiven:
                 self._status = Status.BEHIND
-                self._recovery.note_behind(place, (term, reach))
-                return Begun(self._status, held, reach)
+                self._recovery.note_behind(log_position, (term, reach))
+                return Begun(self._status, durable, reach)
         else:
-            self._recovery.not_behind()
-            self._move(log)
+            self._recovery.clear_behind()
+            self._persist(log)
         self._signed = promises.joined(self._signed, self.position)
         self._status = Status.READY if allowed is None else Status.CATCHING_UP
         return Begun(self._status, self._signed, reach if allowed else 0)
 
     def advance(self, log: Position) -> None:
-        """Make durable how far the host's own log is; what depends on it may then be sent.
+        """Advance the durable sign state to the host's log; dependent messages may then be sent.
 
         Raises:
-            SignerRefusedError: it breaks a promise; nothing has moved.
-            StoreError: the disk refused.
+            SignerRefusedError: the position conflicts with the sign state, which is unchanged.
+            StoreError: the write failed.
         """
-        self._must_have_begun()
+        self._require_begin()
         if reason := self._promises.breaks(self.position, self._signed, log):
             raise SignerRefusedError(reason)
-        self._move(log)
+        self._persist(log)
         self._signed = self._promises.joined(self._signed, log)
         allowed = self._recovery.allowed
         if allowed is not None and self._promises.confirmed(log) >= allowed.reach[1]:
-            self._recovery.reached()
+            self._recovery.clear_permission()
             self._status = Status.READY
 
     def sign(self, data: bytes) -> bytes:
-        """Sign a frame; return `WITHHELD` for what helps to decide, while catching up.
+        """Sign a frame, or return `WITHHELD` for one that counts in a quorum while catching up.
 
         Raises:
-            SignerRefusedError: not this replica's, or against what was signed; nothing has moved.
+            SignerRefusedError: the frame is not this replica's or conflicts with an earlier
+                signature; the sign state is unchanged.
         """
-        status = self._must_have_begun()
+        status = self._require_begin()
         message, receiver = self._read(data)
         promises = self._promises
         if status is Status.CATCHING_UP and promises.weighs(message):
@@ -141,12 +145,12 @@ class ReplicaSigner:
         self._signed = signed
         allowed = self._recovery.allowed
         if allowed is not None and promises.confirmed(message) >= allowed.reach[1]:
-            # the log is right so far; what follows is persisted after this
+            # The log is confirmed up to the signed index; later records are persisted after this.
             self._status = Status.READY
         return self._key.sign(data)
 
     def _read(self, data: bytes) -> tuple[Any, str]:
-        """Return message and receiver of what is to be signed."""
+        """Return the message and the receiver from the sign bytes of a frame."""
         if not data.startswith(self._prefix):
             raise SignerRefusedError(f"not a frame of {self._name} on this chain")
         receiver, _, body = data[len(self._prefix) :].partition(b"\x00")
@@ -155,7 +159,7 @@ class ReplicaSigner:
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
             raise SignerRefusedError(f"no message of the protocol: {error}") from error
 
-    def _must_have_begun(self) -> Status:
+    def _require_begin(self) -> Status:
         if self._status is None:
             raise SignerRefusedError("nothing is signed before begin")
         if self._status is Status.BEHIND:
@@ -164,7 +168,8 @@ class ReplicaSigner:
             )
         return self._status
 
-    def _move(self, to: Position) -> None:
+    def _persist(self, to: Position) -> None:
+        # Joining positions keeps the durable sign state monotonic.
         moved = self._promises.joined(self.position, to)
         if moved != self.position:
             self._file.write(moved)

@@ -1,4 +1,4 @@
-"""The signer's side of the Unix socket: one host at a time, one request after the other."""
+"""The signer's Unix socket server, which serves one host at a time and requests in sequence."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ from gridpact.node.signer.folder import SOCKET, Settings
 from gridpact.node.signer.replica_signer import ReplicaSigner
 
 CALLERS_MAX = 8
-"""Connections at a time; one of them is the host."""
+"""Maximum simultaneous connections, one of which is the host."""
 REST_WAITS_S = 5.0
-"""How long the rest of a message may take."""
+"""Timeout for the remainder of a partly received message."""
 
 _log = structlog.get_logger(__name__)
 
 
 class SignerService:
-    """Serves one host over the socket of a signer's folder.
+    """Serves one host on the socket in a signer's folder.
 
     Args:
-        public: key in use.
+        public: the public half of the active key.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class SignerService:
     ) -> None:
         self._settings, self._public, self._signer = settings, public, signer
         self._path = folder / SOCKET
-        self._path.unlink(missing_ok=True)  # whoever holds the position's lock owns the socket
+        self._path.unlink(missing_ok=True)  # the holder of the sign state's lock owns the socket
         self._listener = socket.socket(socket.AF_UNIX)
         with unix_address(self._path) as address:
             self._listener.bind(address)
@@ -47,13 +47,13 @@ class SignerService:
         self._listener.listen(CALLERS_MAX)
         self._callers: set[wire.Channel[wire.Request]] = set()
         self._host: wire.Channel[wire.Request] | None = None
-        """The caller that said hello first."""
+        """The first connection that sent a valid `Hello`."""
 
     def serve(self, end: int) -> None:
-        """Answer until a descriptor can be read, or its other end is closed.
+        """Serve requests until the descriptor `end` becomes readable or its peer closes.
 
         Raises:
-            StoreError: the position cannot be kept any more.
+            StoreError: the sign state cannot be written.
         """
         while True:
             watched: list[Any] = [end, self._listener, *self._callers]
@@ -89,7 +89,7 @@ class SignerService:
             self._signer.end()
 
     def _answer(self, caller: wire.Channel[wire.Request]) -> bool:
-        """Answer what has come; return whether the connection is still open."""
+        """Answer the pending requests; return whether the connection is still open."""
         try:
             caller.send(self._reply(caller, caller.receive()))
             while caller.has_more:
@@ -101,32 +101,32 @@ class SignerService:
     def _reply(self, caller: wire.Channel[wire.Request], request: wire.Request) -> wire.Answer:
         try:
             if isinstance(request, wire.Hello):
-                self._know(caller, request)
-                return wire.Known(self._public)
+                self._accept_hello(caller, request)
+                return wire.HelloResponse(self._public)
             if caller is not self._host:
                 raise SignerRefusedError("say hello first")
-            return self._done(request)
+            return self._dispatch(request)
         except SignerRefusedError as refusal:
             _log.warning("refused", reason=str(refusal))
-            return wire.No(str(refusal))
+            return wire.ErrorResponse(str(refusal))
 
-    def _done(self, request: wire.Begin | wire.Advance | wire.Sign) -> wire.Answer:
+    def _dispatch(self, request: wire.Begin | wire.Advance | wire.Sign) -> wire.Answer:
         match request:
             case wire.Sign(data):
-                return wire.Signed(self._signer.sign(data))
+                return wire.SignResponse(self._signer.sign(data))
             case wire.Advance(log):
                 self._signer.advance(self._position(log))
-                return wire.Advanced()
+                return wire.AdvanceResponse()
             case wire.Begin(log):
                 begun = self._signer.begin(self._position(log))
                 _log.info("host begins", status=begun.status.value)
-                return wire.Compared(begun)
+                return wire.BeginResponse(begun)
 
     def _position(self, data: msgspec.Raw) -> Position:
-        """Read a position in the shape of the protocol."""
+        """Decode a position of the signer's protocol."""
         return msgspec.msgpack.decode(data, type=type(self._signer.position))
 
-    def _know(self, caller: wire.Channel[wire.Request], hello: wire.Hello) -> None:
+    def _accept_hello(self, caller: wire.Channel[wire.Request], hello: wire.Hello) -> None:
         settings = self._settings
         if hello.version != wire.VERSION:
             raise SignerRefusedError(protocol_problem(hello.version, wire.VERSION))

@@ -1,7 +1,8 @@
-"""The position of a signer, in a file that a crash leaves at one position or the next.
+"""The sign state file, which holds either the old or the new position after a crash.
 
-Two slots, far enough apart that no write touches both, each with a checksum and a number. A write
-goes to the older one and is durable before it counts. Opening the file locks it.
+It has two slots, far enough apart that no write touches both, each with a checksum and a sequence
+number. A write replaces the older slot and takes effect only once it is synced. Opening the file
+locks it, so that two signers cannot share a key.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from gridpact.core.files import OWNER_ONLY, take_lock, write_atomically
 SLOT_BYTES = 4096
 SLOTS = 2
 PAYLOAD_MAX = 400
-"""Bytes; with its head a slot stays within one sector of any disk."""
+"""Maximum payload in bytes, so that a slot with its header fits one sector of any disk."""
 LOCK_POLL_S = 0.02
 _TAG = b"gridpact/position/v1"
 _HEAD = struct.Struct(">32sQH")
@@ -33,10 +34,10 @@ _log = structlog.get_logger(__name__)
 
 
 def create_position(path: Path, first: msgspec.Struct) -> None:
-    """Write the file of a signer that has signed nothing.
+    """Create the sign state file of a new signer.
 
     Raises:
-        StoreError: it is there, or the disk refused.
+        StoreError: the file exists, or the write failed.
     """
     if path.exists():
         raise StoreError(f"{path}: is there; how far a signer has gone is never overwritten")
@@ -46,10 +47,10 @@ def create_position(path: Path, first: msgspec.Struct) -> None:
 
 
 def read_position(path: Path, position_type: type[Position]) -> Position:
-    """Read the position without the right to move it.
+    """Read the sign state without locking the file.
 
     Raises:
-        StoreError: gone, or both slots are damaged.
+        StoreError: the file is missing, or both slots are corrupt.
     """
     try:
         data = path.read_bytes()
@@ -59,13 +60,14 @@ def read_position(path: Path, position_type: type[Position]) -> Position:
 
 
 class PositionFile(Generic[Position]):
-    """The file, open and locked.
+    """An open and locked sign state file.
 
     Args:
-        path: of a file that `create_position` made.
-        wait_s: how long another process may take to release it.
+        path: a file created by `create_position`.
+        wait_s: how long to wait for another process to release the lock.
+
     Raises:
-        StoreError: gone, damaged, or another signer has it.
+        StoreError: the file is missing, corrupt or locked by another signer.
     """
 
     def __init__(self, path: Path, position_type: type[Position], *, wait_s: float = 0.0) -> None:
@@ -78,21 +80,23 @@ class PositionFile(Generic[Position]):
             self._lock(wait_s)
             data = os.pread(self._descriptor, SLOTS * SLOT_BYTES, 0)
             self._number, self.position = _newest(path, data, position_type)
-            """`position` is the one on the disk."""
+            """`position` is always the durable sign state."""
         except BaseException:
             os.close(self._descriptor)
             raise
         self._is_open = True
 
     def write(self, position: Position) -> None:
-        """Make a position durable.
+        """Write a position and sync it to disk.
 
         Raises:
-            StoreError: the disk refused. Nobody knows what it holds now: the file is closed.
+            StoreError: the write failed. The file's contents are now unknown, so it is closed.
         """
         if not self._is_open:
             raise StoreError(f"{self._path}: is closed, nothing more is signed; start again")
         payload = msgspec.msgpack.encode(position)
+        # Invariant: only the older slot is overwritten. A torn write thus falls back to the
+        # previous position, and no signature that depends on the new one has been sent yet.
         number = self._number + 1
         try:
             os.pwrite(self._descriptor, _slot(number, payload), number % SLOTS * SLOT_BYTES)
@@ -126,21 +130,24 @@ def _slot(number: int, payload: bytes) -> bytes:
 
 
 def _newest(path: Path, data: bytes, position_type: type[Position]) -> tuple[int, Position]:
-    """Return number and position of the newer slot that is whole."""
-    found: list[tuple[int, bytes]] = []
-    for at in range(0, SLOTS * SLOT_BYTES, SLOT_BYTES):
-        slot = data[at : at + _HEAD.size + PAYLOAD_MAX]
+    """Return the sequence number and position of the newest intact slot."""
+    intact: list[tuple[int, bytes]] = []
+    for offset in range(0, SLOTS * SLOT_BYTES, SLOT_BYTES):
+        slot = data[offset : offset + _HEAD.size + PAYLOAD_MAX]
         if len(slot) < _HEAD.size:
             continue
         digest, number, length = _HEAD.unpack_from(slot)
         body = slot[len(digest) : _HEAD.size + length]
-        if hashlib.sha256(_TAG + body).digest() == digest and number % SLOTS == at // SLOT_BYTES:
-            found.append((number, body[_BODY.size :]))
-    if not found:
+        if (
+            hashlib.sha256(_TAG + body).digest() == digest
+            and number % SLOTS == offset // SLOT_BYTES
+        ):
+            intact.append((number, body[_BODY.size :]))
+    if not intact:
         raise StoreError(f"{path}: both slots are damaged; {_NO_GUESS}")
-    if len(found) < SLOTS:
+    if len(intact) < SLOTS:
         _log.warning("one slot is damaged, the other is taken", file=str(path))
-    number, payload = max(found)
+    number, payload = max(intact)
     try:
         return number, msgspec.msgpack.decode(payload, type=position_type)
     except msgspec.MsgspecError as error:

@@ -16,11 +16,11 @@ from gridpact.node.signer.replica_signer import Begun
 
 VERSION = 2
 MESSAGE_MAX = FRAME_MAX + 4096
-"""Bytes; what is signed is no longer than a frame."""
+"""Maximum message size in bytes; the data to sign is no longer than a frame."""
 
 
 class Hello(msgspec.Struct, frozen=True, array_like=True, tag=1):
-    """First of all: who asks."""
+    """First request of a connection, which identifies the node."""
 
     version: int
     chain: bytes
@@ -28,20 +28,20 @@ class Hello(msgspec.Struct, frozen=True, array_like=True, tag=1):
 
 
 class Begin(msgspec.Struct, frozen=True, array_like=True, tag=2):
-    """See `ReplicaSigner.begin`."""
+    """Request for `ReplicaSigner.begin`."""
 
     log: msgspec.Raw
-    """A position of the protocol."""
+    """Encoded position of the host's log."""
 
 
 class Advance(msgspec.Struct, frozen=True, array_like=True, tag=3):
-    """See `ReplicaSigner.advance`."""
+    """Request for `ReplicaSigner.advance`."""
 
     log: msgspec.Raw
 
 
 class Sign(msgspec.Struct, frozen=True, array_like=True, tag=4):
-    """See `ReplicaSigner.sign`."""
+    """Request for `ReplicaSigner.sign`."""
 
     data: bytes
 
@@ -49,35 +49,35 @@ class Sign(msgspec.Struct, frozen=True, array_like=True, tag=4):
 Request = Hello | Begin | Advance | Sign
 
 
-class Known(msgspec.Struct, frozen=True, array_like=True, tag=1):
-    """The answer to `Hello`: the key in use."""
+class HelloResponse(msgspec.Struct, frozen=True, array_like=True, tag=1):
+    """Response to `Hello`, with the active public key."""
 
     public: bytes
 
 
-class Compared(msgspec.Struct, frozen=True, array_like=True, tag=2):
-    """The answer to `Begin`."""
+class BeginResponse(msgspec.Struct, frozen=True, array_like=True, tag=2):
+    """Response to `Begin`."""
 
     begun: Begun
 
 
-class Advanced(msgspec.Struct, frozen=True, array_like=True, tag=3):
-    """It is durable."""
+class AdvanceResponse(msgspec.Struct, frozen=True, array_like=True, tag=3):
+    """Response to `Advance`: the sign state is durable."""
 
 
-class Signed(msgspec.Struct, frozen=True, array_like=True, tag=4):
-    """A signature."""
+class SignResponse(msgspec.Struct, frozen=True, array_like=True, tag=4):
+    """Response to `Sign`."""
 
     signature: bytes
 
 
-class No(msgspec.Struct, frozen=True, array_like=True, tag=5):
-    """Refused; nothing has changed."""
+class ErrorResponse(msgspec.Struct, frozen=True, array_like=True, tag=5):
+    """Rejection of a request, which changed nothing."""
 
     reason: str
 
 
-Answer = Known | Compared | Advanced | Signed | No
+Answer = HelloResponse | BeginResponse | AdvanceResponse | SignResponse | ErrorResponse
 Incoming = TypeVar("Incoming")
 
 
@@ -85,8 +85,8 @@ class Channel(Generic[Incoming]):
     """One end of a connection.
 
     Args:
-        connection: a stream socket; its timeout is how long the other end may take.
-        grammar: type of the messages that come in.
+        connection: a stream socket, whose timeout limits the wait for the other end.
+        grammar: the type of incoming messages.
     """
 
     def __init__(self, connection: socket.socket, grammar: object) -> None:
@@ -100,20 +100,20 @@ class Channel(Generic[Incoming]):
 
     @property
     def has_more(self) -> bool:
-        """Whether a part of the next message is here."""
+        """Whether part of the next message is already buffered."""
         return self._frames.begun
 
     def send(self, message: msgspec.Struct) -> None:
-        """Send a message; OSError when the other end has gone."""
+        """Send a message; raise OSError if the other end has disconnected."""
         self.connection.sendall(frame(msgspec.msgpack.encode(message), MESSAGE_MAX))
 
     def receive(self) -> Incoming:
         """Wait for a message.
 
         Raises:
-            OSError: the other end has gone or takes too long.
-            FrameError: what came is too long.
-            msgspec.MsgspecError: what came is no message.
+            OSError: the other end disconnected or timed out.
+            FrameError: the frame is too long.
+            msgspec.MsgspecError: the frame is not a valid message.
         """
         message: Incoming = self._decode(self._frames.wait(self.connection.recv))
         return message

@@ -1,4 +1,4 @@
-"""Copy a ledger, or another database, while another process may write it."""
+"""Online backup of a ledger or another SQLite database."""
 
 from __future__ import annotations
 
@@ -10,37 +10,39 @@ from gridpact.core.files import OWNER_ONLY, write_durably
 from gridpact.node.engine.identity import stored_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.storage.store import DATABASE, GENESIS, LedgerStore
-from gridpact.node.storage.tables import translated
+from gridpact.node.storage.tables import store_errors
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
 def copy_database(database: Path, target: Path) -> None:
-    """Copy an SQLite database as it is at one moment, while others read and write it.
+    """Make a consistent copy of an SQLite database while other processes use it.
 
     Args:
-        target: a file that is not there.
+        target: a file that does not exist yet.
+
     Raises:
-        StoreError: the disk refused, or has damaged the database.
+        StoreError: the write failed, or the database is corrupt.
     """
-    with translated(target.parent):
+    with store_errors(target.parent):
         write_durably(target, b"", OWNER_ONLY)
-        with closing(sqlite3.connect(target)) as copy, translated(database.parent):
+        with closing(sqlite3.connect(target)) as copy, store_errors(database.parent):
             address = f"{database.resolve().as_uri()}?mode=ro"
             with closing(sqlite3.connect(address, uri=True)) as original:
                 original.backup(copy)
 
 
 def copy_ledger(ledger: Path, target: Path) -> int:
-    """Copy a ledger as it is at one moment, and open the copy as a node does; return its height.
+    """Make a consistent copy of a ledger, check it as a starting node does, and return its height.
 
     Args:
-        target: a folder that is not there.
+        target: a folder that does not exist yet.
+
     Raises:
-        StoreError: the disk refused, or has damaged the ledger.
+        StoreError: the write failed, or the ledger is corrupt.
     """
-    with translated(target):
+    with store_errors(target):
         target.mkdir()
         write_durably(target / GENESIS, (ledger / GENESIS).read_bytes())
     copy_database(ledger / DATABASE, target / DATABASE)

@@ -1,4 +1,4 @@
-"""The base: the state from which a ledger is executed when an earlier part of it cannot be."""
+"""The base state: the checkpoint from which a ledger is replayed if earlier blocks cannot be."""
 
 from __future__ import annotations
 
@@ -18,55 +18,55 @@ from gridpact.node.storage.tables import Base, LedgerTables
 from gridpact.node.verification.history import first_state_of
 
 
-def check_base(store: LedgerTables, base: Base, found: Callable[[str], None]) -> dict[str, Entry]:
-    """Return the state at the base, after checking it against its record.
+def check_base(store: LedgerTables, base: Base, report: Callable[[str], None]) -> dict[str, Entry]:
+    """Return the base state after checking it against its block's record.
 
     Args:
-        found: told everything that is wrong; the state is complete only when nothing was.
+        report: called with each problem; the state is complete only if there was none.
     """
     entries: dict[str, Entry] = {}
     for key, (table, salt, value) in store.state_rows("base_state").items():
         try:
             entries[key] = entry_of(LEAVES, key, salt, value)
         except SnapshotError as error:
-            found(f"base: {error}")
+            report(f"base: {error}")
             continue
         public = LEAVES[key.partition("/")[0]].privacy is Privacy.PUBLIC
         if table != ("base_state" if public else "private_base_state"):
-            found(f"base: {key!r} is in the table {table}")
+            report(f"base: {key!r} is in the table {table}")
     try:
         record = store.record(base.height)
     except (InputError, StoreError) as error:
-        found(f"base: {error}")
+        report(f"base: {error}")
         return entries
     if record_hash(record) != base.record or record.height != base.height:
-        found(f"base: block {base.height} does not have the record that execution starts from")
+        report(f"base: block {base.height} does not have the record that execution starts from")
     if root_of(entries) != record.market_root:
-        found(f"base: its state does not have the root of block {base.height}")
+        report(f"base: its state does not have the root of block {base.height}")
     if store.kept_hash(base.height) != base.kept:
-        found("base: old events, annual totals, first state or lines of closed accounts changed")
+        report("base: old events, annual totals, first state or lines of closed accounts changed")
     if not 1 <= base.first <= base.height + 1:
-        found(f"base: block {base.first} cannot be the first one here")
+        report(f"base: block {base.first} cannot be the first one here")
     rows = store.first_rows()
     if base.first == 1 and rows:
-        found("first_state has rows although the blocks begin at 1")
+        report("first_state has rows although the blocks begin at 1")
     if base.first == base.height + 1:
         expected = {key: entry.encoded for key, entry in first_state_of(entries).items()}
         if rows != expected:
-            found("first_state is not what the state at the base says")
+            report("first_state is not what the state at the base says")
     return entries
 
 
 def line_count(value: Wire) -> int:
     """Return how many lines a state value commits to."""
-    paper = _lines_of(value)
-    return paper.lines if paper is not None else 0
+    statement = _lines_of(value)
+    return statement.lines if statement is not None else 0
 
 
 def check_lines(series: str, value: Wire, documents: list[Document]) -> Iterator[str]:
-    """Say what is wrong with the lines of a bill, credit note or statement."""
-    paper = _lines_of(value)
-    if paper is None:
+    """Yield the problems in the lines of a bill, credit note or statement."""
+    statement = _lines_of(value)
+    if statement is None:
         yield f"{series!r} has lines and is no bill"
         return
     frontier = Frontier()
@@ -76,12 +76,12 @@ def check_lines(series: str, value: Wire, documents: list[Document]) -> Iterator
         if len(document.salt) != SALT_BYTES:
             yield f"document {document.index} of {series!r} has a salt of another length"
         frontier = frontier.append(leaf_hash(document.salt + document.data))
-    if (frontier.count, list(frontier.hashes)) != (paper.lines, paper.frontier):
+    if (frontier.count, list(frontier.hashes)) != (statement.lines, statement.frontier):
         yield f"documents of {series!r} are not the lines that it commits to"
 
 
 def _lines_of(value: Wire) -> Bill | CarbonStatement | DailyUse | None:
-    """Return what says how many lines are kept beside the state; of a note it is the change."""
+    """Return the struct that commits to a value's lines; for a credit note, its change."""
     if isinstance(value, CreditNote):
         return value.change
     return value if isinstance(value, Bill | CarbonStatement | DailyUse) else None

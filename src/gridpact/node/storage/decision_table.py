@@ -1,4 +1,4 @@
-"""The table of proofs of decisions. It is made with the first one: most engines have none."""
+"""The table of commit proofs, created with the first proof because most engines have none."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ CREATE = "CREATE TABLE decision_proofs (height INTEGER PRIMARY KEY, proof BLOB N
 
 
 def save_proof(db: sqlite3.Connection, height: int, proof: bytes) -> None:
-    """Keep the proof of a block's decision, within the transaction of the block."""
-    if not _is_there(db):
+    """Store a block's commit proof, inside the block's database transaction."""
+    if not _table_exists(db):
         db.execute(CREATE)
     db.execute("INSERT INTO decision_proofs VALUES (?, ?)", (height, proof))
 
 
 def proof_at(db: sqlite3.Connection, height: int) -> bytes:
-    """Return the proof of a block's decision; empty when there is none."""
-    if not _is_there(db):
+    """Return a block's commit proof, or empty bytes if it has none."""
+    if not _table_exists(db):
         return b""
     row = db.execute("SELECT proof FROM decision_proofs WHERE height = ?", (height,)).fetchone()
     return b"" if row is None else bytes(row[0])
 
 
 def first_proof(db: sqlite3.Connection, height: int) -> bytes:
-    """Return the proof of the first block from a height on that has one; empty when none has."""
-    if not _is_there(db):
+    """Return the first commit proof at or above a height, or empty bytes if there is none."""
+    if not _table_exists(db):
         return b""
     query = "SELECT proof FROM decision_proofs WHERE height >= ? ORDER BY height LIMIT 1"
     row = db.execute(query, (height,)).fetchone()
@@ -33,8 +33,8 @@ def first_proof(db: sqlite3.Connection, height: int) -> bytes:
 
 
 def wrong_proofs(db: sqlite3.Connection) -> list[str]:
-    """Return what is wrong with the table as such; what the proofs say is checked with keys."""
-    if not _is_there(db):
+    """Return the structural problems of the table; signatures are verified elsewhere."""
+    if not _table_exists(db):
         return []
     (text,) = db.execute("SELECT sql FROM sqlite_master WHERE name = ?", (TABLE,)).fetchone()
     if text != CREATE:
@@ -47,6 +47,6 @@ def wrong_proofs(db: sqlite3.Connection) -> list[str]:
     return [f"table {TABLE}: {count} rows are no proof of a block"] if count else []
 
 
-def _is_there(db: sqlite3.Connection) -> bool:
+def _table_exists(db: sqlite3.Connection) -> bool:
     query = "SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = ?"
     return bool(db.execute(query, (TABLE,)).fetchone()[0])

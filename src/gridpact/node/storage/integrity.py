@@ -1,8 +1,8 @@
-"""A look at a stored ledger before a node goes on with it: what a disk did, not what a liar does.
+"""Startup integrity check of a ledger, which detects disk corruption but not tampering.
 
-Pages are checked by SQLite, rows by the hashes that their blocks' records hold; who loads the state
-compares it with its root. A start must not take longer with each year: blocks that no other
-validator asks for any more, and lines of bills, are left to `gridpact audit`.
+SQLite checks the pages, rows are checked against the hashes in their block records, and the state
+is compared with its root on loading. To keep startup time bounded, blocks too old to be served to
+peers and the lines of bills are left to `gridpact audit`.
 """
 
 from __future__ import annotations
@@ -19,29 +19,29 @@ from gridpact.node.storage.store import DATABASE, LedgerStore
 from gridpact.node.storage.tables import StoredTransaction
 
 BLOCKS_MOST = 2_000
-"""Latest blocks whose rows are checked; who lacks more begins with a snapshot."""
+"""Number of recent blocks whose rows are checked; a peer further behind uses a snapshot."""
 PAGES_BYTES_MAX = 256 * 2**20
-"""Pages of a larger database are not checked: it takes a second for this much."""
+"""Largest database whose pages are checked; this size takes about a second."""
 SHOWN_MOST = 5
-"""Damaged places in one message."""
+"""Maximum number of problems in one error message."""
 
 
 def check_soundness(store: LedgerStore) -> None:
-    """Refuse a ledger that the disk has damaged.
+    """Reject a corrupt ledger.
 
     Raises:
-        StoreError: names pages or rows, and what to do.
+        StoreError: names the corrupt pages or rows and the remedy.
     """
     try:
-        found = list(islice(_damage(store), SHOWN_MOST))
-    except StoreError as error:  # a record or a page that cannot even be read
+        problems = list(islice(_damage(store), SHOWN_MOST))
+    except StoreError as error:  # an unreadable record or page
         raise StoreError(f"{error}; {remedy(store.folder)}") from error
-    if found:
-        raise StoreError(f"{store.folder}: damaged: {'; '.join(found)}; {remedy(store.folder)}")
+    if problems:
+        raise StoreError(f"{store.folder}: damaged: {'; '.join(problems)}; {remedy(store.folder)}")
 
 
 def remedy(folder: Path) -> str:
-    """Say what to do with a damaged ledger."""
+    """Return the recovery instructions for a corrupt ledger."""
     return (
         f"run `gridpact audit {folder}` for more, then move {folder} away: a validator gets it "
         "from the others at the next start, any other ledger is restored from a copy"
@@ -49,10 +49,10 @@ def remedy(folder: Path) -> str:
 
 
 def _damage(store: LedgerStore) -> Iterator[str]:
-    """Name what is damaged; rows are looked at only where all pages are sound."""
+    """Yield the corruption found; rows are checked only if all pages are intact."""
     is_small = (store.folder / DATABASE).stat().st_size <= PAGES_BYTES_MAX
-    if is_small and (found := store.damage()):
-        yield from found
+    if is_small and (problems := store.damage()):
+        yield from problems
         return
     height, base = store.height(), store.base()
     first = max(1 if base is None else base.first, height - BLOCKS_MOST + 1)
@@ -73,6 +73,6 @@ def _damaged_rows(number: int, rows: list[StoredTransaction]) -> Iterator[str]:
     for row in rows:
         if sha256(row.envelope) != row.id:
             yield f"{where} transactions, row {row.seq}: not the bytes of its id"
-        # An envelope names the hash of its payload: to look for it is quicker than to decode.
+        # The envelope contains its payload's hash, and searching is faster than decoding.
         elif row.sealed and sha256(row.sealed) not in row.envelope:
             yield f"{where} private_payloads, row {row.seq}: not the bytes of its hash"

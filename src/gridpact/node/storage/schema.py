@@ -1,4 +1,4 @@
-"""Tables of the ledger's database. What each column means is `docs/ledger-folder.md`."""
+"""Schema of the ledger's database; `docs/ledger-folder.md` describes the columns."""
 
 from __future__ import annotations
 
@@ -44,13 +44,13 @@ CREATE TABLE annual_totals (
 
 
 def schema_of(db: sqlite3.Connection) -> list[tuple[str, ...]]:
-    """Return all definitions in a database, but for a table that only some engines fill."""
+    """Return a database's schema, except for the optional table of commit proofs."""
     query = "SELECT type, name, tbl_name, coalesce(sql, '') FROM sqlite_master WHERE tbl_name != ?"
     return sorted(db.execute(query, (PROOFS,)))
 
 
 def expected_schema() -> list[tuple[str, ...]]:
-    """Return what is defined in a database of this release."""
+    """Return the schema of this release."""
     db = sqlite3.connect(":memory:")
     try:
         db.executescript(SCHEMA)
@@ -60,37 +60,39 @@ def expected_schema() -> list[tuple[str, ...]]:
 
 
 def damage_of(db: sqlite3.Connection) -> list[str]:
-    """Say what is wrong with a database as such, whatever its rows say; empty when sound."""
-    found = [row[0] for row in db.execute("PRAGMA integrity_check(20)")]
-    found = [] if found == ["ok"] else [f"database: {text}" for text in found]
+    """Return the structural problems of a database: pages, schema, types and row numbers."""
+    problems = [row[0] for row in db.execute("PRAGMA integrity_check(20)")]
+    problems = [] if problems == ["ok"] else [f"database: {text}" for text in problems]
     defined, expected = schema_of(db), expected_schema()
     older = [row for row in expected if row[2] != TABLE]
     if defined not in (expected, older):
         writer = last_writer(db)
         remedy = f"; {newer_gridpact(writer)}" if is_newer(writer) else ""
-        found.append(f"database: its tables are not those of this release{remedy}")
-        return found
+        problems.append(f"database: its tables are not those of this release{remedy}")
+        return problems
     query = (
         "SELECT m.name, c.name, lower(c.type) FROM sqlite_master m, pragma_table_info(m.name) c "
         "WHERE m.type = 'table' AND m.name NOT IN ('meta', ?, ?)"
     )
-    wrong: dict[str, list[str]] = {}  # since SQLite stores any type anywhere
+    wrong: dict[str, list[str]] = {}  # SQLite does not enforce column types
     for table, column, kind in db.execute(query, (TABLE, PROOFS)):
         wrong.setdefault(table, []).append(f"typeof({column}) != '{kind}'")
     for table, conditions in wrong.items():
         query = f"SELECT count(*) FROM {table} WHERE {' OR '.join(conditions)}"  # noqa: S608
         (count,) = db.execute(query).fetchone()
         if count:
-            found.append(f"table {table}: {count} rows have values of another type")
+            problems.append(f"table {table}: {count} rows have values of another type")
     for table in ("transactions", "events"):
         query = f"SELECT count(*), min(seq), max(seq) FROM {table}"  # noqa: S608
         rows, first, last = db.execute(query).fetchone()
         if rows and (first, last) != (1, rows):
-            found.append(f"table {table}: row numbers have gaps")
-    found += wrong_proofs(db)
+            problems.append(f"table {table}: row numbers have gaps")
+    problems += wrong_proofs(db)
     meta = db.execute("SELECT key, value FROM meta").fetchall()
     if meta != [("store_version", STORE_VERSION)]:
-        found.append(f"table meta: {meta} is not the version of this store")
+        problems.append(f"table meta: {meta} is not the version of this store")
     if count := wrong_writers(db):
-        found.append(f"table written_by: {count} rows name no version or a block that is not here")
-    return found
+        problems.append(
+            f"table written_by: {count} rows name no version or a block that is not here"
+        )
+    return problems

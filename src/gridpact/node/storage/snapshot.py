@@ -1,4 +1,4 @@
-"""Taking a snapshot of a ledger, and beginning a new ledger folder with one."""
+"""Taking a snapshot of a ledger, and restoring a new ledger folder from one."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ from gridpact.node.verification.history import first_state_of
 
 
 def snapshot_ledger(folder: Path) -> tuple[bytes, Record]:
-    """Take a snapshot of a ledger, private part included; return its bytes and the last record.
+    """Snapshot a ledger including its private state; return the bytes and the last record.
 
     Raises:
-        InputError: no ledger there, or one without a block.
-        StoreError: the stored state does not have the record's root.
+        InputError: the ledger is missing or has no block.
+        StoreError: the stored state does not match the record's root.
     """
     with closing(LedgerStore.open(folder, writable=False)) as store, store.one_moment():
         tip = store.tip()
@@ -55,12 +55,12 @@ def snapshot_ledger(folder: Path) -> tuple[bytes, Record]:
 
 
 def snapshot_at(store: LedgerStore, record: Record, entries: dict[str, Entry]) -> bytes:
-    """Return the file of a snapshot.
+    """Return the encoded snapshot of a state.
 
     Args:
-        store: has the lines that the state commits to.
-        record: of the last block.
-        entries: the state after it.
+        store: holds the lines that the state commits to.
+        record: the record of the last block.
+        entries: the state after that block.
     """
     documents = [
         document
@@ -79,8 +79,8 @@ def snapshot_at(store: LedgerStore, record: Record, entries: dict[str, Entry]) -
 
 
 @dataclass(frozen=True, slots=True)
-class Opened:
-    """A snapshot in which everything fits together."""
+class VerifiedSnapshot:
+    """A decoded snapshot that is internally consistent."""
 
     genesis: Genesis
     record: Record
@@ -88,11 +88,11 @@ class Opened:
     documents: list[Document]
 
 
-def open_snapshot(data: bytes, where: str) -> Opened:
-    """Read a snapshot and check it in itself: state, root, lines.
+def open_snapshot(data: bytes, where: str) -> VerifiedSnapshot:
+    """Decode a snapshot and verify its state, root and lines against each other.
 
     Raises:
-        InputError: it is damaged, cut off, or of a version that this release does not speak.
+        InputError: it is corrupt, truncated or of an unsupported version.
     """
     try:
         snapshot = read_snapshot(data)
@@ -103,34 +103,35 @@ def open_snapshot(data: bytes, where: str) -> Opened:
     except SnapshotError as error:
         raise InputError([Problem(where, str(error))]) from error
     documents = [
-        Document(kept.owner, kept.series, kept.index, kept.salt, kept.data)
-        for kept in snapshot.private.documents
+        Document(document.owner, document.series, document.index, document.salt, document.data)
+        for document in snapshot.private.documents
     ]
-    if wrong := _wrong_lines(entries, documents):
-        raise InputError([Problem(where, text) for text in wrong])
-    return Opened(genesis, snapshot.public.record, entries, documents)
+    if problems := _wrong_lines(entries, documents):
+        raise InputError([Problem(where, text) for text in problems])
+    return VerifiedSnapshot(genesis, snapshot.public.record, entries, documents)
 
 
 def restore_ledger(
     data: bytes, folder: Path, *, where: str, genesis: Genesis | None = None, root: str = ""
 ) -> Record:
-    """Begin a ledger folder with a snapshot, after everything in it has been checked.
+    """Verify a snapshot and create a ledger folder from it.
 
     Args:
-        folder: empty or absent; there as a whole or not at all.
-        where: name of the file, for people.
-        genesis: what the chain must have started from; any when None.
-        root: hash of the block's record in hexadecimal, from a source that the reader trusts; any
-            when empty.
+        folder: an empty or absent folder, which is created atomically.
+        where: the snapshot's name, for error messages.
+        genesis: the expected genesis; None accepts any.
+        root: the expected block hash in hexadecimal, from a trusted source; empty accepts any.
+
     Returns:
-        The record of the block that the ledger goes on from.
+        The record of the block from which the ledger continues.
+
     Raises:
-        InputError: the snapshot is damaged, cut off, of another chain or block, or the folder is
-            not empty.
+        InputError: the snapshot is corrupt, truncated or of another chain or block, or the folder
+            is not empty.
         StoreError: the folder cannot be written.
     """
-    opened = open_snapshot(data, where)
-    record, entries = opened.record, opened.entries
+    snapshot = open_snapshot(data, where)
+    record, entries = snapshot.record, snapshot.entries
     problems = []
     if genesis is not None and genesis_hash(genesis) != record.genesis:
         text = f"is of the chain {record.genesis.hex()}, not of {genesis_hash(genesis).hex()}"
@@ -141,7 +142,7 @@ def restore_ledger(
     if problems:
         raise InputError(problems)
     store = LedgerStore.restored(
-        folder, opened.genesis, record, entries, opened.documents, first_state_of(entries)
+        folder, snapshot.genesis, record, entries, snapshot.documents, first_state_of(entries)
     )
     store.close()
     return record
@@ -151,8 +152,8 @@ def _genesis_of(snapshot: Snapshot, where: str) -> Genesis:
     """Read the genesis inside a snapshot.
 
     Raises:
-        SnapshotError: it is none, or not the one that the chain is named after.
-        InputError: it is of a version that this release does not speak.
+        SnapshotError: it is malformed or does not match the snapshot's genesis hash.
+        InputError: its version is not supported.
     """
     try:
         genesis = genesis_from_bytes(snapshot.genesis)
@@ -164,15 +165,15 @@ def _genesis_of(snapshot: Snapshot, where: str) -> Genesis:
 
 
 def _wrong_lines(entries: dict[str, Entry], documents: list[Document]) -> list[str]:
-    """Say what is wrong with the lines of bills and credit notes."""
+    """Return the problems in the lines of bills and credit notes."""
     by_series: dict[str, list[Document]] = {}
     for document in documents:
         by_series.setdefault(document.series, []).append(document)
-    found = [
+    problems = [
         f"lines of {series!r}, which is not in the state"
         for series in sorted(by_series.keys() - entries.keys())
     ]
     for key, entry in entries.items():
         if line_count(entry.value) or key in by_series:
-            found += check_lines(key, entry.value, by_series.get(key, []))
-    return found
+            problems += check_lines(key, entry.value, by_series.get(key, []))
+    return problems

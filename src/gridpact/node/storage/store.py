@@ -1,8 +1,8 @@
-"""The ledger's folder: one SQLite file that a crash leaves at one height or the next.
+"""Crash-safe ledger store: one SQLite file that always holds a whole number of blocks.
 
-Write-ahead log with synchronous FULL; a block with its state, receipts and height is one
-transaction. Rows have sequential ids with an index on hashes, since hashes as clustered keys
-scatter every write. The table of columns is `docs/ledger-folder.md`.
+SQLite runs in WAL mode with synchronous FULL, and each block is one transaction with its state,
+receipts and height. Rows have sequential ids and an index on hashes, because hashes as clustered
+keys would scatter every write. `docs/ledger-folder.md` describes the columns.
 """
 
 from __future__ import annotations
@@ -32,30 +32,29 @@ from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.upgrades import rules_problem
 from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
 from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
-from gridpact.node.storage.tables import TOTALS, LedgerTables, translated
+from gridpact.node.storage.tables import TOTALS, LedgerTables, store_errors
 from gridpact.node.storage.writer_versions import last_writer, note_writer
 
 DATABASE = "ledger.sqlite"
 GENESIS = "genesis.json"
 LOCK = "lock"
-_WHO_KEEPS_ONE = "runs with the engine memory leave none, with others, such as embedded, they do"
+_NO_LEDGER_HINT = "runs with the engine memory leave none, with others, such as embedded, they do"
 CACHE_KIB = 32_768
-"""Pages that a writer keeps: hashes and keys fall anywhere in their indexes, and a year of them
-does not fit SQLite's own 2 MB."""
+"""Writer's page cache. Index access is random, and a year's data exceeds the default of 2 MB."""
 CHECKPOINT_PAGES = 8_000
-"""Of the log before it is written back: the same index page changes in many blocks."""
+"""WAL pages between checkpoints; large, because many blocks change the same index pages."""
 WIPE_WAITS_MS = 2_000
-"""How long old bytes wait for readers to end before somebody is asked to end them."""
+"""How long `wipe` waits for readers before it asks the operator to close them."""
 
 
 class Forgetting(msgspec.Struct, frozen=True):
-    """What goes when a participant is forgotten."""
+    """The data to delete and to retain when a participant is erased."""
 
     participant: str
     payloads: list[int]
-    """Numbers of the transactions whose payloads go."""
+    """Sequence numbers of the transactions whose payloads are deleted."""
     totals: dict[str, dict[LineKind, int]]
-    """Year -> kind of line -> nano-currency: what stays of its bills."""
+    """Retained bill totals in nano-currency, by year and line kind."""
 
 
 class LedgerStore(LedgerTables):
@@ -69,15 +68,15 @@ class LedgerStore(LedgerTables):
 
     @classmethod
     def create(cls, folder: Path, genesis: Genesis) -> LedgerStore:
-        """Make a new ledger.
+        """Create a new ledger.
 
-        It is built aside and moved into place, so a crash leaves either no ledger or a whole one.
+        It is built in a temporary folder and renamed, so a crash leaves either none or all of it.
 
         Raises:
-            InputError: the folder is there and not empty.
+            InputError: the folder is not empty.
             StoreError: the folder cannot be written.
         """
-        return cls._built(folder, genesis, lambda _: None)
+        return cls._build(folder, genesis, lambda _: None)
 
     @classmethod
     def restored(
@@ -89,12 +88,12 @@ class LedgerStore(LedgerTables):
         documents: Sequence[Document],
         first_state: Mapping[str, Entry],
     ) -> LedgerStore:
-        """Make a new ledger that goes on from a snapshot; raises as `create`.
+        """Create a ledger that continues from a snapshot; raises like `create`.
 
         Args:
-            record: of the block that the state belongs to.
+            record: the record of the block to which the state belongs.
             entries: the state.
-            documents: what its values commit to.
+            documents: the personal records that the state commits to.
             first_state: see `first_rows`.
         """
 
@@ -109,13 +108,13 @@ class LedgerStore(LedgerTables):
                 store._set_base(record.height, record.height + 1, record_hash(record))
                 store._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
 
-        return cls._built(folder, genesis, fill)
+        return cls._build(folder, genesis, fill)
 
     @classmethod
-    def _built(
+    def _build(
         cls, folder: Path, genesis: Genesis, fill: Callable[[LedgerStore], None]
     ) -> LedgerStore:
-        with translated(folder):
+        with store_errors(folder):
             if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
                 raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
             aside = folder.with_name(f".{folder.name}.new")
@@ -123,12 +122,13 @@ class LedgerStore(LedgerTables):
                 shutil.rmtree(aside)
             aside.mkdir(parents=True)
             write_durably(aside / GENESIS, genesis_to_json(genesis))
-            # Payloads say who used how much energy when; SQLite gives its log the same rights.
+            # Payloads reveal personal consumption. SQLite gives its WAL file the same mode.
             write_durably(aside / DATABASE, b"", OWNER_ONLY)
             connection = _connect(aside / DATABASE, "rw")
             connection.executescript(f"BEGIN; {SCHEMA} COMMIT;")
             fill(cls(aside, genesis, connection))
             connection.close()
+            # Sync the contents, rename, then sync the parent, so the name never precedes the data.
             sync_folder(aside)
             aside.rename(folder)
             sync_folder(folder.parent)
@@ -139,14 +139,14 @@ class LedgerStore(LedgerTables):
         """Open an existing ledger.
 
         Raises:
-            InputError: no ledger there, or not one that this release reads.
-            StoreError: locked by another process, unreadable or damaged.
+            InputError: the ledger is missing or of an unsupported version.
+            StoreError: it is locked by another process, unreadable or corrupt.
         """
         path = folder / GENESIS
         if not path.is_file() or not (folder / DATABASE).is_file():
-            text = f"holds no ledger ({GENESIS} and {DATABASE} expected); {_WHO_KEEPS_ONE}"
+            text = f"holds no ledger ({GENESIS} and {DATABASE} expected); {_NO_LEDGER_HINT}"
             raise InputError([Problem(str(folder), text)])
-        with translated(folder), contextlib.ExitStack() as stack:
+        with store_errors(folder), contextlib.ExitStack() as stack:
             connection = _connect(folder / DATABASE, "rw" if writable else "ro")
             stack.callback(connection.close)
             genesis = genesis_from_json(path.read_bytes(), str(path), last_writer(connection))
@@ -157,7 +157,7 @@ class LedgerStore(LedgerTables):
         return store
 
     def _begin(self, writable: bool) -> None:
-        """Take the lock, see that the ledger can be read, and find out how far it is."""
+        """Take the writer's lock, check the versions and find the next sequence number."""
         if writable:
             self._take_lock()
         problem = self._version_problem(writable)
@@ -170,12 +170,12 @@ class LedgerStore(LedgerTables):
                 note_writer(self._db, self.height(), __version__)
 
     def _version_problem(self, writable: bool) -> str:
-        """Return why a ledger of this store or under these rules cannot be read, or nothing."""
+        """Return why the store or rules version is unsupported, or an empty string."""
         query = "SELECT value FROM meta WHERE key = 'store_version'"
-        found = self._db.execute(query).fetchone()
-        if found is None and writable:  # created, and not yet begun
+        row = self._db.execute(query).fetchone()
+        if row is None and writable:  # created, but not initialised yet
             return ""
-        version = None if found is None else found[0]
+        version = None if row is None else row[0]
         if version != STORE_VERSION:
             return (
                 version_problem("store version", version, [STORE_VERSION], self.last_writer)
@@ -188,23 +188,23 @@ class LedgerStore(LedgerTables):
         """Close the database and release the lock."""
         self._db.close()
         if not self._is_synced:
-            with translated(self.folder), (self.folder / DATABASE).open("rb") as database:
+            with store_errors(self.folder), (self.folder / DATABASE).open("rb") as database:
                 os.fsync(database.fileno())
         if self._lock is not None:
             os.close(self._lock)
             self._lock = None
 
     def sync_late(self) -> None:
-        """Leave it to `close` to make blocks durable; for runs of which only the end counts.
+        """Defer syncing until `close`, for runs in which only the final result matters.
 
-        A killed process still loses none. What a power cut leaves may be unreadable.
+        A killed process still loses no block, but a power failure may corrupt the ledger.
         """
         self._db.execute("PRAGMA synchronous = OFF")
         self._is_synced = False
 
     def save_initial(self, entries: dict[str, Entry | None]) -> None:
         """Store the state at height 0."""
-        with translated(self.folder), self._transaction():
+        with store_errors(self.folder), self._transaction():
             self._save_entries(entries)
             self._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
 
@@ -215,14 +215,14 @@ class LedgerStore(LedgerTables):
         result: BlockResult,
         proof: bytes = b"",
     ) -> None:
-        """Make one block durable, whole or not at all, with the proof of its decision if any.
+        """Store a block atomically and durably, with its commit proof if it has one.
 
         Raises:
-            StoreError: disk full, folder read-only, database damaged; nothing was changed.
+            StoreError: the disk is full or read-only, or the database corrupt; nothing was changed.
         """
         height = proposal.height
         first = self._next_seq
-        with translated(self.folder), self._transaction():
+        with store_errors(self.folder), self._transaction():
             self._db.execute("INSERT INTO blocks VALUES (?, ?)", (height, encode(result.record)))
             self._db.executemany(
                 "INSERT INTO transactions VALUES (?, ?, ?, ?, ?, ?)",
@@ -254,21 +254,22 @@ class LedgerStore(LedgerTables):
             self._save_entries(result.changes)
             if proof:
                 save_proof(self._db, height, proof)
+        # Advanced only after the commit, so a failed write leaves no gap in the sequence.
         self._next_seq = first + len(result.receipts)
 
     def decision_proof(self, height: int) -> bytes:
-        """Return what proves that a block was decided; empty when its engine proves nothing."""
-        with translated(self.folder):
+        """Return a block's commit proof; empty if its engine produces none."""
+        with store_errors(self.folder):
             return proof_at(self._db, height)
 
     def is_unproved(self) -> bool:
-        """Tell whether an empty block is to come, whose decision proves the last record."""
+        """Return whether the last record still needs an empty block, whose commit proves it."""
         last = self.last_filled()
         return last is not None and last == self.tip() and bool(self.decision_proof(last[0]))
 
     def next_proof(self, height: int) -> bytes:
-        """Return the first proof of a decision from a height on; empty when there is none."""
-        with translated(self.folder):
+        """Return the first commit proof at or above a height; empty if there is none."""
+        with store_errors(self.folder):
             return first_proof(self._db, height)
 
     def _save_documents(self, documents: Sequence[Document]) -> None:
@@ -279,29 +280,29 @@ class LedgerStore(LedgerTables):
 
     def _save_entries(self, changes: dict[str, Entry | None]) -> None:
         public, private = [], []
-        gone: dict[bool, list[tuple[str]]] = {True: [], False: []}
+        deletions: dict[bool, list[tuple[str]]] = {True: [], False: []}
         for key, entry in changes.items():
             is_public = LEAVES[key.partition("/")[0]].privacy is Privacy.PUBLIC
             if entry is None:
-                gone[is_public].append((key,))
+                deletions[is_public].append((key,))
             elif is_public:
                 public.append((key, entry.encoded))
             else:
                 private.append((key, entry.salt, entry.encoded))
         self._db.executemany("REPLACE INTO state VALUES (?, ?)", public)
         self._db.executemany("REPLACE INTO private_state VALUES (?, ?, ?)", private)
-        self._db.executemany("DELETE FROM state WHERE key = ?", gone[True])
-        self._db.executemany("DELETE FROM private_state WHERE key = ?", gone[False])
+        self._db.executemany("DELETE FROM state WHERE key = ?", deletions[True])
+        self._db.executemany("DELETE FROM private_state WHERE key = ?", deletions[False])
 
     def forget(self, forgetting: Forgetting, base: tuple[int, bytes]) -> None:
-        """Remove a participant's rows and make the last block the base, whole or not at all.
+        """Atomically delete a participant's rows and make the last block the base.
 
-        The bytes are gone only after `wipe`.
+        The deleted bytes remain in the files until `wipe`.
 
         Args:
-            base: height and record hash of the last block.
+            base: the height and hash of the last block.
         """
-        with translated(self.folder):
+        with store_errors(self.folder):
             self._db.execute("PRAGMA secure_delete = ON")
             with self._transaction():
                 self._db.executemany(
@@ -322,22 +323,22 @@ class LedgerStore(LedgerTables):
                 self._set_base(base[0], before.first if before is not None else 1, base[1])
 
     def _set_base(self, height: int, first: int, record: bytes) -> None:
-        """Make the state as it is the one from which execution starts."""
+        """Make the current state the base from which replay starts."""
         for table in ("base_state", "private_base_state"):
-            now = table.replace("base_", "")
+            source = table.replace("base_", "")
             self._db.execute(f"DELETE FROM {table}")  # noqa: S608
-            self._db.execute(f"INSERT INTO {table} SELECT * FROM {now}")  # noqa: S608
+            self._db.execute(f"INSERT INTO {table} SELECT * FROM {source}")  # noqa: S608
         kept = self.kept_hash(height)
         self._db.execute("DELETE FROM base")
         self._db.execute("INSERT INTO base VALUES (?, ?, ?, ?)", (height, first, record, kept))
 
     def wipe(self) -> None:
-        """Write the database anew, so that nothing of deleted rows is left in any file.
+        """Rewrite the database and truncate its WAL, so that no file retains deleted rows.
 
         Raises:
-            StoreError: another program reads the ledger, or the disk is full.
+            StoreError: another program is reading the ledger, or the disk is full.
         """
-        with translated(self.folder):
+        with store_errors(self.folder):
             self._db.execute("PRAGMA secure_delete = ON")
             self._db.execute(f"PRAGMA busy_timeout = {WIPE_WAITS_MS}")
             self._db.execute("VACUUM")
@@ -369,9 +370,9 @@ class LedgerStore(LedgerTables):
 
 
 def _connect(path: Path, mode: str) -> sqlite3.Connection:
-    """Open a connection that commits when told to; `mode` is SQLite's ro, rw or rwc.
+    """Open a connection with explicit transactions; `mode` is SQLite's ro, rw or rwc.
 
-    On a read-only medium a database without a log cannot change, and SQLite must be told so.
+    On a read-only medium, a database without a WAL file must be opened as immutable.
     """
     uri = f"{path.resolve().as_uri()}?mode={mode}"
     has_log = path.with_name(path.name + "-wal").exists()

@@ -1,4 +1,4 @@
-"""Reading the ledger's tables. Who writes them, and how, is `store`."""
+"""Read access to the ledger's tables; `store` writes them."""
 
 from __future__ import annotations
 
@@ -45,34 +45,34 @@ _OF_CLOSED = (
 
 
 class StoredTransaction(msgspec.Struct, frozen=True):
-    """A row of the chain with its payload and receipt."""
+    """A committed transaction with its payload and receipt."""
 
     seq: int
     height: int
     id: bytes
     envelope: bytes
     sealed: bytes | None
-    """None when the payload is not there."""
+    """The sealed payload, or None if there is none or it was erased."""
     verdict: int
     postings_hash: bytes
 
 
 class Base(msgspec.Struct, frozen=True):
-    """Where execution starts when an earlier part of the chain cannot be executed any more."""
+    """The checkpoint from which replay starts when earlier blocks can no longer be executed."""
 
     height: int
-    """Of the block whose state is in the base tables."""
+    """Height of the block whose state is in the base tables."""
     first: int
-    """Height of the first block whose transactions are here."""
+    """Height of the first block whose transactions are stored."""
     record: bytes
     """Hash of the record at `height`."""
     kept: bytes
-    """SHA-256 over what is kept and no root covers: old events, annual totals, what public checks
-    start from, lines of closed accounts."""
+    """SHA-256 of the retained data that no root covers: old events, annual totals, the initial
+    state for public checks, and the lines of closed accounts."""
 
 
 class LedgerTables:
-    """What is in one ledger's database."""
+    """Read-only queries on one ledger's database."""
 
     def __init__(self, folder: Path, genesis: Genesis, connection: sqlite3.Connection) -> None:
         self.folder = folder
@@ -80,7 +80,7 @@ class LedgerTables:
         self._db = connection
 
     def _rows(self, query: str, *values: object) -> list[Any]:
-        with translated(self.folder):
+        with store_errors(self.folder):
             return self._db.execute(query, values).fetchall()
 
     def _value(self, query: str, *values: object) -> Any:
@@ -100,16 +100,16 @@ class LedgerTables:
 
     def writers(self) -> list[Writer]:
         """Return the versions of gridpact that opened the ledger to write, as far as known."""
-        with translated(self.folder):
+        with store_errors(self.folder):
             return writers(self._db)
 
     def entries(self) -> Iterator[tuple[str, Entry]]:
         """Read all state rows, public and private.
 
         Raises:
-            StoreError: a row is not what its key says.
+            StoreError: a row does not decode as the type of its key.
         """
-        with translated(self.folder):
+        with store_errors(self.folder):
             rows = self._db.execute(
                 "SELECT key, x'', value FROM state UNION ALL "
                 "SELECT key, salt, value FROM private_state"
@@ -124,10 +124,10 @@ class LedgerTables:
                     raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
 
     def state_rows(self, state: str = "state") -> dict[str, tuple[str, bytes, bytes]]:
-        """Return state rows by key as (table, salt, value), for an auditor who trusts bytes only.
+        """Return the undecoded state rows by key as (table, salt, value), for auditing.
 
         Args:
-            state: `state` as it is, or `base_state` as it was at the base.
+            state: `state` for the current state, or `base_state` for the base.
         """
         private = f"private_{state}"
         rows: dict[str, tuple[str, bytes, bytes]] = {
@@ -141,14 +141,15 @@ class LedgerTables:
         return rows
 
     def first_rows(self) -> dict[str, bytes]:
-        """Return by key what public checks start from when the first block here is not block 1.
+        """Return the initial state for public checks of a ledger that starts after block 1.
 
-        Parties, meters, endorsements, and claims without their payloads, as they were before it.
+        It holds the parties, meters, endorsements and deferred transactions (without payloads) as
+        they were before the first stored block.
         """
         return dict(self._rows("SELECT key, value FROM first_state"))
 
     def base(self) -> Base | None:
-        """Return where execution starts; None when it starts at genesis.
+        """Return the base, or None if replay starts at the genesis.
 
         Raises:
             StoreError: there is more than one base.
@@ -164,20 +165,20 @@ class LedgerTables:
 
     def record_bytes(self, height: int) -> bytes | None:
         """Return the canonical bytes of a block's record."""
-        found: bytes | None = self._value("SELECT record FROM blocks WHERE height = ?", height)
-        return found
+        data: bytes | None = self._value("SELECT record FROM blocks WHERE height = ?", height)
+        return data
 
     def record(self, height: int) -> Record:
         """Return a block's record.
 
         Raises:
-            InputError: no such height.
-            StoreError: its row is damaged.
+            InputError: there is no block at this height.
+            StoreError: its row is corrupt.
         """
         data = self.record_bytes(height)
         if data is None:
-            held = [Problem("height", f"{height} is no block of the {self.height()} here")]
-            raise InputError(held)
+            problems = [Problem("height", f"{height} is no block of the {self.height()} here")]
+            raise InputError(problems)
         try:
             return read_record(data, self.last_writer)
         except CodecError as error:
@@ -189,9 +190,9 @@ class LedgerTables:
         return (height, record_hash(self.record(height))) if height else None
 
     def last_filled(self) -> tuple[int, bytes] | None:
-        """Return height and record hash of the last block that has transactions.
+        """Return the height and hash of the last block that has transactions.
 
-        Those after it change nothing and prove that it was decided.
+        Later blocks change no state and only prove its commit.
         """
         height = self._value("SELECT max(height) FROM transactions")
         return (height, record_hash(self.record(height))) if height else self.tip()
@@ -203,7 +204,7 @@ class LedgerTables:
 
     def all_transactions(self) -> Iterator[StoredTransaction]:
         """Read the transactions of all blocks in order."""
-        with translated(self.folder):
+        with store_errors(self.folder):
             for row in self._db.execute(f"{_TRANSACTIONS} ORDER BY t.seq"):
                 yield StoredTransaction(*row)
 
@@ -218,12 +219,12 @@ class LedgerTables:
         return None
 
     def events(self, height: int) -> list[tuple[str, int]]:
-        """Return (subject, verdict) of the claims that the barriers of a block decided."""
+        """Return (subject, verdict) of the deferred transactions resolved at a block's barriers."""
         query = "SELECT subject, verdict FROM events WHERE height = ? ORDER BY seq"
         return self._rows(query, height)
 
     def documents(self, series: str) -> list[Document]:
-        """Return the personal records of one series in order, as the lines of a bill."""
+        """Return the personal records of one series, such as a bill's lines, in order."""
         query = (
             "SELECT owner, series, idx, salt, data FROM private_documents "
             "WHERE series = ? ORDER BY idx"
@@ -236,12 +237,12 @@ class LedgerTables:
         return [series for (series,) in self._rows(query, participant)]
 
     def event_verdict(self, subject: str) -> int | None:
-        """Return the verdict on a claim; None while it waits, or when it was decided elsewhere."""
-        found: int | None = self._value("SELECT verdict FROM events WHERE subject = ?", subject)
-        return found
+        """Return a deferred transaction's verdict; None if it is pending or not stored here."""
+        result: int | None = self._value("SELECT verdict FROM events WHERE subject = ?", subject)
+        return result
 
     def annual_totals(self, participant: str) -> dict[str, dict[LineKind, int]]:
-        """Return sums by year and kind of line, in nano-currency, of a forgotten participant."""
+        """Return an erased participant's totals in nano-currency, by year and line kind."""
         query = "SELECT * FROM annual_totals WHERE participant = ? ORDER BY year"
         return {
             year: dict(zip(TOTALS, amounts, strict=True))
@@ -257,10 +258,10 @@ class LedgerTables:
         return int(self._value(f"SELECT count(*) {_OF_CLOSED}"))
 
     def kept_hash(self, height: int) -> bytes:
-        """Return `Base.kept` as the rows give it: it shows accidents where nothing else would.
+        """Compute `Base.kept` from the rows, to detect corruption of data that no root covers.
 
         Args:
-            height: of the base; its rows are in `base_state`.
+            height: the height of the base, whose rows are in `base_state`.
         """
         digest = hashlib.sha256()
         for query in (
@@ -269,7 +270,7 @@ class LedgerTables:
             "SELECT * FROM first_state ORDER BY key",
             f"SELECT * {_OF_CLOSED} ORDER BY series, idx",
         ):
-            with translated(self.folder):
+            with store_errors(self.folder):
                 for row in self._db.execute(query):
                     digest.update(msgspec.msgpack.encode(row))
         return digest.digest()
@@ -279,13 +280,13 @@ class LedgerTables:
         return int(self._value(f"SELECT count(*) FROM {table}"))  # noqa: S608
 
     def damage(self) -> list[str]:
-        """Say what is wrong with the database as such; see `damage_of`."""
-        with translated(self.folder):
+        """Return the structural problems of the database; see `damage_of`."""
+        with store_errors(self.folder):
             return damage_of(self._db)
 
     def sizes(self) -> dict[str, int]:
         """Return the bytes of envelopes, of payloads, and of the folder."""
-        with translated(self.folder):
+        with store_errors(self.folder):
             files = [path for path in self.folder.iterdir() if path.is_file()]
             store = sum(path.stat().st_size for path in files)
         return {
@@ -296,8 +297,8 @@ class LedgerTables:
 
     @contextlib.contextmanager
     def one_moment(self) -> Iterator[None]:
-        """Let all reads inside see the ledger as it is now, whatever a writer does meanwhile."""
-        with translated(self.folder):
+        """Hold a read transaction, so that all reads inside see one consistent snapshot."""
+        with store_errors(self.folder):
             self._db.execute("BEGIN")
         try:
             yield
@@ -311,8 +312,8 @@ def _readable(folder: Path) -> bool:
 
 
 @contextlib.contextmanager
-def translated(folder: Path) -> Iterator[None]:
-    """Explain errors of the disk and of SQLite, with what to do."""
+def store_errors(folder: Path) -> Iterator[None]:
+    """Convert operating system and SQLite errors into a StoreError with a remedy."""
     try:
         yield
     except sqlite3.OperationalError as error:

@@ -1,7 +1,7 @@
-"""Which versions of gridpact wrote a ledger, so that people and error messages can name them.
+"""The versions of gridpact that wrote a ledger, for reports and error messages.
 
-No hash covers it. A ledger that was made before this table existed gets it at its first writable
-opening; until then nothing is known of its writers.
+No hash covers this table. An older ledger gains it when it is first opened for writing, and its
+earlier writers remain unknown.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ CREATE TABLE IF NOT EXISTS written_by (first_height INTEGER PRIMARY KEY, version
 
 
 class Writer(msgspec.Struct, frozen=True):
-    """A version of gridpact that opened the ledger to write."""
+    """A version of gridpact that opened the ledger for writing."""
 
     first_height: int
     """First block that it could write."""
@@ -36,16 +36,16 @@ def writers(db: sqlite3.Connection) -> list[Writer]:
 
 
 def last_writer(db: sqlite3.Connection) -> str:
-    """Return the version that wrote last; empty when the ledger does not say so intelligibly."""
+    """Return the version that wrote last, or an empty string if it is unknown or invalid."""
     try:
-        found = writers(db)
+        history = writers(db)
     except sqlite3.DatabaseError:
         return ""
-    return found[-1].version if found and is_version(found[-1].version) else ""
+    return history[-1].version if history and is_version(history[-1].version) else ""
 
 
 def note_writer(db: sqlite3.Connection, height: int, version: str) -> None:
-    """Note which gridpact writes from now on, within a transaction of the caller."""
+    """Record the version that writes from now on, inside the caller's transaction."""
     db.execute(CREATE)
     # A version that opened the ledger at this height and wrote no block leaves no row.
     db.execute("DELETE FROM written_by WHERE first_height > ?", (height,))
@@ -54,7 +54,7 @@ def note_writer(db: sqlite3.Connection, height: int, version: str) -> None:
 
 
 def wrong_writers(db: sqlite3.Connection) -> int:
-    """Count the rows that name no version, or a block that does not exist and is not the next."""
+    """Count the rows with an invalid version or a height beyond the next block."""
     height = db.execute("SELECT coalesce(max(height), 0) FROM blocks").fetchone()[0]
     return sum(
         not (1 <= writer.first_height <= height + 1 and is_version(writer.version))

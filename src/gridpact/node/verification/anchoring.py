@@ -1,4 +1,4 @@
-"""Read a slave chain's ledger for its master: what to anchor, what was rewritten, proofs."""
+"""Anchoring a child chain in its master chain: new anchors, rewrite detection and proofs."""
 
 from __future__ import annotations
 
@@ -31,144 +31,153 @@ if TYPE_CHECKING:
     from gridpact.node.storage.store import LedgerStore
 
 BLOCKS_MAX = 1_000
-"""Of one anchor: their hashes fit the payload that chains take from anybody."""
+"""Maximum blocks per anchor, so that their hashes fit the general payload size limit."""
 
 
 def anchored_chain(state: Mapping[str, Entry], chain: bytes) -> SlaveChain | None:
-    """Return what a master chain knows of a slave chain, given its state."""
+    """Return a child chain's entry in the master chain's state, or None."""
     entry = state.get(chain_key(chain))
     return entry.value if entry is not None and isinstance(entry.value, SlaveChain) else None
 
 
-def next_anchors(slave: LedgerStore, held: SlaveChain) -> list[tuple[AnchorBlocks, AnchorPayload]]:
-    """Return anchors for all blocks that the master lacks, as far as they are proved.
+def next_anchors(
+    child: LedgerStore, anchored: SlaveChain
+) -> list[tuple[AnchorBlocks, AnchorPayload]]:
+    """Return anchors for all provable blocks that the master chain lacks.
 
     Args:
-        slave: the chain's ledger.
-        held: what the master knows of it.
+        child: the child chain's ledger.
+        anchored: its entry in the master chain's state.
+
     Raises:
-        InputError: the ledger is not the one whose blocks are anchored.
+        InputError: the ledger lacks the next block or differs from the anchored blocks.
     """
-    known = _record(slave, held.height)
-    if known is None or _record(slave, held.height + 1) is None:
+    known = _record(child, anchored.height)
+    if known is None or _record(child, anchored.height + 1) is None:
         text = (
-            f"began with a snapshot and lacks block {held.height + 1}, the next to be anchored; "
-            "anchor from a ledger that has it"
+            f"began with a snapshot and lacks block {anchored.height + 1}, the next to be "
+            "anchored; anchor from a ledger that has it"
         )
-        raise InputError([Problem(str(slave.folder), text)])
-    if known != held.record:
+        raise InputError([Problem(str(child.folder), text)])
+    if known != anchored.record:
         text = (
-            f"block {held.height} is not the one that is anchored, so nothing was sent; "
+            f"block {anchored.height} is not the one that is anchored, so nothing was sent; "
             "`gridpact audit --anchored` says what was rewritten"
         )
-        raise InputError([Problem(str(slave.folder), text)])
-    chain, last = genesis_hash(slave.genesis), slave.height()
-    if held.validators:  # a decision proves the record before it
+        raise InputError([Problem(str(child.folder), text)])
+    chain, last = genesis_hash(child.genesis), child.height()
+    if anchored.validators:  # a commit proves only the previous block's record
         last -= 1
-    found, after, parent = [], held.height, held.record
+    anchors, after, parent = [], anchored.height, anchored.record
     while after < last:
         height = min(last, after + BLOCKS_MAX)
-        records = [record_hash(slave.record(place)) for place in range(after + 1, height + 1)]
+        records = [record_hash(child.record(number)) for number in range(after + 1, height + 1)]
         header = proof = b""
-        if held.validators:
-            decision = prove_decision(slave, height)
+        if anchored.validators:
+            decision = prove_decision(child, height)
             header, proof = decision.header, decision.proof
         body = AnchorBlocks(chain, after, parent, height, records[-1])
-        found.append((body, AnchorPayload(records, header, proof)))
+        anchors.append((body, AnchorPayload(records, header, proof)))
         after, parent = height, records[-1]
-    return found
+    return anchors
 
 
-def compare_anchors(slave: LedgerStore, master: LedgerStore) -> tuple[int, str]:
-    """Hold a ledger against the anchors of its blocks on the master chain.
+def compare_anchors(child: LedgerStore, master: LedgerStore) -> tuple[int, str]:
+    """Compare a child chain's ledger with its anchors on the master chain.
 
     Returns:
-        Height of the last anchored block, and what is wrong: the first block that differs, on
-        which all later ones build; empty where none does.
+        The height of the last anchored block, and a description of the first block that differs;
+        the description is empty if none does.
 
     Raises:
-        InputError: the chain is not registered there.
+        InputError: the chain is not registered on the master chain.
     """
-    state, chain = dict(master.entries()), genesis_hash(slave.genesis)
-    held = _registered(state, chain, master)
+    state, chain = dict(master.entries()), genesis_hash(child.genesis)
+    anchored = _require_chain(state, chain, master)
     anchors = [
         height
         for height, anchor in _anchors(state, chain)
-        if _record(slave, height) not in (None, anchor.record)
+        if _record(child, height) not in (None, anchor.record)
     ]
     if anchors:
-        return held.height, _difference(slave, master, chain, anchors[0])
-    if held.fork_height:
-        return held.height, f"block {held.fork_height}: its validators have decided on another, too"
-    return held.height, ""
+        return anchored.height, _difference(child, master, chain, anchors[0])
+    if anchored.fork_height:
+        return (
+            anchored.height,
+            f"block {anchored.fork_height}: its validators have decided on another, too",
+        )
+    return anchored.height, ""
 
 
 def fork_shown(
-    slave: LedgerStore, state: Mapping[str, Entry]
+    child: LedgerStore, state: Mapping[str, Entry]
 ) -> tuple[int, ReportFork, ForkPayload]:
-    """Return the first height at which a ledger shows another decision than the anchored one.
+    """Return the height and evidence of the first commit that conflicts with an anchor.
 
     Args:
-        slave: a ledger of the chain.
-        state: of its master chain.
+        child: a ledger of the child chain.
+        state: the master chain's state.
+
     Raises:
-        InputError: the ledger agrees with its anchors, or its engine proves nothing.
+        InputError: the ledger agrees with its anchors, or its engine has no commit proofs.
     """
-    chain = genesis_hash(slave.genesis)
+    chain = genesis_hash(child.genesis)
     for height, anchor in _anchors(state, chain):
-        if _record(slave, height) not in (None, b"", anchor.record):
-            shown = prove_decision(slave, height)
-            return height, ReportFork(chain, 0), ForkPayload(shown.header, shown.proof)
+        if _record(child, height) not in (None, b"", anchor.record):
+            decision = prove_decision(child, height)
+            return height, ReportFork(chain, 0), ForkPayload(decision.header, decision.proof)
     text = "has the records that are anchored, so there is no fork to report"
-    raise InputError([Problem(str(slave.folder), text)])
+    raise InputError([Problem(str(child.folder), text)])
 
 
-def prove_anchored(slave: LedgerStore, master: LedgerStore, claim: ProofFile) -> AnchoredFile:
-    """Extend a proof under a record of a slave chain to one under the master's last record.
+def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) -> AnchoredFile:
+    """Extend a proof against a child chain's record to one against the master's last record.
 
     Raises:
-        InputError: the record's block is not anchored, or was rewritten since.
+        InputError: the record's block is not anchored, or was rewritten after anchoring.
     """
-    state, chain = dict(master.entries()), genesis_hash(slave.genesis)
-    held = _registered(state, chain, master)
-    place = read_record(claim.record).height
-    later = [(height, anchor) for height, anchor in _anchors(state, chain) if height >= place]
+    state, chain = dict(master.entries()), genesis_hash(child.genesis)
+    anchored = _require_chain(state, chain, master)
+    claim_height = read_record(claim.record).height
+    later = [
+        (height, anchor) for height, anchor in _anchors(state, chain) if height >= claim_height
+    ]
     if not later:
         text = (
-            f"block {place} is not anchored yet, only those up to {held.height}; "
+            f"block {claim_height} is not anchored yet, only those up to {anchored.height}; "
             "run `gridpact anchor` first"
         )
         raise InputError([Problem("--anchored", text)])
     height, anchor = later[0]
-    if _record(slave, height) != anchor.record:
-        raise InputError([Problem("--anchored", _difference(slave, master, chain, height))])
-    records = [encode(slave.record(one)) for one in range(place + 1, height + 1)]
+    if _record(child, height) != anchor.record:
+        raise InputError([Problem("--anchored", _difference(child, master, chain, height))])
+    records = [encode(child.record(number)) for number in range(claim_height + 1, height + 1)]
     proof = prove_state(master, anchor_key(chain, height))
     return AnchoredFile("gridpact-anchored", 1, claim, records, proof)
 
 
-def _registered(state: Mapping[str, Entry], chain: bytes, master: LedgerStore) -> SlaveChain:
-    held = anchored_chain(state, chain)
-    if held is None:
+def _require_chain(state: Mapping[str, Entry], chain: bytes, master: LedgerStore) -> SlaveChain:
+    anchored = anchored_chain(state, chain)
+    if anchored is None:
         text = f"knows no chain {chain.hex()}; `gridpact anchor` registers it"
         raise InputError([Problem(str(master.folder), text)])
-    return held
+    return anchored
 
 
 def _anchors(state: Mapping[str, Entry], chain: bytes) -> list[tuple[int, Anchor]]:
     """Return the anchors of a chain by height."""
-    found = [
+    anchors = [
         (int(key.split("/")[2]), entry.value)
         for key, entry in state.items()
         if key.startswith(f"anchor/{chain.hex()}/") and isinstance(entry.value, Anchor)
     ]
-    return sorted(found, key=lambda one: one[0])
+    return sorted(anchors, key=lambda pair: pair[0])
 
 
-def _difference(slave: LedgerStore, master: LedgerStore, chain: bytes, height: int) -> str:
-    """Name the first block that differs among those that the anchor of a height stands for."""
-    if height > slave.height():
-        return f"block {slave.height() + 1} is missing: {height} is anchored"
+def _difference(child: LedgerStore, master: LedgerStore, chain: bytes, height: int) -> str:
+    """Describe the first differing block among those covered by the anchor at a height."""
+    if height > child.height():
+        return f"block {child.height() + 1} is missing: {height} is anchored"
     for row in master.all_transactions():
         envelope = decode(Envelope, row.envelope)
         if envelope.kind != Kind.ANCHOR or row.verdict != Verdict.ACCEPTED:
@@ -177,20 +186,20 @@ def _difference(slave: LedgerStore, master: LedgerStore, chain: bytes, height: i
         if (body.chain, body.height) != (chain, height) or row.sealed is None:
             continue
         records = open_payload(AnchorPayload, row.sealed).records
-        for place, record in enumerate(records, body.after + 1):
-            own = _record(slave, place)
+        for number, record in enumerate(records, body.after + 1):
+            own = _record(child, number)
             if own is not None and own != record:
                 return (
-                    f"block {place} was rewritten: its record is {own.hex()}, "
+                    f"block {number} was rewritten: its record is {own.hex()}, "
                     f"anchored is {record.hex()}"
                 )
     return f"block {height}, or one before it, was rewritten: another record is anchored"
 
 
 def _record(store: LedgerStore, height: int) -> bytes | None:
-    """Return the hash of a record; the genesis hash at height 0, empty beyond the last.
+    """Return a block hash: the genesis hash at height 0, and empty bytes beyond the tip.
 
-    None where the ledger began with a later block, from a snapshot.
+    The result is None for a block before the snapshot from which the ledger was restored.
     """
     if height == 0:
         return genesis_hash(store.genesis)

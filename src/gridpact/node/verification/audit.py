@@ -1,8 +1,8 @@
-"""The auditor's replay: every block again from genesis, trusting nothing in the store but bytes.
+"""Audit by replay: re-executes every block from the genesis, trusting only the stored bytes.
 
-Signatures, nonces, payload hashes, links, roots and receipts are computed afresh and compared
-with what is stored; money, escrow and energy are summed at each barrier. Where payloads were
-removed execution starts at a later state, the base: `history` checks the blocks before it.
+Signatures, nonces, payload hashes, parent hashes, roots and receipts are recomputed and compared
+with the stored ones, and money, escrow and energy are balanced at each barrier. If payloads were
+erased, replay starts at a later state, the base, and `history` checks the blocks before it.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.storage.base_state import check_base, check_lines, line_count
-from gridpact.node.storage.snapshot import Opened
+from gridpact.node.storage.snapshot import VerifiedSnapshot
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.storage.tables import Base, StoredTransaction
 from gridpact.node.storage.writer_versions import Writer
 from gridpact.node.verification.history import PublicHistory, differences, stored_record
 
 VIOLATIONS_MAX = 100
-"""An audit that has found this many stops looking."""
+"""Number of violations at which an audit stops."""
 OF_A_BASE = ("base_state", "private_base_state", "first_state", "annual_totals")
 COUNTED = ("blocks", "events", "private_payloads", "private_documents", *OF_A_BASE)
 """Tables besides `transactions` whose rows are counted."""
@@ -50,7 +50,7 @@ COUNTED = ("blocks", "events", "private_payloads", "private_documents", *OF_A_BA
 
 @dataclass(slots=True)
 class AuditReport:
-    """What the replay found."""
+    """Result of an audit."""
 
     height: int = 0
     transactions: int = 0
@@ -58,22 +58,22 @@ class AuditReport:
     state_root: str = ""
     market_state_root: str = ""
     pruned_payloads: int = 0
-    """Payloads that retention removed; their transactions cannot be executed again."""
+    """Number of erased payloads, whose transactions cannot be re-executed."""
     base_height: int = 0
-    """Blocks up to this one were checked by their public parts; 0 when all were executed."""
+    """Last block checked only by its public data; 0 if all blocks were executed."""
     first_height: int = 1
-    """First block whose transactions are here; above 1 on a ledger that began with a snapshot."""
+    """First block whose transactions are stored; above 1 after a restore from a snapshot."""
     since_height: int = 0
-    """Blocks up to this one were left to an earlier audit; 0 when there was none."""
+    """Last block covered by an earlier audit; 0 if there was none."""
     written_by: list[Writer] = field(default_factory=list)
-    """Versions of gridpact that wrote its blocks, as far as the ledger says so."""
+    """Versions of gridpact that wrote the blocks, as recorded in the ledger."""
     violations: list[str] = field(default_factory=list)
     expected_height: int = 0
-    """Block of the expected record; 0 when none was given, or no block has it."""
+    """Height of the expected record; 0 if none was given or no block matches."""
 
     @property
     def ok(self) -> bool:
-        """Whether everything stored is what the rules give."""
+        """Whether the audit found no violation."""
         return not self.violations
 
 
@@ -82,18 +82,19 @@ def audit_ledger(
     folder: Path,
     *,
     expected_root: str = "",
-    since: Opened | None = None,
+    since: VerifiedSnapshot | None = None,
     progress: Callable[[int, int], None] | None = None,
 ) -> AuditReport:
-    """Execute a ledger again and compare; it is only read.
+    """Replay a ledger and compare the results with the stored data, without modifying it.
 
     Args:
-        expected_root: hash of a record in hexadecimal, or the beginning of it, known from
-            elsewhere. Only with it can an auditor see that blocks were cut off at the end.
-        since: a snapshot that was taken after an earlier audit; only later blocks are executed.
-        progress: told (blocks done, blocks in all).
+        expected_root: a block hash in hexadecimal, or a prefix of one, from an independent source.
+            Without it, an audit cannot detect that the last blocks were removed.
+        since: a snapshot taken after an earlier audit; only later blocks are executed.
+        progress: called with (completed blocks, total blocks).
+
     Raises:
-        InputError: no ledger in the folder.
+        InputError: the folder holds no ledger.
     """
     report = AuditReport()
     try:
@@ -114,9 +115,9 @@ def audit_ledger(
 
 
 def _find_expected(store: LedgerStore, report: AuditReport, expected: str) -> None:
-    """Find the block of the expected record, from the last one back by the hashes in the records.
+    """Find the expected record by following parent hashes back from the last block.
 
-    So it counts only if all later blocks build on it, whatever else the store holds.
+    A match therefore counts only if all later blocks build on it.
     """
     wanted = report.record_hash
     for height in range(report.height, 0, -1):
@@ -142,19 +143,21 @@ class _Replay:
         engine = engine_state(store.genesis, stored_engine(store))
         self.application = Application(store.genesis, engine, verify_signature)
         self.documents: dict[str, list[Document]] = {}
-        """Lines that execution wrote, by series."""
+        """Lines written by the replay, by series."""
         self.base_bills: dict[str, Wire] = {}
-        """What the state at the base has lines for, by series."""
+        """Values of the base state that commit to lines, by series."""
         self.counts = dict.fromkeys(COUNTED, 0)
-        """Rows by table, as the replay gives them."""
+        """Expected number of rows, by table."""
 
-    def found(self, text: str) -> None:
+    def report_violation(self, text: str) -> None:
         self.report.violations.append(text)
 
-    async def run(self, since: Opened | None, progress: Callable[[int, int], None] | None) -> None:
-        """Replay all blocks, then compare what is left: state, documents, row counts."""
+    async def run(
+        self, since: VerifiedSnapshot | None, progress: Callable[[int, int], None] | None
+    ) -> None:
+        """Replay all blocks, then compare the final state, the documents and the row counts."""
         for text in self.store.damage():
-            self.found(text)
+            self.report_violation(text)
         if self.report.violations:
             return
         height, base = self.store.height(), self.store.base()
@@ -163,21 +166,21 @@ class _Replay:
         verifier = VerifierProcess()
         try:
             if since is not None:
-                if not self._go_on_from(since, base):
+                if not self._resume_from(since, base):
                     return
             elif base is None:
                 self.application.init_chain()
             elif not await self._begin_at(base, verifier):
                 return
             for number in range(self.application.height + 1, height + 1):
-                if not await self._block(number, verifier):
+                if not await self._replay_block(number, verifier):
                     return
                 if progress is not None:
                     progress(number, height)
         finally:
             await verifier.close()
         for text in zone_residuals(self.application.state):
-            self.found(text)
+            self.report_violation(text)
         self._compare_state()
         self._compare_documents()
         if since is not None:
@@ -185,22 +188,22 @@ class _Replay:
         expected = {"transactions": self.report.transactions, **self.counts}
         for table, count in expected.items():
             if (stored := self.store.count(table)) != count:
-                self.found(f"table {table} has {stored} rows, the replay gives {count}")
+                self.report_violation(f"table {table} has {stored} rows, the replay gives {count}")
 
-    def _go_on_from(self, since: Opened, base: Base | None) -> bool:
-        """Take the state of an audited block; return whether the ledger goes on from it."""
+    def _resume_from(self, since: VerifiedSnapshot, base: Base | None) -> bool:
+        """Restore an audited snapshot; return whether the ledger continues from it."""
         height, record = since.record.height, record_hash(since.record)
         stored = stored_record(self.store, height, lambda _text: None)
         if stored is None or record_hash(stored) != record:
-            self.found(f"block {height} is not the one that the snapshot was taken of")
+            self.report_violation(f"block {height} is not the one that the snapshot was taken of")
         elif base is not None and base.height > height:
             text = f"payloads up to block {base.height} were removed since the snapshot"
-            self.found(f"{text}; audit without it, then take a new one")
+            self.report_violation(f"{text}; audit without it, then take a new one")
         else:
             self.application.restore(since.entries.items(), height, record)
             self.report.since_height = height
             self.report.first_height = height + 1
-            self._reached(since.record)
+            self._record_progress(since.record)
             for key, entry in since.entries.items():
                 if line_count(entry.value):
                     self.base_bills[key] = entry.value
@@ -208,11 +211,11 @@ class _Replay:
         return False
 
     async def _begin_at(self, base: Base, verifier: VerifierProcess) -> bool:
-        """Check everything up to the base and take its state; return whether to go on."""
-        entries = check_base(self.store, base, self.found)
+        """Verify the blocks up to the base and load its state; return whether to continue."""
+        entries = check_base(self.store, base, self.report_violation)
         if self.report.violations:
             return False
-        history = PublicHistory(self.store, base, self.application, self.found)
+        history = PublicHistory(self.store, base, self.application, self.report_violation)
         await history.run(verifier, entries)
         record = self.store.record(base.height)
         self.application.restore(entries.items(), base.height, base.record)
@@ -220,7 +223,7 @@ class _Replay:
         report.base_height, report.first_height = base.height, base.first
         report.pruned_payloads = history.pruned
         report.transactions = history.transactions
-        self._reached(record)
+        self._record_progress(record)
         for table in OF_A_BASE:
             self.counts[table] = self.store.count(table)
         self.counts["blocks"] = base.height - base.first + 1 + (base.first > 1)
@@ -233,16 +236,16 @@ class _Replay:
                 self.counts["private_documents"] += lines
         return not report.violations
 
-    def _reached(self, record: Record) -> None:
+    def _record_progress(self, record: Record) -> None:
         self.report.height = record.height
         self.report.record_hash = record_hash(record).hex()
         self.report.state_root = record.state_root.hex()
         self.report.market_state_root = record.market_root.hex()
 
-    async def _block(self, height: int, verifier: VerifierProcess) -> bool:
-        """Replay one block; return whether to go on."""
+    async def _replay_block(self, height: int, verifier: VerifierProcess) -> bool:
+        """Replay one block; return whether to continue."""
         where = f"block {height}"
-        record = stored_record(self.store, height, self.found)
+        record = stored_record(self.store, height, self.report_violation)
         if record is None:
             return False
         rows = self.store.transactions(height)
@@ -255,14 +258,14 @@ class _Replay:
             [row.envelope for row in rows],
         )
         if not self.application.process_proposal(proposal, candidates):
-            self.found(f"{where}: contains what no honest replica would have voted for")
+            self.report_violation(f"{where}: contains what no honest replica would have voted for")
         result = self.application.finalize_block(proposal, candidates)
         self._compare_block(where, record, rows, result)
         self._check_balances(where, result)
         self.application.commit(result)
         self.report.transactions += len(rows)
         self.counts["blocks"] += 1
-        self._reached(result.record)
+        self._record_progress(result.record)
         return len(self.report.violations) < VIOLATIONS_MAX
 
     async def _candidates(
@@ -283,13 +286,15 @@ class _Replay:
         for row, transaction in read:
             name = f"{where}, transaction {row.id.hex()[:16]}"
             if not isinstance(transaction, Transaction):
-                self.found(f"{name}: {transaction.name}")
+                self.report_violation(f"{name}: {transaction.name}")
                 candidates.append(Unreadable(sha256(row.envelope), transaction))
                 continue
             sealed = row.sealed if row.sealed is not None else b""
             self.counts["private_payloads"] += bool(transaction.envelope.payload_hash)
             if judge_payload(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
-                self.found(f"{name}: payload is missing or is not the one the envelope names")
+                self.report_violation(
+                    f"{name}: payload is missing or is not the one the envelope names"
+                )
             (key, _, _), good = next(answers)
             candidates.append(Candidate(transaction, sealed, key, good))
         return candidates
@@ -298,16 +303,16 @@ class _Replay:
         self, where: str, record: Record, rows: list[StoredTransaction], result: BlockResult
     ) -> None:
         for text in differences(where, record, result.record):
-            self.found(text)
+            self.report_violation(text)
         for row, receipt in zip(rows, result.receipts, strict=True):
             name = f"{where}, transaction {receipt.transaction.hex()[:16]}"
             if row.id != receipt.transaction:
-                self.found(f"{name}: stored under the id {row.id.hex()}")
+                self.report_violation(f"{name}: stored under the id {row.id.hex()}")
             if row.verdict != receipt.verdict or row.postings_hash != receipt.postings_hash:
-                self.found(f"{name}: the stored receipt is not what execution gives")
+                self.report_violation(f"{name}: the stored receipt is not what execution gives")
         events = [(event.subject, event.verdict) for event in result.events]
         if self.store.events(self.application.height + 1) != events:
-            self.found(f"{where}: the stored events are not what execution gives")
+            self.report_violation(f"{where}: the stored events are not what execution gives")
         self.counts["events"] += len(events)
         self.counts["private_documents"] += len(result.documents)
         for document in result.documents:
@@ -321,52 +326,52 @@ class _Replay:
             if entry is not None and isinstance(entry.value, SlotState)
         }
         state = self.application.state
-        # Every barrier moves the clock, also one that moves no slot.
+        # Every barrier advances the clock, even if it changes no slot.
         for text in balance_violations(state) if CLOCK in result.changes else ():
-            self.found(f"{where}: {text}")
+            self.report_violation(f"{where}: {text}")
         for key, slot in slots.items():
             _, market, start_s = key.split("/")
             residual = energy_residual_wh(self.application.rules, state, market, int(start_s), slot)
             if residual:
-                self.found(f"{where}: {key} is {residual} Wh from balancing")
+                self.report_violation(f"{where}: {key} is {residual} Wh from balancing")
         if any(
             entry is not None and isinstance(entry.value, SlotCarbon)
             for entry in result.changes.values()
         ):
             for text in carbon_residuals(state):
-                self.found(f"{where}: {text}")
+                self.report_violation(f"{where}: {text}")
         for mechanism in MECHANISMS.values():
             for text in mechanism.audit(state, result.changes):
-                self.found(f"{where}: {text}")
+                self.report_violation(f"{where}: {text}")
         days = days_of(result.changes)
         certified = certificate_residuals(state, days)
         for text in certified + beyond_capacity(self.application.rules, state, days):
-            self.found(f"{where}: {text}")
+            self.report_violation(f"{where}: {text}")
 
     def _compare_state(self) -> None:
         stored = self.store.state_rows()
         computed = self.application.state.entries
         for key in stored.keys() - computed.keys():
-            self.found(f"state row {key!r} should not be there")
+            self.report_violation(f"state row {key!r} should not be there")
         for key, entry in computed.items():
             if key not in stored:
-                self.found(f"state row {key!r} is missing")
+                self.report_violation(f"state row {key!r} is missing")
             elif stored[key] != _row(self.application, key, entry):
-                self.found(f"state row {key!r} is not what the replay gives")
+                self.report_violation(f"state row {key!r} is not what the replay gives")
             if len(self.report.violations) >= VIOLATIONS_MAX:
                 return
 
     def _compare_documents(self) -> None:
-        """Compare the lines that execution wrote; older ones are under their bills' trees."""
+        """Compare replayed lines directly, and older lines with their bills' Merkle trees."""
         for series in sorted(self.base_bills.keys() | self.documents.keys()):
             stored = self.store.documents(series)
             bill, older = self.base_bills.get(series), 0
             if bill is not None:
                 older = line_count(bill)
                 for text in check_lines(series, bill, stored[:older]):
-                    self.found(text)
+                    self.report_violation(text)
             if stored[older:] != self.documents.get(series, []):
-                self.found(f"documents of {series!r} are not what the replay gives")
+                self.report_violation(f"documents of {series!r} are not what the replay gives")
 
 
 def _row(application: Application, key: str, entry: Entry) -> tuple[str, bytes, bytes]:

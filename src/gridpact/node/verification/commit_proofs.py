@@ -1,8 +1,8 @@
-"""Proofs of decisions: kept beside the blocks, written to a file, checked without the ledger.
+"""Commit proofs: stored beside the blocks, exported to a file and verified without the ledger.
 
-Validators sign a block's header, which names the record of the block before it. So the decision of
-a block proves the record of its parent: whoever knows the validators' keys learns a record hash
-that all other proofs can be held against.
+Validators sign a block's header, which contains its parent's hash. The commit of a block therefore
+proves its parent's record. With the validators' keys, a verifier obtains a trusted block hash
+against which all other proofs can be checked.
 """
 
 from __future__ import annotations
@@ -30,21 +30,21 @@ from gridpact.node.storage.store import LedgerStore
 
 
 class DecisionFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What `prove --decision` writes; JSON with bytes in base64."""
+    """The file that `prove --decision` writes, as JSON with bytes in base64."""
 
     format: Literal["gridpact-decision"]
     version: Literal[1]
     record: bytes
-    """That is proved."""
+    """The encoded record that is proved."""
     header: bytes
-    """Of the next block, which was decided."""
+    """Encoded header of the next block, whose commit is the evidence."""
     proof: bytes
-    """Of the protocol."""
+    """The consensus protocol's proof of that commit."""
 
 
 @dataclass(frozen=True, slots=True)
-class Trusted:
-    """What a reader has to know from a source that it trusts."""
+class TrustAnchor:
+    """The facts that a verifier must obtain from a trusted source."""
 
     chain: bytes
     """Genesis hash."""
@@ -54,10 +54,10 @@ class Trusted:
 
 
 def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
-    """Prove the record of a block by the decision of the next one.
+    """Prove a block's record by the commit of the next block.
 
     Raises:
-        InputError: there is no such block, none after it, or its engine proves no decisions.
+        InputError: the block or its successor does not exist, or the engine has no commit proofs.
     """
     tip = store.height()
     if not 0 < height < tip:
@@ -74,7 +74,7 @@ def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
 
 
 def _why_unproved(engine: str) -> str:
-    """Say why a ledger has no proof of a decision."""
+    """Explain why a ledger has no commit proof."""
     if not ENGINES[engine].protocol:
         return f"{engine} leaves no proofs in the ledger"
     if protocol_of(engine).finality is Finality.CRASH:
@@ -87,11 +87,11 @@ def decision_bytes(file: DecisionFile) -> bytes:
     return msgspec.json.format(msgspec.json.encode(file), indent=1) + b"\n"
 
 
-def check_decision(data: bytes, trusted: Trusted) -> Record:
-    """Return the record that a file from anybody proves.
+def check_decision(data: bytes, trusted: TrustAnchor) -> Record:
+    """Verify an untrusted proof file and return the record that it proves.
 
     Raises:
-        ProofError: it proves nothing, and why.
+        ProofError: the proof is invalid; the message gives the reason.
     """
     try:
         file = msgspec.json.decode(data, type=DecisionFile)

@@ -1,10 +1,10 @@
-"""Blocks that can no longer be executed, checked by what everybody may see.
+"""Verification of blocks that can no longer be executed, from their public data alone.
 
-Once payloads are gone, a block proves what its public parts prove: that it follows the block
-before, that its envelopes, payload hashes and receipts are those of its record, that each was
-signed by the key its sender had then, and that nonces have no gaps. Keys, roles and meters follow
-from public bodies and from what barriers said of the claims. What the block did to accounts is not
-looked at here: the state at the base has the root that the last of these records names.
+Without payloads, a block still proves that it extends its parent, that its envelopes, payload
+hashes and receipts match its record, that each envelope was signed with its sender's key at the
+time, and that nonces have no gaps. Keys, roles and meters are derived from public bodies and the
+barriers' verdicts on deferred transactions. Effects on accounts are not checked here; the base
+state must match the root in the last of these records.
 """
 
 from __future__ import annotations
@@ -50,37 +50,37 @@ from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
 
 PUBLIC_START = ("party", "metering", "endorsement")
-"""Namespaces that public checks follow, besides claims."""
+"""Namespaces that the public checks track, besides deferred transactions."""
 _VERDICTS = frozenset(map(int, Verdict))
 
 
 def first_state_of(entries: Mapping[str, Entry]) -> dict[str, Entry]:
-    """Return what public checks of later blocks start from; of claims without their payloads."""
-    kept: dict[str, Entry] = {}
+    """Return the initial state for public checks, with deferred transactions' payloads removed."""
+    state: dict[str, Entry] = {}
     for key, entry in entries.items():
         if isinstance(entry.value, Claim):
             claim = msgspec.structs.replace(entry.value, payload=b"")
-            kept[key] = Entry(claim, b"", -1, encode(claim))
+            state[key] = Entry(claim, b"", -1, encode(claim))
         elif key.partition("/")[0] in PUBLIC_START:
-            kept[key] = entry
-    return kept
+            state[key] = entry
+    return state
 
 
-def stored_record(store: LedgerTables, height: int, found: Callable[[str], None]) -> Record | None:
-    """Return the record of a block; None, and a word to `found`, where it cannot be read."""
+def stored_record(store: LedgerTables, height: int, report: Callable[[str], None]) -> Record | None:
+    """Return a block's record; if it is unreadable, call `report` and return None."""
     data = store.record_bytes(height)
     if data is None:
-        found(f"block {height}: record is missing")
+        report(f"block {height}: record is missing")
         return None
     try:
         return read_record(data, store.last_writer)
     except CodecError as error:
-        found(f"block {height}: {error}")
+        report(f"block {height}: {error}")
         return None
 
 
 def differences(where: str, stored: Record, computed: Record) -> Iterator[str]:
-    """Name each field of a record that is not what it should be."""
+    """Yield a message for each field in which a stored record differs from the computed one."""
     for name in Record.__struct_fields__:
         values = getattr(stored, name), getattr(computed, name)
         if values[0] != values[1]:
@@ -89,31 +89,31 @@ def differences(where: str, stored: Record, computed: Record) -> Iterator[str]:
 
 
 class PublicHistory:
-    """One pass over the blocks from the first one held up to the base."""
+    """One pass over the blocks from the first stored one up to the base."""
 
     def __init__(
         self,
         store: LedgerTables,
         base: Base,
         application: Application,
-        found: Callable[[str], None],
+        report: Callable[[str], None],
     ) -> None:
         self.store = store
         self.base = base
         self.application = application
-        """For its rules and its engine; its state is not used."""
-        self.found = found
+        """Supplies the rules and the engine state; its ledger state is not used."""
+        self.report_violation = report
         self.last_hash = application.genesis_hash
         self.transactions = 0
         self.payloads = 0
-        """Payloads that are here."""
+        """Number of stored payloads."""
         self.pruned = 0
-        """Payloads that envelopes name and that are not here."""
+        """Number of payloads that an envelope commits to but that are not stored."""
         self._state = State([LEAVES["party"], LEAVES["metering"]])
-        self._waiting: dict[str, tuple[Place, KindRule, Wire]] = {}
-        """Claim -> its place in the order of claims, its kind, its body."""
-        self._asked: dict[str, bytes] = {}
-        """Validator -> the phase it asks for."""
+        self._deferred: dict[str, tuple[Place, KindRule, Wire]] = {}
+        """(execution order, rule, body) of each deferred transaction, by key."""
+        self._endorsed: dict[str, bytes] = {}
+        """The phase change that each validator has endorsed."""
 
     async def run(self, verifier: VerifierProcess, entries: Mapping[str, Entry]) -> None:
         """Check all blocks, then that parties and meters are those of the base.
@@ -126,7 +126,9 @@ class PublicHistory:
             if not await self._block(height, verifier):
                 return
         if self.last_hash != self.base.record:
-            self.found(f"block {self.base.height}: its record is not the one of the base")
+            self.report_violation(
+                f"block {self.base.height}: its record is not the one of the base"
+            )
         computed = {key: entry.value for key, entry in self._state.entries.items()}
         stored = {
             key: entry.value
@@ -135,7 +137,7 @@ class PublicHistory:
         }
         for key in sorted(stored.keys() | computed.keys()):
             if stored.get(key) != computed.get(key):
-                self.found(f"base: {key} is not what the blocks before it give")
+                self.report_violation(f"base: {key} is not what the blocks before it give")
 
     def _party(self, name: str) -> Party | None:
         entry = self._state.entries.get(party_key(name))
@@ -145,7 +147,7 @@ class PublicHistory:
         self._state.put(key, Entry(value, b"", 0, encode(value)))
 
     def _begin(self) -> None:
-        """Take the state where the checks start: the genesis file, or what a snapshot left."""
+        """Load the initial state from the genesis, or from the rows that a snapshot left."""
         rows = self.store.first_rows()
         if self.base.first == 1:
             for party in self.store.genesis.parties:
@@ -153,25 +155,25 @@ class PublicHistory:
             return
         self.last_hash = record_hash(self.store.record(self.base.first - 1))
         for key, value in rows.items():
-            what = key.partition("/")[0]
+            namespace = key.partition("/")[0]
             try:
-                if what == "party":
+                if namespace == "party":
                     self._put(key, decode(Party, value))
-                elif what == "metering":
+                elif namespace == "metering":
                     self._put(key, decode(Metering, value))
-                elif what == "endorsement":
+                elif namespace == "endorsement":
                     bodies = decode(Endorsement, value).bodies
-                    self._asked = {sender.decode(): body for sender, body in bodies}
+                    self._endorsed = {sender.decode(): body for sender, body in bodies}
                 else:
                     claim = decode(Claim, value)
-                    self._wait(key, claim.kind, decode(KINDS[claim.kind].body, claim.body))
+                    self._defer(key, claim.kind, decode(KINDS[claim.kind].body, claim.body))
             except (CodecError, ValueError, KeyError) as error:
-                self.found(f"first state row {key!r}: {error}")
+                self.report_violation(f"first state row {key!r}: {error}")
 
     async def _block(self, height: int, verifier: VerifierProcess) -> bool:
-        """Check one block; return whether to go on."""
+        """Check one block; return whether to continue."""
         where = f"block {height}"
-        record = stored_record(self.store, height, self.found)
+        record = stored_record(self.store, height, self.report_violation)
         if record is None:
             return False
         rows = self.store.transactions(height)
@@ -179,38 +181,40 @@ class PublicHistory:
         if read is None:
             return False
         for text in differences(where, record, self._record(height, record, rows, read)):
-            self.found(text)
+            self.report_violation(text)
         events = iter(self.store.events(height))
         senders = {transaction.envelope.sender for transaction in read}
         start = {sender: self._party(sender) for sender in senders}
         good = await self._signatures(read, verifier)
         for row, transaction, is_good in zip(rows, read, good, strict=True):
             name = f"{where}, transaction {row.id.hex()[:16]}"
-            self._follow(name, row, transaction, is_good, start.get(transaction.envelope.sender))
+            self._check_sender(
+                name, row, transaction, is_good, start.get(transaction.envelope.sender)
+            )
             if row.verdict == Verdict.ACCEPTED:
                 self._apply(name, transaction, events)
         for subject, _ in events:
-            self.found(f"{where}: nothing decided {subject!r}")
+            self.report_violation(f"{where}: nothing decided {subject!r}")
         self.last_hash = record_hash(record)
         self.transactions += len(rows)
         return True
 
     def _read(self, where: str, rows: list[StoredTransaction]) -> list[Transaction] | None:
-        """Read stored transactions and count the payloads that are here; None if one is damaged."""
+        """Decode a block's transactions and count their payloads; None if one is corrupt."""
         read = []
         for row in rows:
             name = f"{where}, transaction {row.id.hex()[:16]}"
             transaction = self.application.readable(row.envelope)
             if not isinstance(transaction, Transaction):
-                self.found(f"{name}: {transaction.name}")
+                self.report_violation(f"{name}: {transaction.name}")
                 return None
             if row.id != transaction.id:
-                self.found(f"{name}: its id is {transaction.id.hex()}")
+                self.report_violation(f"{name}: its id is {transaction.id.hex()}")
             if row.sealed is not None:
                 self.payloads += 1
                 verdict = judge_payload(transaction, row.sealed, self.application.rules)
                 if verdict != Verdict.ACCEPTED or not row.sealed:
-                    self.found(f"{name}: payload is not the one the envelope names")
+                    self.report_violation(f"{name}: payload is not the one the envelope names")
             elif transaction.envelope.payload_hash:
                 self.pruned += 1
             read.append(transaction)
@@ -219,9 +223,10 @@ class PublicHistory:
     def _record(
         self, height: int, record: Record, rows: list[StoredTransaction], read: list[Transaction]
     ) -> Record:
-        """Work out the record from the public parts; the market root is taken as stated.
+        """Recompute a record from public data, taking the market root as stated.
 
-        So are voting weights that may have changed: they follow from slots, which are not replayed.
+        Variable voting weights are also taken as stated, since they depend on slots that are not
+        replayed.
         """
         engine = self.application.engine
         validators = validators_id(engine)
@@ -258,7 +263,7 @@ class PublicHistory:
             checks.append((key, transaction.digest, transaction.envelope.signature))
         return await verifier.verify(checks)
 
-    def _follow(
+    def _check_sender(
         self,
         name: str,
         row: StoredTransaction,
@@ -266,68 +271,70 @@ class PublicHistory:
         is_good: bool,
         start: Party | None,
     ) -> None:
-        """Check signature and nonce, and count the nonce.
+        """Check a transaction's signature and nonce, and advance the sender's nonce.
 
         Args:
-            name: of the transaction, for people.
-            is_good: whether the signature is by the key that the sender had before the block.
-            start: the sender before the block.
+            name: identifies the transaction in messages.
+            is_good: whether it is signed with the sender's key from before the block.
+            start: the sender's state before the block.
         """
         envelope = transaction.envelope
         party = self._party(envelope.sender)
         if party is None or start is None or not is_good:
-            self.found(f"{name}: is not signed by a party of this chain")
+            self.report_violation(f"{name}: is not signed by a party of this chain")
             return
         same_key = party.public_key == start.public_key
         if row.verdict not in _VERDICTS:
-            self.found(f"{name}: verdict {row.verdict} is none")
+            self.report_violation(f"{name}: verdict {row.verdict} is none")
         elif not uses_nonce(Verdict(row.verdict)):
             if same_key:
-                self.found(f"{name}: {Verdict(row.verdict).name}, and yet in a block")
+                self.report_violation(f"{name}: {Verdict(row.verdict).name}, and yet in a block")
         elif envelope.nonce != party.nonce + 1:
-            self.found(f"{name}: nonce {envelope.nonce} follows {party.nonce}")
+            self.report_violation(f"{name}: nonce {envelope.nonce} follows {party.nonce}")
         else:
             if not same_key and not verify_signature(
                 party.public_key, transaction.digest, envelope.signature
             ):
-                self.found(f"{name}: is not signed with the key its sender had by then")
+                self.report_violation(f"{name}: is not signed with the key its sender had by then")
             counted = msgspec.structs.replace(party, nonce=envelope.nonce)
             self._put(party_key(envelope.sender), counted)
 
     def _apply(
         self, name: str, transaction: Transaction, events: Iterator[tuple[str, int]]
     ) -> None:
-        """Follow what an accepted transaction does to keys, roles and meters."""
+        """Apply an accepted transaction's effects on keys, roles and meters."""
         envelope, body = transaction.envelope, transaction.body
         if isinstance(body, Barrier | MovePhase):
             if isinstance(body, Barrier) or self._is_barrier(envelope.sender, body):
                 self._decide(name, body.number, events)
         elif KINDS[envelope.kind].effect is not None:
-            self._wait(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
+            self._defer(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
 
-    def _wait(self, key: str, kind: int, body: Wire) -> None:
+    def _defer(self, key: str, kind: int, body: Wire) -> None:
         submitted_ms = getattr(body, "submitted_ms", 0)
         place = place_of(self.application.rules, key, kind, submitted_ms)
-        self._waiting[key] = (place, KINDS[kind], body)
+        self._deferred[key] = (place, KINDS[kind], body)
 
     def _is_barrier(self, sender: str, body: MovePhase) -> bool:
-        """Tell whether an accepted phase took effect: the operator's, or that of enough parties."""
+        """Return whether a phase change took effect, through the operator or a quorum."""
         party = self._party(sender)
         if party is not None and Role.OPERATOR in Role(party.roles):
             return True
-        self._asked[sender] = encode(body)
-        same = sum(asked == encode(body) for asked in self._asked.values())
+        self._endorsed[sender] = encode(body)
+        same = sum(endorsed == encode(body) for endorsed in self._endorsed.values())
         return same >= self.store.genesis.fallback.quorum
 
     def _decide(self, name: str, number: int, events: Iterator[tuple[str, int]]) -> None:
-        """Apply all claims that wait, in their order, as far as the barrier accepted them."""
-        self._asked = {}
-        waiting = sorted(self._waiting.items(), key=lambda item: item[1][0])
-        self._waiting = {}
+        """Apply, in execution order, the deferred transactions that the barrier accepted."""
+        self._endorsed = {}
+        waiting = sorted(self._deferred.items(), key=lambda item: item[1][0])
+        self._deferred = {}
         for subject, (_, rule, body) in waiting:
-            told, verdict = next(events, ("nothing", -1))
-            if told != subject:
-                self.found(f"{name}: the barrier decided {told!r} where {subject!r} waited")
+            event_subject, verdict = next(events, ("nothing", -1))
+            if event_subject != subject:
+                self.report_violation(
+                    f"{name}: the barrier decided {event_subject!r} where {subject!r} waited"
+                )
                 return
             if verdict == Verdict.ACCEPTED and rule.enters is not None:
                 draft = Draft(self._state, number)

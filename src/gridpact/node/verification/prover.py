@@ -1,4 +1,4 @@
-"""Writing proofs from a ledger folder."""
+"""Generation of Merkle proofs from a ledger."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ def prove_state(store: LedgerStore, key: str) -> ProofFile:
 
 
 def prove_states(store: LedgerStore, keys: Sequence[str]) -> list[ProofFile]:
-    """Prove values of keys, or their absence, under the last record with transactions.
+    """Prove values of keys, or their absence, against the last block that has transactions.
 
-    Blocks without any change no value, and what proves their own records may be still to come.
+    Later empty blocks change no value, and their own records may not be provable yet.
 
     Raises:
         InputError: the ledger has no block yet.
-        StoreError: the stored state does not have the record's root.
+        StoreError: the stored state does not match the record's root.
     """
     last = store.last_filled()
     if last is None:
@@ -64,35 +64,38 @@ def prove_bill(store: LedgerStore, participant: str, day: str) -> ProofFile:
     """Prove a participant's bill of one day with all its lines.
 
     Args:
-        day: YYYY-MM-DD; empty for the last bill there is.
+        day: YYYY-MM-DD; empty selects the latest bill.
+
     Raises:
-        InputError: no such bill; names the days and participants there are.
+        InputError: there is no such bill; the message lists the available days or participants.
     """
-    return _prove_paper(store, "bill", "bill", participant, day)
+    return _prove_daily(store, "bill", "bill", participant, day)
 
 
 def prove_carbon(store: LedgerStore, participant: str, day: str) -> ProofFile:
     """Prove a participant's carbon statement of one day with all its lines; as `prove_bill`."""
-    return _prove_paper(store, "carbon", "carbon statement", participant, day)
+    return _prove_daily(store, "carbon", "carbon statement", participant, day)
 
 
 def prove_use(store: LedgerStore, participant: str, day: str) -> ProofFile:
-    """Prove what a participant used on a day, with the certificates for it; as `prove_bill`."""
-    return _prove_paper(store, "use", "statement of use", participant, day)
+    """Prove a participant's consumption on a day, with its certificates; as `prove_bill`."""
+    return _prove_daily(store, "use", "statement of use", participant, day)
 
 
-def _prove_paper(store: LedgerStore, what: str, name: str, participant: str, day: str) -> ProofFile:
-    papers = [key.split("/") for key, _ in store.entries() if key.startswith(f"{what}/")]
-    days = sorted(found for _, owner, found in papers if owner == participant)
+def _prove_daily(
+    store: LedgerStore, namespace: str, name: str, participant: str, day: str
+) -> ProofFile:
+    keys = [key.split("/") for key, _ in store.entries() if key.startswith(f"{namespace}/")]
+    days = sorted(key_day for _, owner, key_day in keys if owner == participant)
     if not days:
-        owners = sorted({owner for _, owner, _ in papers})
+        owners = sorted({owner for _, owner, _ in keys})
         shown = ", ".join(owners[:8]) + (", ..." if len(owners) > 8 else "")
         message = f"{participant!r} has no {name}; participants: {shown or 'none'}"
-        raise InputError([Problem(f"--{what}", message)])
+        raise InputError([Problem(f"--{namespace}", message)])
     if day and day not in days:
         message = f"{participant} has no {name} of {day!r}; choose of {', '.join(days)}"
         raise InputError([Problem("--day", message)])
-    return prove_state(store, f"{what}/{participant}/{day or days[-1]}")
+    return prove_state(store, f"{namespace}/{participant}/{day or days[-1]}")
 
 
 def prove_transaction(store: LedgerStore, transaction_id: bytes) -> ProofFile:
@@ -101,10 +104,10 @@ def prove_transaction(store: LedgerStore, transaction_id: bytes) -> ProofFile:
     Raises:
         InputError: it is in no block.
     """
-    found = store.find_transaction(transaction_id)
-    if found is None:
+    location = store.find_transaction(transaction_id)
+    if location is None:
         raise InputError([Problem("--tx", f"{transaction_id.hex()} is in no block")])
-    height, _ = found
+    height, _ = location
     rows = store.transactions(height)
     index = next(i for i, row in enumerate(rows) if row.id == transaction_id)
     receipts = [encode(Receipt(row.id, row.verdict, row.postings_hash)) for row in rows]

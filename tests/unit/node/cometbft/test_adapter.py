@@ -182,17 +182,17 @@ def test_payloads_are_given_before_and_after_they_are_in_the_ledger(
     dialogue.begin()
     ann, bob = bench.register("ann"), bench.register("bob")
     ids = [sha256(envelope) for envelope, _ in (ann, bob)]
-    assert dialogue.adapter.held(ids) == []
+    assert dialogue.adapter.find_payloads(ids) == []
     dialogue.bring(ann, bob)
-    assert dialogue.adapter.held(ids) == [ann, bob]
+    assert dialogue.adapter.find_payloads(ids) == [ann, bob]
     assert dialogue.accepts(dialogue.request(ann[0]))
     dialogue = dialogue.crash()
-    assert dialogue.adapter.held(ids) == [ann], "on the disk since the vote"
+    assert dialogue.adapter.find_payloads(ids) == [ann], "on the disk since the vote"
     dialogue.bring(ann, bob)
     dialogue.finalize(dialogue.request(ann[0]))
     dialogue.commit()
     assert dialogue.adapter.payloads.get(ids[0]) is None
-    assert sorted(dialogue.adapter.held(ids)) == sorted([ann, bob])
+    assert sorted(dialogue.adapter.find_payloads(ids)) == sorted([ann, bob])
 
 
 def test_a_proposal_against_the_rules_is_rejected(dialogue: Dialogue, bench: Bench) -> None:

@@ -43,7 +43,7 @@ class Shelf:
         self.came.set()
         return True
 
-    def held(self, ids: Collection[bytes]) -> list[tuple[bytes, bytes]]:
+    def find_payloads(self, ids: Collection[bytes]) -> list[tuple[bytes, bytes]]:
         return [(key, value) for key, value in self.items.items() if sha256(key) in ids]
 
 

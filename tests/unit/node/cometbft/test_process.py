@@ -19,8 +19,8 @@ from gridpact.node.cometbft.process import (
     VERSION,
     CometbftProcess,
     find_program,
-    last_words,
     pause_after,
+    read_exit_reason,
 )
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -129,11 +129,11 @@ def test_the_reason_is_in_what_it_said_since_its_start(
 ) -> None:
     log, before = tmp_path / "cometbft.log", "ERROR: long ago\n"
     log.write_text(before + said, encoding="utf-8")
-    assert last_words(log, len(before)) == reason
+    assert read_exit_reason(log, len(before)) == reason
 
 
 def test_a_log_that_was_cut_or_taken_away_ends_nothing(tmp_path: Path) -> None:
     log = tmp_path / "cometbft.log"
-    assert last_words(log, 5) == ""
+    assert read_exit_reason(log, 5) == ""
     log.write_text("ERROR: now\n", encoding="utf-8")
-    assert last_words(log, 10**6) == "ERROR: now"
+    assert read_exit_reason(log, 10**6) == "ERROR: now"

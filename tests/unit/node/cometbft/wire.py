@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.protobuf import Message, decode, encode, fields_of, tagged
+from gridpact.node.cometbft.protobuf import Message, decode, encode, encode_bytes_field, fields_of
 
 RECHECK = 1
 """The transaction was taken before; a block has been decided since."""
@@ -11,7 +11,7 @@ RECHECK = 1
 
 def write_request(number: int, request: Message) -> bytes:
     """The frame of a request, without its length."""
-    return tagged(number, encode(request))
+    return encode_bytes_field(number, encode(request))
 
 
 def read_response(data: bytes) -> tuple[int, Message]:

@@ -20,7 +20,7 @@ from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node import Refusal
 from gridpact.node.engine import candidates as candidates_module
 from gridpact.node.engine import intake as intake_module
-from gridpact.node.engine.candidates import Checked
+from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.intake import EARLY_MAX_S, Intake
 
 NOW_S = 1_700_000_000
@@ -244,7 +244,7 @@ def checks(monkeypatch: pytest.MonkeyPatch) -> Checks:
 
 def test_a_signature_is_checked_once_under_one_key(checks: Checks) -> None:
     bench = Bench()
-    checked = Checked(lambda: bench.application)
+    checked = CandidateCache(lambda: bench.application)
     tariff = bench.tariff()
     first = checked.candidate(*tariff)
     assert isinstance(first, Candidate)
@@ -262,7 +262,7 @@ def test_a_signature_is_checked_once_under_one_key(checks: Checks) -> None:
 
 def test_a_signature_is_checked_again_under_a_new_key(checks: Checks) -> None:
     bench = Bench()
-    checked = Checked(lambda: bench.application)
+    checked = CandidateCache(lambda: bench.application)
     bench.accept(bench.rotate("prices", "prices-new"), bench.tariff())
     tariff = bench.tariff(first_s=SLOT + 900)
     before = checked.candidate(*tariff)
@@ -278,7 +278,7 @@ def test_a_signature_is_checked_again_under_a_new_key(checks: Checks) -> None:
 
 def test_what_is_no_transaction_is_unreadable_and_not_remembered(checks: Checks) -> None:
     bench = Bench()
-    checked = Checked(lambda: bench.application)
+    checked = CandidateCache(lambda: bench.application)
     found = checked.candidate(b"no envelope", b"")
     assert found == Unreadable(sha256(b"no envelope"), Verdict.MALFORMED_ENVELOPE)
     assert checked.readable(b"no envelope") == Verdict.MALFORMED_ENVELOPE
@@ -295,7 +295,7 @@ def test_the_oldest_check_makes_room_for_a_new_one(
     """What never comes into a block must not keep its place for ever."""
     monkeypatch.setattr(candidates_module, "CHECKED_MAX", 2)
     bench = Bench()
-    checked = Checked(lambda: bench.application)
+    checked = CandidateCache(lambda: bench.application)
     signed = [bench.register(name) for name in ("ann", "bob", "cyd")]
     for one in (*signed, signed[2], signed[1]):
         checked.candidate(*one)

@@ -22,13 +22,13 @@ from gridpact.node.replica.blocks import (
     Block,
     Offered,
     Point,
-    read_said,
-    said_bytes,
+    decode_message,
+    encode_message,
 )
 from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.proposals import Weights
-from gridpact.node.replica.reads import SAID
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.reads import APPLICATION_CHANNEL
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 
 ME, OTHER, THIRD = "val-1", "val-2", "val-3"
 
@@ -36,7 +36,7 @@ ME, OTHER, THIRD = "val-1", "val-2", "val-3"
 class Rig:
     """An engine, what it asks of the replica and says to others, and a catch-up in our hands."""
 
-    def __init__(self, ledger: Replicated, bench: Bench) -> None:
+    def __init__(self, ledger: ReplicatedLedger, bench: Bench) -> None:
         self.ledger, self.bench = ledger, bench
         self.fed: list[Event] = []
         self.sent: list[tuple[str, Wire]] = []
@@ -69,8 +69,8 @@ class Rig:
         self._noted.set()
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
-        assert channel == SAID
-        self.sent.append((peer, read_said(data)))
+        assert channel == APPLICATION_CHANNEL
+        self.sent.append((peer, decode_message(data)))
         self._noted.set()
 
     async def to(self, point: Point) -> None:
@@ -79,13 +79,13 @@ class Rig:
         if self.there is not None:
             raise self.there
 
-    def heard(self, peer: str, message: Wire) -> None:
+    def on_message(self, peer: str, message: Wire) -> None:
         self.words.append((peer, message))
 
     # What the test does
 
     def lead(self, term: int = 1, *, ready: bool = True) -> None:
-        self.engine.told(Leadership(term, ME, ready))
+        self.engine.on_output(Leadership(term, ME, ready))
 
     def distrust(self) -> None:
         """The protocol replaces leaders that leave transactions out."""
@@ -93,14 +93,14 @@ class Rig:
         self.weights = dict.fromkeys(range(10), ((ME, 1), (OTHER, 1), (THIRD, 1)))
 
     def follow(self, leader: str = OTHER, term: int = 1) -> None:
-        self.engine.told(Leadership(term, leader, ready=False))
+        self.engine.on_output(Leadership(term, leader, ready=False))
 
     def decide(self, block: Block, proof: bytes = b"") -> None:
         self._index += 1
-        self.engine.told(Decide(self._index, encode(block), Finality.CRASH, proof))
+        self.engine.on_output(Decide(self._index, encode(block), Finality.CRASH, proof))
 
     def say(self, peer: str, message: Wire) -> None:
-        self.engine.said(peer, said_bytes(message))
+        self.engine.on_message(peer, encode_message(message))
 
     def proposals(self) -> list[tuple[int, Block]]:
         return [

@@ -17,7 +17,7 @@ from gridpact.consensus.raft.messages import Append, AppendReply, Entry, VoteRep
 from gridpact.consensus.raft.protocol import RAFT
 from gridpact.consensus.raft.sign_state import RaftPosition
 from gridpact.consensus.trace import Step, read_trace
-from gridpact.node.replica.host import Host, Told
+from gridpact.node.replica.host import Host, ReplicaOutput
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
@@ -77,7 +77,7 @@ class Station:
             raise self.refused
         self.calls.append(("advance", (log.term, log.voted_for, log.index)))
 
-    def _tell(self, told: Told) -> None:
+    def _tell(self, told: ReplicaOutput) -> None:
         self.calls.append(("tell", told))
         self.noted()
 

@@ -13,26 +13,26 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import LedgerStore
 from gridpact.node.replica.blocks import Block
 from gridpact.node.replica.mempool import Pool
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 
 
-def new_ledger(folder: Path, bench: Bench, engine: str = "raft") -> Replicated:
-    return Replicated(LedgerStore.create(folder, bench.genesis), engine)
+def new_ledger(folder: Path, bench: Bench, engine: str = "raft") -> ReplicatedLedger:
+    return ReplicatedLedger(LedgerStore.create(folder, bench.genesis), engine)
 
 
-def reopened(ledger: Replicated) -> Replicated:
+def reopened(ledger: ReplicatedLedger) -> ReplicatedLedger:
     """The same folder after a stop."""
     ledger.close()
-    return Replicated(LedgerStore.open(ledger.store.folder), "raft")
+    return ReplicatedLedger(LedgerStore.open(ledger.store.folder), "raft")
 
 
-def block_of(ledger: Replicated, *transactions: Signed, time_s: int = 1) -> Block:
+def block_of(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -> Block:
     """The next block with these in it, whatever the state thinks of them."""
     point = ledger.point
     return Block(point.height + 1, time_s, point.record, list(transactions))
 
 
-def proposed(ledger: Replicated, *transactions: Signed, time_s: int = 1) -> Block | None:
+def proposed(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -> Block | None:
     """The next block as a leader makes it."""
     pool = Pool()
     for signed in transactions:
@@ -42,22 +42,22 @@ def proposed(ledger: Replicated, *transactions: Signed, time_s: int = 1) -> Bloc
     return pool.next_block(ledger.application, time_s)
 
 
-def a_slot_of_blocks(ledger: Replicated, bench: Bench) -> list[Block]:
+def a_slot_of_blocks(ledger: ReplicatedLedger, bench: Bench) -> list[Block]:
     """Two members' slot, executed on a ledger block by block."""
     return [executed(ledger, transactions) for transactions in blocks_of_a_slot(bench)]
 
 
-def executed(ledger: Replicated, transactions: Iterable[Signed]) -> Block:
+def executed(ledger: ReplicatedLedger, transactions: Iterable[Signed]) -> Block:
     block = block_of(ledger, *transactions, time_s=ledger.application.height + 1)
     assert ledger.execute(block) is not None
     return block
 
 
-def receipt_in(ledger: Replicated, transaction_id: bytes) -> Receipt | None:
+def receipt_in(ledger: ReplicatedLedger, transaction_id: bytes) -> Receipt | None:
     found = ledger.store.find_transaction(transaction_id)
     return None if found is None else found[1]
 
 
-def on_disk(ledger: Replicated) -> list[str]:
+def on_disk(ledger: ReplicatedLedger) -> list[str]:
     """Everything that the ledger's file holds."""
     return list(ledger.store._db.iterdump())

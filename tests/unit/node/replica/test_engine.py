@@ -186,11 +186,11 @@ def test_a_proposal_that_the_replica_refuses_is_made_again(run: Run) -> None:
         ann = rig.bench.register("ann")
         await rig.submit(ann)
         token, block = rig.proposals()[0]
-        rig.engine.told(Refused(token, ""))
+        rig.engine.on_output(Refused(token, ""))
         rig.lead(term=2)
         await turn()
         assert [again for _, again in rig.proposals()[1:]] == [block]
-        rig.engine.told(Refused(token, ""))  # an old word
+        rig.engine.on_output(Refused(token, ""))  # an old word
         rig.lead(term=2)
         assert len(rig.proposals()) == 2
 
@@ -247,9 +247,9 @@ def test_other_weights_are_decided_before_the_next_block(run: Run) -> None:
         assert asked.weights == wanted
         await turn()
         assert rig.proposals() == [], "one thing at a time"
-        rig.engine.told(Leadership(1, ME, ready=False, weights=wanted))
+        rig.engine.on_output(Leadership(1, ME, ready=False, weights=wanted))
         assert rig.proposals() == []
-        rig.engine.told(Leadership(1, ME, ready=True, weights=wanted))
+        rig.engine.on_output(Leadership(1, ME, ready=True, weights=wanted))
         assert rig.proposed() == [[tariff]]
 
     run(work)
@@ -391,7 +391,7 @@ def test_what_could_not_be_taken_is_taken_after_the_block_that_it_waits_for(run:
         (asked,) = rig.fed
         assert isinstance(asked, ReadRequest), "it does not know whether it lags"
         rig.decide(block_of(rig.ledger, first))  # of the leader before
-        rig.engine.told(ReadReady(asked.token, 1))
+        rig.engine.on_output(ReadReady(asked.token, 1))
         await offered
         assert rig.proposed() == [[second]]
 
@@ -416,7 +416,7 @@ def test_what_is_wrong_is_refused_and_offered_to_nobody(run: Run) -> None:
             await rig.until(lambda: bool(rig.fed))
             asked = rig.fed.pop()
             assert isinstance(asked, ReadRequest)
-            engine.told(ReadReady(asked.token, 0))
+            engine.on_output(ReadReady(asked.token, 0))
             return await told
 
         envelope, payload = bench.register("ann")
@@ -510,7 +510,7 @@ def test_a_gap_is_refused_before_anybody_is_offered_what_follows(run: Run) -> No
         await rig.until(lambda: len(rig.fed) == 2)
         for asked in tuple(rig.fed):
             assert isinstance(asked, ReadRequest)
-            rig.engine.told(ReadReady(asked.token, 0))
+            rig.engine.on_output(ReadReady(asked.token, 0))
         assert await asyncio.gather(*told) == [Verdict.NONCE_AHEAD] * 2
         await turn()
         assert (rig.proposed(), rig.offers(), rig.engine.waiting) == ([], [], 0)
@@ -614,9 +614,9 @@ def test_a_proposal_is_judged_once_its_parent_is_executed(run: Run) -> None:
         first = executed(other, [ann])
         second = block_of(other, bob)
         other.close()
-        rig.engine.told(Judge(7, encode(second)))
+        rig.engine.on_output(Judge(7, encode(second)))
         assert rig.fed == []
-        rig.engine.told(Judge(8, encode(first)))
+        rig.engine.on_output(Judge(8, encode(first)))
         assert rig.fed == [Judged(8, subject_of(first))]
         rig.decide(first)
         assert rig.fed[1:] == [Judged(7, subject_of(second))]
@@ -637,10 +637,10 @@ def test_what_no_honest_replica_votes_for_is_refused(run: Run) -> None:
             encode(msgspec.structs.replace(good, items=[(b"rubbish", b"")])),
         ]
         for token, payload in enumerate(bad):
-            rig.engine.told(Judge(token, payload))
+            rig.engine.on_output(Judge(token, payload))
         assert rig.fed == [Judged(token, b"") for token in range(len(bad))]
         assert rig.ledger.point.height == 0
-        rig.engine.told(Judge(9, encode(good)))
+        rig.engine.on_output(Judge(9, encode(good)))
         assert rig.fed[-1] == Judged(9, subject_of(good))
 
     run(work)
@@ -660,12 +660,12 @@ def test_one_empty_block_proves_the_last_record(run: Run, monkeypatch: pytest.Mo
         assert (closing.height, closing.items) == (2, [])
         assert closing.parent == rig.ledger.point.record
 
-        rig.engine.told(Judge(1, encode(closing)))
+        rig.engine.on_output(Judge(1, encode(closing)))
         assert rig.fed[-1] == Judged(1, subject_of(closing))
         rig.decide(closing, b"signatures")
         assert rig.ledger.closing_block(0) is None
         again = Block(3, closing.time_s, rig.ledger.point.record, [])
-        rig.engine.told(Judge(2, encode(again)))
+        rig.engine.on_output(Judge(2, encode(again)))
         assert rig.fed[-1] == Judged(2, b"")
 
     run(work)
@@ -674,8 +674,8 @@ def test_one_empty_block_proves_the_last_record(run: Run, monkeypatch: pytest.Mo
 def test_judging_waits_while_the_ledger_catches_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
         block = block_of(rig.ledger, rig.bench.register("ann"))
-        rig.engine.told(Restore(5, encode(Point(5, bytes(32)))))
-        rig.engine.told(Judge(1, encode(block)))
+        rig.engine.on_output(Restore(5, encode(Point(5, bytes(32)))))
+        rig.engine.on_output(Judge(1, encode(block)))
         await turn()
         assert rig.fed == []
         rig.caught_up.set()

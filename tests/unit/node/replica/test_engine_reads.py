@@ -47,7 +47,7 @@ def test_a_leader_reads_when_it_knows_that_it_still_leads(run: Run) -> None:
         (asked,) = rig.fed
         assert isinstance(asked, ReadRequest)
         assert not reading.done()
-        rig.engine.told(ReadReady(asked.token, 0))
+        rig.engine.on_output(ReadReady(asked.token, 0))
         clock, nobody = await reading
         assert isinstance(clock, Clock)
         assert nobody is None
@@ -64,7 +64,7 @@ def test_what_was_decided_before_a_read_is_seen_by_it(run: Run) -> None:
         rig.decide(block_of(rig.ledger, rig.bench.tariff()))
         for asked in tuple(rig.fed):
             assert isinstance(asked, ReadRequest)
-            rig.engine.told(ReadReady(asked.token, 1))
+            rig.engine.on_output(ReadReady(asked.token, 1))
         (party,) = await reading
         assert isinstance(party, Party)
         assert party.nonce == 1
@@ -80,7 +80,7 @@ def test_nothing_is_proved_before_the_first_block(run: Run) -> None:
         rig.lead()
         proving = asyncio.create_task(rig.engine.query(CLOCK))
         await turn()
-        rig.engine.told(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
+        rig.engine.on_output(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
         with pytest.raises(InputError, match="before the first block"):
             await proving
 
@@ -115,9 +115,9 @@ def test_a_leader_answers_the_reads_of_others(run: Run) -> None:
         first, second = rig.fed
         assert isinstance(first, ReadRequest)
         assert isinstance(second, ReadRequest)
-        rig.engine.told(ReadReady(second.token, 1))
-        rig.engine.told(Refused(first.token, ""))
-        rig.engine.told(ReadReady(first.token, 1))
+        rig.engine.on_output(ReadReady(second.token, 1))
+        rig.engine.on_output(Refused(first.token, ""))
+        rig.engine.on_output(ReadReady(first.token, 1))
         assert rig.sent == [(THIRD, ReadAnswered(41, 1))]
 
     run(work)
@@ -150,7 +150,7 @@ def test_a_read_asks_again_when_another_leads(run: Run) -> None:
         assert (first, second) == (OTHER, THIRD)
         assert isinstance(one, ReadAsked)
         assert isinstance(other, ReadAsked)
-        rig.engine.told(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
+        rig.engine.on_output(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
         assert isinstance((await reading)[0], Clock)
         assert len(rig.engine._reads) == 0
         rig.say(OTHER, ReadAnswered(one.token, 99))  # late: nobody waits for it
@@ -187,12 +187,12 @@ def test_a_read_that_is_refused_or_not_answered_is_tried_again(
         rig.lead()
         reading = asyncio.create_task(rig.engine.values([CLOCK]))
         await rig.until(lambda: len(rig.fed) == 1)
-        rig.engine.told(Refused(rig.fed[0].token, ""))  # type: ignore[union-attr]
+        rig.engine.on_output(Refused(rig.fed[0].token, ""))  # type: ignore[union-attr]
         await rig.until(lambda: len(rig.fed) == 2)
         await rig.until(lambda: Overdue() in rig.fed)  # nobody answered: who leads may be gone
         monkeypatch.setattr(reads_module, "WAIT_S", HANG_S)
         await rig.until(lambda: isinstance(rig.fed[-1], ReadRequest))
-        rig.engine.told(ReadReady(rig.fed[-1].token, 0))  # type: ignore[union-attr]
+        rig.engine.on_output(ReadReady(rig.fed[-1].token, 0))  # type: ignore[union-attr]
         assert isinstance((await reading)[0], Clock)
 
     run(work)
@@ -206,7 +206,7 @@ def test_a_read_that_nobody_waits_for_any_more_is_forgotten(run: Run) -> None:
         reading.cancel()
         await asyncio.gather(reading, return_exceptions=True)
         assert len(rig.engine._reads) == 0
-        rig.engine.told(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
+        rig.engine.on_output(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
         assert rig.failures == []
 
     run(work)
@@ -229,7 +229,7 @@ def test_what_the_log_forgot_holds_back_what_follows(
         rig.follow()
         await rig.submit(ann, tariff)
         waiting = rig.waits(ann, tariff)
-        rig.engine.told(Restore(7, encode(point)))
+        rig.engine.on_output(Restore(7, encode(point)))
         rig.decide(second)
         rig.lead(term=2)
         await turn()
@@ -255,7 +255,7 @@ def test_nothing_is_proposed_while_catching_up(run: Run) -> None:
 
     async def work(rig: Rig) -> None:
         rig.lead()
-        rig.engine.told(Restore(7, encode(Point(3, bytes(32)))))
+        rig.engine.on_output(Restore(7, encode(Point(3, bytes(32)))))
         await rig.submit(rig.bench.register("ann"))
         assert rig.fed == []
         rig.caught_up.set()
@@ -268,7 +268,7 @@ def test_one_catches_up_after_the_other(run: Run) -> None:
     async def work(rig: Rig) -> None:
         points = [Point(height, bytes(32)) for height in (3, 5)]
         for point in points:
-            rig.engine.told(Restore(point.height, encode(point)))
+            rig.engine.on_output(Restore(point.height, encode(point)))
         rig.decide(block_of(rig.ledger))
         await turn()
         assert rig.wanted == points[:1]
@@ -296,7 +296,7 @@ def test_who_waits_to_read_hears_of_a_snapshot(run: Run, tmp_path: Path, bench: 
         reading = asyncio.create_task(rig.engine.values([party_key("prices")]))
         await turn()
         rig.say(OTHER, ReadAnswered(rig.sent[0][1].token, 1))  # type: ignore[attr-defined]
-        rig.engine.told(Restore(7, encode(point)))
+        rig.engine.on_output(Restore(7, encode(point)))
         await turn()
         assert not reading.done()
         rig.ledger.begin_with(tmp_path / "ahead")
@@ -313,8 +313,8 @@ def test_a_snapshot_of_what_is_here_already_is_nothing_new(run: Run) -> None:
         rig.follow()
         block = block_of(rig.ledger, rig.bench.tariff())
         rig.decide(block)
-        rig.engine.told(Restore(1, encode(rig.ledger.point)))
-        rig.engine.told(Restore(1, encode(Point(0, rig.ledger.application.genesis_hash))))
+        rig.engine.on_output(Restore(1, encode(rig.ledger.point)))
+        rig.engine.on_output(Restore(1, encode(Point(0, rig.ledger.application.genesis_hash))))
         rig.decide(block_of(rig.ledger))
         await turn()
         assert rig.wanted == []
@@ -328,7 +328,7 @@ def test_who_cannot_catch_up_stops(run: Run) -> None:
         ann = rig.bench.register("ann")
         await rig.submit(ann)
         (waiting,) = rig.waits(ann)
-        rig.engine.told(Restore(7, encode(Point(5, bytes(32)))))
+        rig.engine.on_output(Restore(7, encode(Point(5, bytes(32)))))
         rig.there = StoreError("another record")
         rig.caught_up.set()
         with pytest.raises(StoreError, match="another record"):
@@ -381,7 +381,7 @@ def test_what_a_snapshot_skipped_is_not_called_refused(
         rig.follow()
         await rig.submit(ann)
         (waiting,) = rig.waits(ann)
-        rig.engine.told(Restore(7, encode(point)))
+        rig.engine.on_output(Restore(7, encode(point)))
         await turn()
         copied = rig.ledger.store.folder.with_name("copied")
         shutil.copytree(tmp_path / "ahead", copied)
@@ -478,7 +478,7 @@ def test_a_stopped_engine_says_so(run: Run) -> None:
 def test_what_makes_no_sense_is_dropped(run: Run, data: bytes) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
-        rig.engine.said(OTHER, data)
+        rig.engine.on_message(OTHER, data)
         assert (rig.fed, rig.sent, rig.failures) == ([], [], [])
 
     run(work)

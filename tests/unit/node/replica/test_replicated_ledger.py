@@ -29,7 +29,7 @@ from gridpact.node import LedgerStore
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica import replicated_ledger as replicated_module
 from gridpact.node.replica.blocks import Block, Point
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
 
 MANY = 1_000
@@ -42,11 +42,11 @@ def bench() -> Bench:
 
 
 @pytest.fixture
-def ledger(tmp_path: Path, bench: Bench) -> Replicated:
+def ledger(tmp_path: Path, bench: Bench) -> ReplicatedLedger:
     return new_ledger(tmp_path / "ledger", bench)
 
 
-def passed_over(ledger: Replicated, block: Block) -> None:
+def passed_over(ledger: ReplicatedLedger, block: Block) -> None:
     """A block that is not executed, neither in memory nor on the disk."""
     before, root, point = on_disk(ledger), ledger.application.state_map.root, ledger.point
     entries = dict(ledger.application.state.entries)
@@ -58,7 +58,7 @@ def passed_over(ledger: Replicated, block: Block) -> None:
     assert ledger.application.state.entries == entries
 
 
-def test_a_decided_block_is_executed_once(ledger: Replicated, bench: Bench) -> None:
+def test_a_decided_block_is_executed_once(ledger: ReplicatedLedger, bench: Bench) -> None:
     ann = bench.register("ann")
     block = proposed(ledger, ann)
     assert block is not None
@@ -73,7 +73,7 @@ def test_a_decided_block_is_executed_once(ledger: Replicated, bench: Bench) -> N
 
 @pytest.mark.parametrize("change", ["parent", "height-below", "height-above", "genesis"])
 def test_a_block_that_does_not_follow_the_tip_is_passed_over(
-    ledger: Replicated, bench: Bench, change: str
+    ledger: ReplicatedLedger, bench: Bench, change: str
 ) -> None:
     """A leader that was replaced may leave one behind: it names another record, or none that is
     there yet."""
@@ -91,7 +91,7 @@ def test_a_block_that_does_not_follow_the_tip_is_passed_over(
 
 
 def test_a_block_on_which_another_was_built_first_is_passed_over(
-    ledger: Replicated, bench: Bench
+    ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     ann, tariff = bench.register("ann"), bench.tariff()
     first, second = block_of(ledger, ann), block_of(ledger, tariff)
@@ -103,7 +103,7 @@ def test_a_block_on_which_another_was_built_first_is_passed_over(
 
 @pytest.mark.parametrize("payload", [b"", b"another"])
 def test_a_block_without_a_payload_that_it_names_is_passed_over(
-    ledger: Replicated, bench: Bench, payload: bytes
+    ledger: ReplicatedLedger, bench: Bench, payload: bytes
 ) -> None:
     tariff, ann = bench.tariff(), bench.register("ann")
     passed_over(ledger, block_of(ledger, tariff, (ann[0], payload)))
@@ -112,7 +112,7 @@ def test_a_block_without_a_payload_that_it_names_is_passed_over(
 
 
 def test_what_is_no_transaction_gets_its_verdict_and_changes_nothing(
-    ledger: Replicated, bench: Bench
+    ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     root = ledger.application.state_map.root
     stranger = bench.bid("nobody", 200_000, 10)
@@ -125,14 +125,14 @@ def test_what_is_no_transaction_gets_its_verdict_and_changes_nothing(
     ledger.close()
 
 
-def test_an_empty_block_is_executed(ledger: Replicated) -> None:
+def test_an_empty_block_is_executed(ledger: ReplicatedLedger) -> None:
     assert ledger.execute(block_of(ledger)) is not None
     assert ledger.point.height == 1
     ledger.close()
 
 
 def test_two_ledgers_that_execute_the_same_have_the_same_records(
-    tmp_path: Path, ledger: Replicated, bench: Bench
+    tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     other = new_ledger(tmp_path / "other", bench)
@@ -144,7 +144,7 @@ def test_two_ledgers_that_execute_the_same_have_the_same_records(
     ledger.close()
 
 
-def test_a_restart_goes_on_where_it_was(ledger: Replicated, bench: Bench) -> None:
+def test_a_restart_goes_on_where_it_was(ledger: ReplicatedLedger, bench: Bench) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     point = ledger.point
     again = reopened(ledger)
@@ -166,13 +166,13 @@ def test_the_ledger_of_another_engine_is_refused(tmp_path: Path, bench: Bench, e
     other.close()
     store = LedgerStore.open(tmp_path / "ledger")
     with pytest.raises(InputError, match=r"made by the engine .*, not by raft"):
-        Replicated(store, "raft")
+        ReplicatedLedger(store, "raft")
     assert list(store._db.iterdump()) == before
     store.close()
 
 
 def test_a_disk_that_refuses_a_block_keeps_the_one_before(
-    ledger: Replicated, bench: Bench, monkeypatch: pytest.MonkeyPatch
+    ledger: ReplicatedLedger, bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     executed(ledger, [bench.register("ann")])
     before, point = on_disk(ledger), ledger.point
@@ -190,7 +190,7 @@ def test_a_disk_that_refuses_a_block_keeps_the_one_before(
 
 
 def test_blocks_are_given_as_they_were_decided(
-    tmp_path: Path, ledger: Replicated, bench: Bench
+    tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     assert ledger.blocks(1, MANY, BYTES_MAX) == blocks
@@ -206,7 +206,7 @@ def test_blocks_are_given_as_they_were_decided(
 
 
 def test_so_many_bytes_are_given_at_a_time_and_one_block_at_least(
-    ledger: Replicated, bench: Bench
+    ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     size = [sum(len(raw) + len(sealed) for raw, sealed in block.items) for block in blocks]
@@ -217,7 +217,7 @@ def test_so_many_bytes_are_given_at_a_time_and_one_block_at_least(
 
 
 def test_nothing_is_given_from_where_payloads_were_removed(
-    ledger: Replicated, bench: Bench
+    ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     bid = blocks[2].items[0][0]
@@ -234,7 +234,9 @@ def test_nothing_is_given_from_where_payloads_were_removed(
 
 
 @pytest.fixture
-def behind(tmp_path: Path, ledger: Replicated, bench: Bench) -> tuple[Replicated, Replicated, Path]:
+def behind(
+    tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
+) -> tuple[ReplicatedLedger, ReplicatedLedger, Path]:
     """(a ledger with a block, one far ahead, a restored copy of that one)."""
     one = new_ledger(tmp_path / "behind", bench)
     blocks = a_slot_of_blocks(ledger, bench)
@@ -245,7 +247,7 @@ def behind(tmp_path: Path, ledger: Replicated, bench: Bench) -> tuple[Replicated
     return one, ledger, folder
 
 
-Behind = tuple[Replicated, Replicated, Path]
+Behind = tuple[ReplicatedLedger, ReplicatedLedger, Path]
 
 
 def test_a_ledger_goes_on_with_a_snapshot_in_its_place(behind: Behind, bench: Bench) -> None:
@@ -319,14 +321,14 @@ def test_a_crash_on_the_way_leaves_the_old_ledger_the_new_one_or_none(
         shutil.rmtree(folder, ignore_errors=True)
         shutil.copytree(kept / "place", place)
         shutil.copytree(kept / "restored", folder)
-        ledger = Replicated(LedgerStore.open(place), "raft")
+        ledger = ReplicatedLedger(LedgerStore.open(place), "raft")
         with monkeypatch.context() as patch:
             whole = crash_at(number, patch)
             with contextlib.suppress(PowerFailureError):
                 ledger.begin_with(folder)
         ledger.close()
         if place.exists():
-            after = Replicated(LedgerStore.open(place), "raft")
+            after = ReplicatedLedger(LedgerStore.open(place), "raft")
             found.append(after.point)
             after.close()
             assert not place.with_name("behind.old").exists()
@@ -353,13 +355,15 @@ def test_a_disk_that_refuses_is_a_store_error(
         patch.setattr(Path, "rename", refuse)
         with pytest.raises(StoreError, match="Read-only"):
             one.begin_with(folder)
-    again = Replicated(LedgerStore.open(one.store.folder), "raft")
+    again = ReplicatedLedger(LedgerStore.open(one.store.folder), "raft")
     assert again.point.height == 1
     again.close()
     ahead.close()
 
 
-def test_a_ledger_whose_state_is_not_its_own_is_refused(ledger: Replicated, bench: Bench) -> None:
+def test_a_ledger_whose_state_is_not_its_own_is_refused(
+    ledger: ReplicatedLedger, bench: Bench
+) -> None:
     executed(ledger, [bench.register("ann")])
     ledger.close()
     with sqlite3.connect(ledger.store.folder / "ledger.sqlite") as database:
@@ -367,5 +371,5 @@ def test_a_ledger_whose_state_is_not_its_own_is_refused(ledger: Replicated, benc
     database.close()
     store = LedgerStore.open(ledger.store.folder)
     with pytest.raises(StoreError, match="run `gridpact audit"):
-        Replicated(store, "raft")
+        ReplicatedLedger(store, "raft")
     store.close()

@@ -32,10 +32,10 @@ from gridpact.node.replica.blocks import (
     Point,
     SnapshotBegun,
     SnapshotSent,
-    read_said,
-    said_bytes,
+    decode_message,
+    encode_message,
 )
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.sync import LedgerSync
 
 HERE, NEAR, FAR = "val-1", "val-2", "val-3"
@@ -49,7 +49,7 @@ class World:
         self.said: list[tuple[str, str, Wire]] = []
         """(sender, receiver, message) in order."""
         self.lost: Callable[[str, str, Wire], bool] = lambda _sender, _receiver, _message: False
-        self.ledgers: dict[str, Replicated] = {}
+        self.ledgers: dict[str, ReplicatedLedger] = {}
         self.syncs: dict[str, LedgerSync] = {}
         self.executed: list[BlockResult] = []
         """By the ledger that catches up."""
@@ -57,20 +57,22 @@ class World:
         for name in (HERE, NEAR, FAR):
             self.join(name, new_ledger(folder / name, bench))
 
-    def join(self, name: str, ledger: Replicated) -> None:
+    def join(self, name: str, ledger: ReplicatedLedger) -> None:
         others = [other for other in (HERE, NEAR, FAR) if other != name]
 
         def send(peer: str, message: Wire) -> None:
             self.said.append((name, peer, message))
             self._noted.set()
             if not self.lost(name, peer, message):
-                asyncio.get_running_loop().call_soon(self._arrives, name, peer, said_bytes(message))
+                asyncio.get_running_loop().call_soon(
+                    self._arrives, name, peer, encode_message(message)
+                )
 
         self.ledgers[name] = ledger
         self.syncs[name] = LedgerSync(ledger, others, send, self.executed.append)
 
     def _arrives(self, sender: str, receiver: str, data: bytes) -> None:
-        self.syncs[receiver].heard(sender, read_said(data))
+        self.syncs[receiver].on_message(sender, decode_message(data))
 
     def decide(self, blocks: list[Block], *names: str) -> Point:
         """These have decided more."""
@@ -87,7 +89,7 @@ class World:
         return [message for _, to, message in self.said if to == HERE and isinstance(message, kind)]
 
     @property
-    def here(self) -> Replicated:
+    def here(self) -> ReplicatedLedger:
         return self.ledgers[HERE]
 
     async def catch_up(self, point: Point) -> None:
@@ -301,12 +303,12 @@ def test_a_lost_answer_is_asked_for_again(run: Run, blocks: list[Block]) -> None
 def test_what_nobody_asked_for_is_not_taken(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         sync = world.syncs[HERE]
-        sync.heard(NEAR, BlocksSent(blocks))
+        sync.on_message(NEAR, BlocksSent(blocks))
         catching = asyncio.create_task(world.catch_up(Point(1, world.here.point.record)))
         world.lost = lambda *_: True
         await asyncio.sleep(0)
         assert world.asked() == [NEAR]
-        sync.heard(FAR, BlocksSent(blocks))
+        sync.on_message(FAR, BlocksSent(blocks))
         for _ in range(10):
             await asyncio.sleep(0)
         assert world.here.point.height == 0
@@ -458,8 +460,8 @@ def test_a_part_that_does_not_exist_is_not_given(run: Run, blocks: list[Block]) 
         world.decide(blocks, NEAR)
         sync = world.syncs[NEAR]
         sync._snapshot = (6, bytes(10))
-        sync.heard(HERE, PartAsked(6, 7))
-        sync.heard(HERE, PartAsked(5, 0))
+        sync.on_message(HERE, PartAsked(6, 7))
+        sync.on_message(HERE, PartAsked(5, 0))
         assert world.got(SnapshotSent) == []
         assert sync._snapshot == (6, bytes(10)), "somebody else still wants it"
 

@@ -14,15 +14,15 @@ from tests.unit.node.replica.hosts import Station, leadership
 from gridpact.consensus.raft.messages import Append, VoteRequest
 from gridpact.consensus.state_machine import Propose, Refused
 from gridpact.core.errors import StoreError
-from gridpact.node.replica.host import Told
-from gridpact.node.replica.thread import Made, NetworkThread
+from gridpact.node.replica.host import ReplicaOutput
+from gridpact.node.replica.thread import NetworkThread, StartedHost
 
 
 class Rig:
     """A thread around one host, and what the application's loop heard."""
 
     def __init__(self, folder: Path) -> None:
-        self.told: list[Told] = []
+        self.told: list[ReplicaOutput] = []
         self.said: list[tuple[str, int, bytes]] = []
         self.sent: list[tuple[str, int, bytes]] = []
         self.failures: list[Exception] = []
@@ -33,7 +33,7 @@ class Rig:
         self._folder = folder
         self.thread = NetworkThread(self.make, self.tell, self.received, self.failed)
 
-    async def make(self, thread: NetworkThread) -> Made:
+    async def make(self, thread: NetworkThread) -> StartedHost:
         if self.error is not None:
             raise self.error
         self.station = Station(self._folder)
@@ -49,7 +49,7 @@ class Rig:
         self.sent.append((peer, channel, data))
         self.thread.received(peer, channel, data)
 
-    def tell(self, told: Told) -> None:
+    def tell(self, told: ReplicaOutput) -> None:
         self.told.append(told)
         self._heard.set()
 

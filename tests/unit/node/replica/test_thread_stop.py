@@ -13,7 +13,7 @@ import pytest
 from tests.support.waiting import HANG_S
 
 from gridpact.consensus.protocol import Leadership
-from gridpact.node.replica.host import Host, Told
+from gridpact.node.replica.host import Host, ReplicaOutput
 from gridpact.node.replica.thread import NetworkThread
 
 MANY = 2_000
@@ -37,7 +37,7 @@ async def _made(thread: NetworkThread) -> tuple[Host, Callable[..., None], Any]:
     return cast(Host, _NoHost()), lambda *_: None, _nothing
 
 
-async def _flooded(told: list[Told]) -> NetworkThread:
+async def _flooded(told: list[ReplicaOutput]) -> NetworkThread:
     """A thread that has said very much while this loop was busy."""
 
     async def made(thread: NetworkThread) -> Any:
@@ -68,7 +68,7 @@ def _run(main: Coroutine[Any, Any, None]) -> None:
 
 def test_all_is_told_in_order() -> None:
     async def run() -> None:
-        told: list[Told] = []
+        told: list[ReplicaOutput] = []
         thread = await _flooded(told)
         for _ in range(MANY):
             await asyncio.sleep(0)
@@ -94,7 +94,7 @@ def test_what_a_busy_loop_has_not_seen_hides_no_signal() -> None:
 
 def test_others_have_their_turn_while_very_much_is_told() -> None:
     async def run() -> None:
-        told: list[Told] = []
+        told: list[ReplicaOutput] = []
         thread = await _flooded(told)
         await asyncio.sleep(0)
         await asyncio.sleep(0)
@@ -108,7 +108,7 @@ def test_nothing_is_told_after_the_end_was_asked_for() -> None:
     """Blocks that wait are executed after the next start: nobody waits for them now."""
 
     async def run() -> None:
-        told: list[Told] = []
+        told: list[ReplicaOutput] = []
         thread = await _flooded(told)
         await thread.close()
         await asyncio.sleep(0)
@@ -121,7 +121,7 @@ def test_one_that_raises_does_not_hold_back_the_next() -> None:
     async def run() -> None:
         both = asyncio.Event()
 
-        def take(what: Told) -> None:
+        def take(what: ReplicaOutput) -> None:
             if what == _leadership(0):
                 raise ValueError("refused")
             both.set()

@@ -35,7 +35,7 @@ from gridpact.node.rpc.messages import (
     Status,
     Submit,
     Values,
-    framed,
+    encode_frame,
     read,
 )
 from gridpact.node.runtime.frames import FrameError
@@ -351,7 +351,7 @@ def test_a_bug_behind_the_door_is_told_and_not_waited_for(run: Run) -> None:
         b"\x00\x00\x00\x00",
         (MESSAGE_BYTES_MAX + 1).to_bytes(4, "big"),
         b"\xff\xff\xff\xff",
-        framed(Values(1, ["x"])).replace(b"x", b"\xff"),
+        encode_frame(Values(1, ["x"])).replace(b"x", b"\xff"),
         (4).to_bytes(4, "big") + msgspec.msgpack.encode([99, 1, 2]),
         (3).to_bytes(4, "big") + msgspec.msgpack.encode([5, "1"])[:3],
         (6).to_bytes(4, "big") + b"\x91" * 6,
@@ -364,7 +364,7 @@ def test_what_makes_no_sense_ends_that_connection_and_no_other(run: Run, data: b
         remote = await rig.connect()
         before = list(door.requests)
         reader, writer = await rig.raw()
-        writer.write(framed(Status(7)))
+        writer.write(encode_frame(Status(7)))
         assert await read(reader, ANSWERS) == status("val-1", 7)
         writer.write(data)
         assert await reader.read() == b""
@@ -380,7 +380,7 @@ def test_who_leaves_in_the_middle_of_a_message_is_forgotten(run: Run) -> None:
         door = await rig.open(Played())
         remote = await rig.connect()
         reader, writer = await rig.raw()
-        writer.write(framed(Status(7))[:-1])
+        writer.write(encode_frame(Status(7))[:-1])
         writer.write_eof()
         assert await reader.read() == b""
         await remote.status()
@@ -451,7 +451,7 @@ def test_a_client_waits_with_more_than_so_many_requests(
         door = await rig.open(engine)
         reader, writer = await rig.raw()
         for number in range(1, 4):
-            writer.write(framed(Receipts(number, [])))
+            writer.write(encode_frame(Receipts(number, [])))
         other = await rig.connect()
         await other.status()
         assert sum(isinstance(one, Receipts) for one in door.requests) == 2
@@ -473,7 +473,7 @@ def test_a_client_that_does_not_read_gets_no_more_answers(
         await rig.open(engine)
         reader, writer = await rig.raw()
         for number in range(1, 21):
-            writer.write(framed(Values(number, ["seals/x"])))
+            writer.write(encode_frame(Values(number, ["seals/x"])))
         other = await rig.connect()
         for _ in range(20):
             await other.status()
@@ -672,7 +672,7 @@ def test_a_closed_door_tells_who_waits_inside(run: Run) -> None:
     async def work(rig: Rig) -> None:
         door = await rig.open(Played())
         reader, writer = await rig.raw()
-        writer.write(framed(Receipts(1, [])) + framed(Status(2)))
+        writer.write(encode_frame(Receipts(1, [])) + encode_frame(Status(2)))
         await read(reader, ANSWERS)
         await door.close()
         assert await reader.read() == b""

@@ -21,7 +21,7 @@ from gridpact.core.errors import InputError
 from gridpact.node.cometbft.messages import PublicKey, Timestamp
 from gridpact.node.cometbft.protobuf import WireError, decode, encode, read_varint, varint
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.node.signer.cometbft_signer import CometbftPosition, CometbftSigner, Wanted
+from gridpact.node.signer.cometbft_signer import CometbftPosition, CometbftSigner, SignRequest
 from gridpact.node.signer.folder import POSITION, allow, make_key, show
 from gridpact.node.signer.keyfile import key_path, unlock
 from gridpact.node.signer.privval import MESSAGE_MAX, CometbftService
@@ -400,7 +400,7 @@ def test_it_dials_answers_and_dials_again(folder: Path, tmp_path: Path) -> None:
 class Forgetful(CometbftSigner):
     """Signs for whoever asks."""
 
-    def sign(self, wanted: Wanted) -> tuple[bytes, tuple[int, int]]:
+    def sign(self, wanted: SignRequest) -> tuple[bytes, tuple[int, int]]:
         return self._key.sign(wanted.covered(wanted.time)), wanted.time
 
 

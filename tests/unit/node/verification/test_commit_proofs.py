@@ -24,11 +24,11 @@ from gridpact.ledger.kernel.blocks import Header, header_hash, header_of, record
 from gridpact.ledger.kernel.proofs import ProofError, check_proof
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.node.replica.blocks import Block, proposal_of
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.signer import Ed25519Verifier
 from gridpact.node.verification.commit_proofs import (
     DecisionFile,
-    Trusted,
+    TrustAnchor,
     check_decision,
     decision_bytes,
     prove_decision,
@@ -63,7 +63,7 @@ def chain(bench: Bench) -> bytes:
 @pytest.fixture
 def folder(tmp_path: Path, bench: Bench, chain: bytes) -> Path:
     """A ledger of three blocks, each decided by two of three."""
-    ledger = Replicated(LedgerStore.create(tmp_path / "ledger", bench.genesis), "sdbft")
+    ledger = ReplicatedLedger(LedgerStore.create(tmp_path / "ledger", bench.genesis), "sdbft")
     for turn, name in enumerate(("ann", "bob", "eve")):
         block = block_of(ledger, bench.register(name))
         assert ledger.execute(block, certified(chain, block, turn, "ab")) is not None
@@ -72,10 +72,10 @@ def folder(tmp_path: Path, bench: Bench, chain: bytes) -> Path:
 
 
 @pytest.fixture
-def trusted(chain: bytes) -> Trusted:
+def trusted(chain: bytes) -> TrustAnchor:
     keys = {name: bytes(KEYS[name].verify_key) for name in DELEGATES}
     members = configuration_of(0, dict.fromkeys(DELEGATES, 1))
-    return Trusted(chain, "sdbft", members, Ed25519Verifier(keys))
+    return TrustAnchor(chain, "sdbft", members, Ed25519Verifier(keys))
 
 
 def proof_of(folder: Path, height: int) -> DecisionFile:
@@ -86,7 +86,7 @@ def proof_of(folder: Path, height: int) -> DecisionFile:
         store.close()
 
 
-def test_a_decision_proves_the_record_before_it(folder: Path, trusted: Trusted) -> None:
+def test_a_decision_proves_the_record_before_it(folder: Path, trusted: TrustAnchor) -> None:
     store = LedgerStore.open(folder, writable=False)
     for height in (1, 2):
         data = decision_bytes(prove_decision(store, height))
@@ -95,9 +95,9 @@ def test_a_decision_proves_the_record_before_it(folder: Path, trusted: Trusted) 
 
 
 def test_the_last_block_with_transactions_is_what_proofs_and_audits_name(
-    folder: Path, trusted: Trusted, chain: bytes
+    folder: Path, trusted: TrustAnchor, chain: bytes
 ) -> None:
-    ledger = Replicated(LedgerStore.open(folder), "sdbft")
+    ledger = ReplicatedLedger(LedgerStore.open(folder), "sdbft")
     closing = ledger.closing_block(0)
     assert closing is not None
     ledger.execute(closing, certified(chain, closing, 3, "ab"))
@@ -121,7 +121,7 @@ def test_what_cannot_be_proved_is_refused(folder: Path, tmp_path: Path, bench: B
     for height in (-1, 0, 3, 9):
         with pytest.raises(InputError, match=r"not in 1\.\.2"):
             proof_of(folder, height)
-    ledger = Replicated(LedgerStore.create(tmp_path / "raft", bench.genesis), "raft")
+    ledger = ReplicatedLedger(LedgerStore.create(tmp_path / "raft", bench.genesis), "raft")
     for name in ("joe", "kim"):
         ledger.execute(block_of(ledger, bench.register(name)))
     with pytest.raises(InputError, match=r"members of raft take .* no proof of block 1"):
@@ -173,7 +173,7 @@ def _signed_by(signers: list[int]) -> Callable[[DecisionFile, DecisionFile], Dec
 )
 def test_a_forged_proof_is_refused(
     folder: Path,
-    trusted: Trusted,
+    trusted: TrustAnchor,
     forged: Callable[[DecisionFile, DecisionFile], DecisionFile],
     words: str,
 ) -> None:
@@ -182,14 +182,17 @@ def test_a_forged_proof_is_refused(
         check_decision(decision_bytes(file), trusted)
 
 
-def test_another_chain_engine_or_file_proves_nothing(folder: Path, trusted: Trusted) -> None:
+def test_another_chain_engine_or_file_proves_nothing(folder: Path, trusted: TrustAnchor) -> None:
     file = proof_of(folder, 1)
     data = decision_bytes(file)
     assert record_hash(check_decision(data, trusted))
     for changed, words in (
-        (Trusted(bytes(32), "sdbft", trusted.members, trusted.keys), "is of the chain"),
-        (Trusted(trusted.chain, "raft", trusted.members, trusted.keys), "deciding share of raft"),
-        (Trusted(trusted.chain, "cometbft", trusted.members, trusted.keys), "light clients"),
+        (TrustAnchor(bytes(32), "sdbft", trusted.members, trusted.keys), "is of the chain"),
+        (
+            TrustAnchor(trusted.chain, "raft", trusted.members, trusted.keys),
+            "deciding share of raft",
+        ),
+        (TrustAnchor(trusted.chain, "cometbft", trusted.members, trusted.keys), "light clients"),
     ):
         with pytest.raises(ProofError, match=words):
             check_decision(data, changed)

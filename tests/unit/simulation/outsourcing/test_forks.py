@@ -16,7 +16,7 @@ from gridpact.ledger.anchoring.types import ChainValidator, RegisterChain, Slave
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
 from gridpact.node.client.submission import Written, barrier, send, simulated_author
-from gridpact.node.replica.replicated_ledger import Replicated
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.simulation.outsourcing import parent_chain
 from gridpact.simulation.outsourcing.parent_chain import (
     Anchorer,
@@ -31,7 +31,7 @@ SUBSTATION = Anchorer("substation", 1)
 def write(folder: Path, *members: str) -> Path:
     """A ledger whose blocks two of three delegates have decided."""
     bench = Bench()
-    ledger = Replicated(LedgerStore.create(folder, bench.genesis), "sdbft")
+    ledger = ReplicatedLedger(LedgerStore.create(folder, bench.genesis), "sdbft")
     for turn, name in enumerate(members):
         block = block_of(ledger, bench.register(name))
         proof = certified(bench.application.genesis_hash, block, turn, "ab")
