@@ -1,4 +1,4 @@
-"""What tests of validators share."""
+"""Fixtures shared by the tests of validators."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from gridpact.node.signer import process as signer_process
 
 @pytest.fixture
 def short_folder() -> Iterator[Path]:
-    """A folder for temporary files, as short as those of users: sockets have short paths."""
+    """A temporary folder with a short path, as Unix socket addresses require."""
     with tempfile.TemporaryDirectory() as folder:
         yield Path(folder)
 
 
 @pytest.fixture(autouse=True)
 def _generous_deadlines() -> Iterator[None]:
-    """Wait for other threads and processes however slow they are."""
+    """Extend timeouts, so that slow threads and processes fail no test."""
     with extend_deadlines(
         (cometbft_process, "STOP_WAITS_S"),
         (rpc, "ANSWER_WAITS_S"),

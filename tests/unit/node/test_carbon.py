@@ -1,7 +1,7 @@
-"""Goal: carbon in a ledger folder is audited, proved, exported, forgotten and handed on like money.
+"""Carbon in a ledger is audited, proved, exported, erased and restored like money.
 
-Method: the small day of `carbon_harness` on disk, up to final slots. Whatever is changed in its
-database must be found; whatever somebody may have of it must open the commitments of the state.
+The tests store the small day of `carbon_harness` up to its final slots. Every change to the
+database must be detected, and every export or proof must open the state's commitments.
 """
 
 from __future__ import annotations
@@ -124,10 +124,13 @@ def test_a_microgram_that_was_changed_is_found(
     value = decode(kind, stored(ledger, table, where, column))
     more = msgspec.structs.replace(value, **{field: getattr(value, field) + 1})
     change(ledger, table, where, column, encode(more))
-    found = "\n".join(audit_ledger(ledger).violations)
+    violations = "\n".join(audit_ledger(ledger).violations)
     name = f"carbon/ann/{DAY}" if table == "private_documents" else where.split("'")[1]
-    assert f"{name!r}" in found
-    assert "is not what the replay gives" in found or "are not what the replay gives" in found
+    assert f"{name!r}" in violations
+    assert (
+        "is not what the replay gives" in violations
+        or "are not what the replay gives" in violations
+    )
 
 
 @pytest.mark.parametrize(("column", "value"), [("salt", bytes(32)), ("owner", "bob"), ("idx", 7)])
@@ -152,20 +155,20 @@ def test_a_row_that_is_gone_is_found(ledger: Path, table: str, where: str) -> No
     assert audit_ledger(ledger).violations
 
 
-class Unwatched(WrittenBench):
-    """A host that does not ask for sums."""
+class UncheckedHost(WrittenBench):
+    """A host that does not check the carbon balances."""
 
     def check(self) -> None:
-        """Nothing is asked."""
+        """Skip the check."""
 
 
 @pytest.mark.parametrize("bare", [False, True], ids=["a slot opens", "a bare barrier"])
-def test_an_auditor_asks_for_the_sums_of_a_release_that_lies(
+def test_audit_checks_the_balances_of_a_faulty_release(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, bare: bool
 ) -> None:
-    """Its replay gives the same wrong state, so only the sums can tell."""
+    """The replay gives the same wrong state, so only the balances reveal the fault."""
     monkeypatch.setattr(carbon_allocation, "_store_after", lambda *_: None)
-    bench = Unwatched(tmp_path / "ledger", GENESIS)
+    bench = UncheckedHost(tmp_path / "ledger", GENESIS)
     settle(bench)
     past_s = SLOT - LENGTH_S
     bench.accept(bench.tariff(TARIFF, first_s=past_s))
@@ -180,8 +183,8 @@ def test_an_auditor_asks_for_the_sums_of_a_release_that_lies(
     else:
         bench.open(first_s=NEXT + LENGTH_S)
     bench.store.close()
-    (found,) = audit_ledger(bench.folder).violations
-    assert f"carbon of {MARKET}: storages hold 0 ug, slots say 2000000 ug" in found
+    (violation,) = audit_ledger(bench.folder).violations
+    assert f"carbon of {MARKET}: storages hold 0 ug, slots say 2000000 ug" in violation
 
 
 # Proofs
@@ -199,7 +202,7 @@ def proof_of(
         store.close()
 
 
-def test_a_statement_is_proved_to_who_has_no_ledger(day: Path) -> None:
+def test_statement_is_verifiable_without_the_ledger(day: Path) -> None:
     proof, root = proof_of(day, prove_carbon, "ann", DAY)
     statement = verify(proof, root)
     assert statement.key == f"carbon/ann/{DAY}"
@@ -222,7 +225,7 @@ def test_without_a_day_it_is_the_last(day: Path) -> None:
         ("ann", "2023-11-16", f"ann has no carbon statement of .*{DAY}, {NEXT_DAY}"),
     ],
 )
-def test_what_cannot_be_proved_is_named(day: Path, member: str, day_of: str, said: str) -> None:
+def test_unprovable_statement_is_reported(day: Path, member: str, day_of: str, said: str) -> None:
     with pytest.raises(InputError, match=said):
         proof_of(day, prove_carbon, member, day_of)
 
@@ -249,7 +252,7 @@ def test_no_part_of_a_proof_can_be_changed(day: Path) -> None:
 
 
 def verify(proof: ProofFile, root: bytes) -> Statement:
-    """All that somebody does who has the file and the record's hash."""
+    """Verify a proof with only the file and the record's hash."""
     proved = check_proof(proof, root)
     assert proved.state is not None
     return open_claim(proved.state)
@@ -258,10 +261,10 @@ def verify(proof: ProofFile, root: bytes) -> Statement:
 # Export
 
 
-def test_an_export_has_all_of_ones_own_and_nothing_of_others(day: Path) -> None:
+def test_export_has_all_own_data_and_none_of_others(day: Path) -> None:
     bob: Any = export_participant(day, "bob")
     first, second = bob["carbon_statements"]
-    assert [one["key"] for one in (first, second)] == [
+    assert [transaction["key"] for transaction in (first, second)] == [
         f"carbon/bob/{DAY}",
         f"carbon/bob/{NEXT_DAY}",
     ]
@@ -273,8 +276,8 @@ def test_an_export_has_all_of_ones_own_and_nothing_of_others(day: Path) -> None:
     for opened in (first, second, store):
         content = bytes.fromhex(opened["salt"] + opened["canonical"])
         assert sha256(content).hex() == opened["commitment"]
-    about = [one for one in bob["transactions"] if "carbon" in one["kind"]]
-    assert [(one["kind"], one["body"]["participant"]) for one in about] == [
+    about = [transaction for transaction in bob["transactions"] if "carbon" in transaction["kind"]]
+    assert [(transaction["kind"], transaction["body"]["participant"]) for transaction in about] == [
         ("member_carbon", "bob")
     ]
     assert about[0]["payload"]["slots"][0]["charged_ug"] == 8_000_000
@@ -289,7 +292,7 @@ def test_an_export_has_all_of_ones_own_and_nothing_of_others(day: Path) -> None:
                 assert secret["canonical"] not in texts[mine]
 
 
-def test_parts_that_wait_are_open_positions(ledger: Path) -> None:
+def test_pending_parts_are_open_positions(ledger: Path) -> None:
     bench = WrittenBench.going_on(ledger)
     later_s = NEXT + LENGTH_S
     bench.open(first_s=later_s)
@@ -308,7 +311,7 @@ def test_parts_that_wait_are_open_positions(ledger: Path) -> None:
     assert audit_ledger(ledger).violations == []
 
 
-# Forgetting
+# Erasure
 
 
 def test_a_forgotten_member_leaves_no_carbon_behind(ledger: Path) -> None:
@@ -318,7 +321,11 @@ def test_a_forgotten_member_leaves_no_carbon_behind(ledger: Path) -> None:
     for statement in before["carbon_statements"]:
         for opened in (statement, *statement["lines"]):
             wanted |= {bytes.fromhex(opened["salt"]), bytes.fromhex(opened["canonical"])}
-    (part,) = [one for one in before["transactions"] if one["kind"] == "member_carbon"]
+    (part,) = [
+        transaction
+        for transaction in before["transactions"]
+        if transaction["kind"] == "member_carbon"
+    ]
     wanted.add(bytes.fromhex(part["sealed"]))
     proof = proof_of(ledger, prove_carbon, "ann", DAY)
     done = forget_participant(ledger, "bob", SEED)
@@ -340,17 +347,17 @@ def test_a_forgotten_member_leaves_no_carbon_behind(ledger: Path) -> None:
     assert forget_participant(ledger, "bob", SEED).already
 
 
-def test_lines_of_who_stays_are_watched_after_another_was_forgotten(ledger: Path) -> None:
-    """The blocks that wrote them are not executed any more; the tree in the statement is."""
+def test_remaining_lines_are_audited_after_another_member_is_erased(ledger: Path) -> None:
+    """Their blocks are no longer executed, so they are checked against the statement's tree."""
     forget_participant(ledger, "bob", SEED)
     line = decode(CarbonLine, stored(ledger, "private_documents", LINE, "data"))
     more = msgspec.structs.replace(line, supplied_ug=line.supplied_ug + 1)
     change(ledger, "private_documents", LINE, "data", encode(more))
-    found = audit_ledger(ledger).violations
-    assert any(f"documents of 'carbon/ann/{DAY}'" in text for text in found)
+    violations = audit_ledger(ledger).violations
+    assert any(f"documents of 'carbon/ann/{DAY}'" in text for text in violations)
 
 
-def test_carbon_goes_on_after_somebody_was_forgotten(ledger: Path) -> None:
+def test_carbon_accounting_continues_after_an_erasure(ledger: Path) -> None:
     forget_participant(ledger, "bob", SEED)
     bench = WrittenBench.going_on(ledger)
     go_on_alone(bench)
@@ -380,7 +387,7 @@ def go_on_alone(bench: Bench) -> None:
     bench.move(Phase.FINAL, first_s=start_s)
 
 
-# Handing on
+# Snapshots
 
 
 def test_a_restored_ledger_has_statements_with_their_lines(day: Path, tmp_path: Path) -> None:
@@ -407,8 +414,8 @@ def test_a_snapshot_without_a_line_is_refused(day: Path, tmp_path: Path) -> None
         restore_ledger(data, tmp_path / "x", where="s")
 
 
-class Noted(Bench):
-    """A bench that notes which blocks it was asked for."""
+class RecordingBench(Bench):
+    """A bench that records the requested blocks."""
 
     def __init__(self) -> None:
         super().__init__(GENESIS, SimulatedKeys(SEED))
@@ -420,15 +427,15 @@ class Noted(Bench):
 
 
 def test_state_sync_brings_statements_with_their_lines(tmp_path: Path) -> None:
-    bench = Noted()
+    bench = RecordingBench()
     settle(bench)
     bench.accept(*allotment(bench))
     bench.move(Phase.FINAL, slots=2)
-    giver = Dialogue(tmp_path / "giver", Noted(), 1)
+    giver = Dialogue(tmp_path / "giver", RecordingBench(), 1)
     giver.begin()
     for transactions in bench.blocks:
         giver.block(*transactions)
-    taker = Dialogue(tmp_path / "taker", Noted())
+    taker = Dialogue(tmp_path / "taker", RecordingBench())
     last = giver.ask(abci.LIST_SNAPSHOTS, abci.Empty(), abci.ResponseListSnapshots).snapshots[-1]
     offer = abci.RequestOfferSnapshot(last, giver.adapter.application.last_hash)
     assert taker.ask(abci.OFFER_SNAPSHOT, offer, abci.ResponseResult).result == abci.ACCEPT

@@ -1,4 +1,4 @@
-"""What a validator's process writes into its log of its own accord."""
+"""Logging of unhandled exceptions in a validator process."""
 
 from __future__ import annotations
 

@@ -36,8 +36,8 @@ def test_a_validator_that_stops_ends_the_run_with_its_reason(
     assert (tmp_path / NETWORK).is_dir()
 
 
-def test_a_validator_ends_with_whoever_started_it() -> None:
-    """Also when that is killed: the pipe on its standard input closes all the same."""
+def test_validator_exits_with_its_parent() -> None:
+    """This holds even if the parent is killed, because the pipe on standard input still closes."""
     code = "from gridpact.node.__main__ import end_with_parent as wait; wait()"
     child = subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE)
     assert child.stdin is not None

@@ -1,4 +1,4 @@
-"""Block records name the voting weights in force, and the audit works them out again."""
+"""Block records name the voting weights in force, and the audit recomputes them."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ from gridpact.node import (
 )
 
 
-def written(folder: Path) -> int:
-    """Two settlement rounds on disk; returns how often the weights have changed."""
+def write_rounds(folder: Path) -> int:
+    """Write two settlement rounds to disk and return the number of weight changes."""
     genesis = msgspec.structs.replace(genesis_with(SimulatedKeys(SEED)), voting="turns")
     bench = WrittenBench(folder, genesis)
     trade_a_day(bench)
@@ -39,23 +39,23 @@ def written(folder: Path) -> int:
     return bench.application.engine_state.epoch
 
 
-def test_an_audit_works_out_the_weights_again(tmp_path: Path) -> None:
-    assert written(tmp_path / "ledger") == 2
+def test_audit_recomputes_the_weights(tmp_path: Path) -> None:
+    assert write_rounds(tmp_path / "ledger") == 2
     assert audit_ledger(tmp_path / "ledger").violations == []
 
 
 def test_a_ledger_whose_records_name_wrong_weights_is_caught(tmp_path: Path) -> None:
-    """Broken twin: it never follows the ledger, and names the weights of the genesis file."""
+    """The mutant ignores the ledger and always records the genesis weights."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Application, "engine_state", property(lambda self: self.engine))
-        assert written(tmp_path / "ledger") == 0
-    found = audit_ledger(tmp_path / "ledger").violations
-    assert any("validators is" in text for text in found)
-    assert any("engine_root is" in text for text in found)
+        assert write_rounds(tmp_path / "ledger") == 0
+    violations = audit_ledger(tmp_path / "ledger").violations
+    assert any("validators is" in text for text in violations)
+    assert any("engine_root is" in text for text in violations)
 
 
 def test_a_ledger_without_old_payloads_is_still_checked(tmp_path: Path) -> None:
-    """A validator who trades, weights that changed twice, and a member who is forgotten."""
+    """The ledger has a trading validator, two weight changes and an erased member."""
     folder = tmp_path / "ledger"
     genesis = msgspec.structs.replace(genesis_with(SimulatedKeys(SEED)), voting="turns")
     bench = WrittenBench(folder, genesis)
@@ -70,7 +70,7 @@ def test_a_ledger_without_old_payloads_is_still_checked(tmp_path: Path) -> None:
 
 
 def test_a_ledger_of_elections_is_audited_forgotten_and_restored(tmp_path: Path) -> None:
-    """Bob alone votes on after Ann is forgotten, also on a ledger without a past."""
+    """Only Bob keeps voting after Ann is erased, also on a ledger restored from a snapshot."""
     folder, names = tmp_path / "ledger", [f"v{number}" for number in range(1, 7)]
     genesis = decided_by(names, SimulatedKeys(SEED))
     bench = WrittenBench(folder, msgspec.structs.replace(genesis, voting="elected"))

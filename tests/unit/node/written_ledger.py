@@ -1,5 +1,4 @@
-"""The chain of `ledger_harness`, written to a folder block by block, and what lies in that
-folder."""
+"""The chain of `ledger_harness`, written to a ledger folder block by block."""
 
 from __future__ import annotations
 
@@ -33,7 +32,7 @@ class WrittenBench(Bench):
 
     @classmethod
     def going_on(cls, folder: Path) -> WrittenBench:
-        """On a ledger that is already there."""
+        """Return a bench that continues an existing ledger."""
         bench = cls.__new__(cls)
         keys = SimulatedKeys(SEED)
         bench.folder = folder
@@ -61,7 +60,7 @@ class WrittenBench(Bench):
         return self.write("operator", Kind.CLOSE_ACCOUNT, body)
 
     def barrier(self) -> None:
-        """Nothing but a barrier: the first slot is final and stays so."""
+        """Commit a bare barrier, which refers to the first slot and leaves it final."""
         self.move(Phase.FINAL)
 
 

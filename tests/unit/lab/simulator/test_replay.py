@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.unit.lab.simulator.traces import Alone
-from tests.unit.node.replica.hosts import Company
+from tests.unit.node.replica.hosts import Cluster
 
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.raft import RaftReplica
@@ -45,7 +45,7 @@ def company(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("company")
 
     async def work() -> None:
-        three = Company(folder)
+        three = Cluster(folder)
         three.start()
         first = await three.leader()
         first.host.feed(Propose(1, b"one"))
@@ -63,7 +63,7 @@ def company(tmp_path_factory: pytest.TempPathFactory) -> Path:
         )
         three.close()
 
-    def list_payloads(three: Company, name: str) -> list[bytes]:
+    def list_payloads(three: Cluster, name: str) -> list[bytes]:
         return [effect.payload for effect in three[name].told() if isinstance(effect, Decide)]
 
     asyncio.run(work())

@@ -1,4 +1,4 @@
-"""CometBFT's side of the conversation, played by a test, and a day to talk about."""
+"""A scripted CometBFT side of the ABCI conversation, and sample blocks for it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from gridpact.node.cometbft.protobuf import Message
 
 
 def keys_of(names: Iterable[str]) -> dict[str, bytes]:
-    """With which validators sign for CometBFT."""
+    """Return the validators' consensus keys."""
     return {name: bytes([number]) * 32 for number, name in enumerate(names)}
 
 
@@ -27,7 +27,7 @@ Response = TypeVar("Response", bound=Message)
 
 
 class Dialogue:
-    """One adapter on a ledger folder, asked in CometBFT's order."""
+    """An adapter on a ledger folder, driven in CometBFT's order of requests."""
 
     def __init__(self, folder: Path, bench: Bench, snapshots_every: int = 0) -> None:
         self.folder = folder
@@ -41,7 +41,7 @@ class Dialogue:
         self.adapter = Adapter(store, self.keys, snapshots_every=snapshots_every)
 
     def crash(self) -> Dialogue:
-        """Lose what is in memory and begin again on what is on the disk."""
+        """Discard the in-memory state and restart from the disk."""
         self.adapter.close()
         return Dialogue(self.folder, self.bench, self.snapshots_every)
 
@@ -54,7 +54,7 @@ class Dialogue:
         return self.ask(abci.INFO, abci.Empty(), abci.ResponseInfo)
 
     def first(self) -> abci.RequestInitChain:
-        """The request with which this chain begins."""
+        """Return this chain's `InitChain` request."""
         genesis_hash = self.adapter.application.genesis_hash
         validators = tuple(
             abci.ValidatorUpdate(abci.PublicKey(key), 1) for key in self.keys.values()
@@ -68,7 +68,7 @@ class Dialogue:
         assert answer.app_hash == self.adapter.application.genesis_hash
 
     def bring(self, *transactions: Signed) -> None:
-        """Payloads and envelopes come in."""
+        """Deliver payloads and envelopes."""
         for envelope, payload in transactions:
             if payload:
                 assert self.adapter.take(envelope, payload)
@@ -101,7 +101,7 @@ class Dialogue:
         self.ask(abci.COMMIT, abci.Empty(), abci.ResponseCommit)
 
     def block(self, *transactions: Signed) -> abci.ResponseFinalizeBlock:
-        """One block from mempool to disk."""
+        """Take one block from the mempool to the disk."""
         self.bring(*transactions)
         chosen = self.prepare(*(envelope for envelope, _ in transactions))
         assert len(chosen) == len(transactions)
@@ -113,7 +113,7 @@ class Dialogue:
 
 
 def blocks_of_a_slot(bench: Bench) -> list[tuple[Signed, ...]]:
-    """What a bench has accepted, block by block: two members, one slot from orders to delivery."""
+    """Return a bench's accepted blocks: two members, and one slot from orders to delivery."""
     blocks: list[tuple[Signed, ...]] = []
 
     def both(*transactions: Signed) -> None:

@@ -1,7 +1,7 @@
-"""The conversation with CometBFT: every request, crashes between them, and missing payloads.
+"""The ABCI application: every request, crashes between requests, and missing payloads.
 
-Method: a test plays CometBFT against an adapter on a real folder; a bench in memory says which
-state the same transactions must give.
+The tests act as CometBFT against an adapter on a real folder. An in-memory bench gives the state
+that the same transactions must produce.
 """
 
 from __future__ import annotations
@@ -89,7 +89,8 @@ def test_a_crash_leaves_one_height_or_the_next(
         info = dialogue.info()
         assert info.last_block_height == (number + 1 if stop == "commit" else number)
         if stop != "commit":
-            dialogue.finalize(request)  # payloads are here since the vote, nobody has to ask
+            # the payloads have been durable since the vote, so no fetch is needed
+            dialogue.finalize(request)
             dialogue.commit()
     assert root(dialogue) == bench.market_root
 
@@ -98,10 +99,8 @@ def _power_cut(*_: object) -> None:
     raise OSError("power cut")
 
 
-def test_a_block_that_was_executed_but_not_decided_leaves_nothing(
-    dialogue: Dialogue, bench: Bench
-) -> None:
-    """CometBFT that starts anew may send another block than the one that was executed."""
+def test_executed_but_uncommitted_block_leaves_no_trace(dialogue: Dialogue, bench: Bench) -> None:
+    """After a restart, CometBFT may send a different block from the one that was executed."""
     dialogue.begin()
     ann, bob = bench.register("ann"), bench.register("bob")
     dialogue.bring(ann, bob)
@@ -136,7 +135,7 @@ def test_a_payload_is_needed_to_vote_and_to_execute(dialogue: Dialogue, bench: B
     assert len(asked) == 3, "it asks until the payload is there"
 
 
-def test_what_a_block_needs_comes_in_although_there_is_no_room(
+def test_payloads_for_a_block_are_accepted_when_the_pool_is_full(
     dialogue: Dialogue, bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dialogue.begin()
@@ -164,11 +163,11 @@ def test_a_decided_replay_is_refused_with_the_payload_from_the_ledger(
     assert [r.code for r in dialogue.finalize(request).tx_results] == [Verdict.NONCE_USED]
     dialogue.commit()
     dialogue.adapter.close()
-    (found,) = audit_ledger(dialogue.folder / "ledger").violations
-    assert "no honest replica" in found
+    (violation,) = audit_ledger(dialogue.folder / "ledger").violations
+    assert "no honest replica" in violation
 
 
-def test_a_payload_that_fits_no_envelope_is_not_kept(dialogue: Dialogue, bench: Bench) -> None:
+def test_payload_without_a_matching_envelope_is_dropped(dialogue: Dialogue, bench: Bench) -> None:
     envelope, payload = bench.register("ann")
     assert not dialogue.adapter.take(envelope, payload + b"x")
     assert not dialogue.adapter.take(envelope, b"")
@@ -176,7 +175,7 @@ def test_a_payload_that_fits_no_envelope_is_not_kept(dialogue: Dialogue, bench: 
     assert dialogue.adapter.payloads.get(sha256(envelope)) is None
 
 
-def test_payloads_are_given_before_and_after_they_are_in_the_ledger(
+def test_payloads_are_served_before_and_after_their_commit(
     dialogue: Dialogue, bench: Bench
 ) -> None:
     dialogue.begin()
@@ -208,7 +207,7 @@ def test_a_proposal_against_the_rules_is_rejected(dialogue: Dialogue, bench: Ben
     assert dialogue.accepts(dialogue.request(ann[0], bob[0]))
 
 
-def test_what_is_unreadable_in_a_decided_block_gets_a_verdict(
+def test_undecodable_transaction_in_a_decided_block_gets_a_verdict(
     dialogue: Dialogue, bench: Bench
 ) -> None:
     dialogue.begin()
@@ -221,9 +220,7 @@ def test_what_is_unreadable_in_a_decided_block_gets_a_verdict(
     assert [row.sealed for row in rows] == [None, ann[1]]
 
 
-def test_the_mempool_counts_nonces_and_says_what_it_refuses(
-    dialogue: Dialogue, bench: Bench
-) -> None:
+def test_mempool_tracks_nonces_and_reports_rejections(dialogue: Dialogue, bench: Bench) -> None:
     dialogue.begin()
     refused: list[tuple[bytes, Verdict]] = []
     dialogue.adapter.refused = lambda *told: refused.append(told)
@@ -242,9 +239,7 @@ def test_the_mempool_counts_nonces_and_says_what_it_refuses(
     assert dialogue.check(second[0], RECHECK).code == 0
 
 
-def test_a_cometbft_that_starts_anew_is_offered_the_same_again(
-    dialogue: Dialogue, bench: Bench
-) -> None:
+def test_restarted_cometbft_accepts_the_same_transactions(dialogue: Dialogue, bench: Bench) -> None:
     dialogue.begin()
     ann, bob = bench.register("ann"), bench.register("bob")
     dialogue.bring(ann)
@@ -307,7 +302,7 @@ def test_requests_without_effect(dialogue: Dialogue) -> None:
         assert answer.result == result
 
 
-def test_out_of_turn_is_an_error(dialogue: Dialogue) -> None:
+def test_request_out_of_order_is_an_error(dialogue: Dialogue) -> None:
     dialogue.begin()
     with pytest.raises(InputError, match="no block"):
         dialogue.commit()
@@ -328,9 +323,7 @@ def test_the_ledger_of_another_engine_is_refused(tmp_path: Path, bench: Bench) -
         Dialogue(tmp_path, bench)
 
 
-def test_forgetting_makes_no_block_on_a_ledger_that_others_decide(
-    dialogue: Dialogue, bench: Bench
-) -> None:
+def test_erasure_adds_no_block_to_a_replicated_ledger(dialogue: Dialogue, bench: Bench) -> None:
     dialogue.begin()
     for transactions in blocks_of_a_slot(bench)[:1]:
         dialogue.block(*transactions)

@@ -1,4 +1,4 @@
-"""The engine port without CometBFT: a test stands in for its RPC and its blocks."""
+"""The CometBFT engine port, with the tests standing in for CometBFT's RPC and blocks."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from gridpact.node.cometbft.rpc import RpcError
 
 
 class Node:
-    """Mempool, blocks and link of one validator, all played."""
+    """A scripted mempool, block producer and payload connection of one validator."""
 
     def __init__(self, dialogue: Dialogue) -> None:
         self.adapter = dialogue.adapter
@@ -33,7 +33,7 @@ class Node:
         self.pool: list[bytes] = []
         self.pushed: list[tuple[bytes, bytes]] = []
         self.failures = 0
-        """How many offers fail from now on."""
+        """Number of upcoming broadcasts that fail."""
         self.offered = asyncio.Event()
         self.time_s = 0
 
@@ -61,7 +61,7 @@ class Node:
         return told
 
     async def block(self) -> None:
-        """What is in the pool becomes a block."""
+        """Commit the mempool's contents as a block."""
         request = self.dialogue.request(*self.pool)
         self.pool.clear()
         for number, asked in (
@@ -73,14 +73,14 @@ class Node:
 
 
 async def submit(engine: CometbftEngine, *transactions: Signed) -> None:
-    """Submit transactions, all of which are taken in."""
+    """Submit transactions that must all be admitted."""
     for signed in transactions:
         assert await engine.submit(*signed) == Verdict.ACCEPTED
 
 
 @pytest.fixture
 def run(tmp_path: Path) -> Callable[[Callable[[CometbftEngine, Node], Awaitable[None]]], None]:
-    """Runs a test on an engine whose node is played."""
+    """Run a test on an engine with a scripted node."""
 
     def started(work: Callable[[CometbftEngine, Node], Awaitable[None]]) -> None:
         async def whole() -> None:
@@ -121,7 +121,7 @@ def test_a_receipt_comes_with_the_block(run: Run) -> None:
     run(work)
 
 
-def test_what_the_mempool_refuses_is_a_refusal(run: Run) -> None:
+def test_mempool_rejection_is_returned_as_a_refusal(run: Run) -> None:
     async def work(engine: CometbftEngine, node: Node) -> None:
         bench = node.dialogue.bench
         bench.register("never-sent")
@@ -134,7 +134,7 @@ def test_what_the_mempool_refuses_is_a_refusal(run: Run) -> None:
     run(work)
 
 
-def test_what_was_not_taken_is_offered_again(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_broadcast_is_repeated(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine_module, "RETRY_S", 0.01)
     monkeypatch.setattr(engine_module, "QUIET_S", 0.05)
 
@@ -159,7 +159,7 @@ def test_what_was_not_taken_is_offered_again(run: Run, monkeypatch: pytest.Monke
 def test_a_phase_waits_outside_of_the_mempool_until_its_time(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """CometBFT makes one empty block after the other while its mempool has anything."""
+    """CometBFT produces empty blocks for as long as its mempool is not empty."""
     monkeypatch.setattr(engine_module, "EARLY_S", 0.01)
 
     async def work(engine: CometbftEngine, node: Node) -> None:
@@ -199,7 +199,7 @@ def test_a_phase_whose_nonce_is_used_waits_no_longer(
     run(work)
 
 
-def test_a_forged_phase_holds_nobody_up(run: Run) -> None:
+def test_forged_phase_blocks_no_sender(run: Run) -> None:
     async def work(engine: CometbftEngine, node: Node) -> None:
         bench = node.dialogue.bench
         ann = bench.register("ann")
@@ -214,7 +214,7 @@ def test_a_forged_phase_holds_nobody_up(run: Run) -> None:
     run(work)
 
 
-def test_what_is_wrong_is_refused_at_once(run: Run) -> None:
+def test_invalid_transaction_is_rejected_at_once(run: Run) -> None:
     async def work(engine: CometbftEngine, node: Node) -> None:
         bench = node.dialogue.bench
         envelope, payload = bench.register("ann")
@@ -230,7 +230,7 @@ def test_what_is_wrong_is_refused_at_once(run: Run) -> None:
     run(work)
 
 
-def test_who_waits_is_told_when_the_validator_stops(run: Run) -> None:
+def test_pending_requests_fail_when_the_validator_stops(run: Run) -> None:
     async def work(engine: CometbftEngine, node: Node) -> None:
         ann = node.dialogue.bench.register("ann")
         await engine.submit(*ann)

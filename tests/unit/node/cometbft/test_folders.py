@@ -1,4 +1,4 @@
-"""Folders of validators: what the others know of one is what it is, and its keys are its own."""
+"""Home folders of CometBFT validators: consistent peer entries and private keys."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ def homes(tmp_path: Path) -> list[Path]:
     return write_homes(tmp_path / "net", genesis)
 
 
-def test_each_knows_the_others_by_their_certificates(homes: list[Path]) -> None:
+def test_each_validator_pins_the_certificates_of_its_peers(homes: list[Path]) -> None:
     settings = [read_settings(home) for home in homes]
-    members = [one.member() for one in settings]
+    members = [node_settings.member() for node_settings in settings]
     assert [member.name for member in members] == [home.name for home in homes]
     assert len({member.certificate for member in members}) == 3
-    for home, one, own in zip(homes, settings, members, strict=True):
-        assert one.peers == [member for member in members if member != own]
+    for home, node_settings, own in zip(homes, settings, members, strict=True):
+        assert node_settings.peers == [member for member in members if member != own]
         Mesh(  # raises when key and certificates do not fit
             own,
             home / LINK_KEY,
-            one.peers,
+            node_settings.peers,
             chain=bytes(32),
             version=1,
             received=lambda *_: None,
@@ -47,7 +47,7 @@ def test_each_knows_the_others_by_their_certificates(homes: list[Path]) -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="no modes")
-def test_secrets_are_the_owners_alone_and_nowhere_else(homes: list[Path]) -> None:
+def test_secrets_are_private_and_stored_only_once(homes: list[Path]) -> None:
     for home in homes:
         config = home / "cometbft" / "config"
         for path in (home / LINK_KEY, home / SIGNER / "key-1.json", config / "node_key.json"):
@@ -68,7 +68,7 @@ def test_only_the_signer_has_the_key_that_the_genesis_names(homes: list[Path]) -
 
 
 @pytest.mark.parametrize("cut", ['"certificate"', '"peers"'])
-def test_settings_without_certificates_are_none(homes: list[Path], cut: str) -> None:
+def test_settings_without_certificates_are_rejected(homes: list[Path], cut: str) -> None:
     path = homes[0] / NODE
     path.write_text(path.read_text().replace(cut, '"other"', 1))
     with pytest.raises(InputError, match="no settings of a validator"):

@@ -1,4 +1,4 @@
-"""Payloads between validators: pushed, asked for, and peers that do not keep to the protocol."""
+"""Payload gossip between validators: pushes, requests and protocol violations."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ HELLO = frame_on(GREETING, encode(Hello(LINK_VERSION, CHAIN, "x")))
 
 
 class Shelf:
-    """Payloads in a dictionary; an event tells that something came."""
+    """An in-memory payload store, with an event that is set on each arrival."""
 
     def __init__(self, *items: tuple[bytes, bytes]) -> None:
         self.items = dict(items)
@@ -52,7 +52,7 @@ Work = Callable[[list[PayloadLink], list[Shelf], Place], Awaitable[None]]
 
 @pytest.fixture
 def linked(tmp_path: Path) -> Callable[..., None]:
-    """Runs something on links that all know each other, and x, which is none."""
+    """Run a test on a full mesh of payload connections, plus a raw member x."""
 
     async def run(work: Work, shelves: list[Shelf]) -> None:
         names = "abcd"[: len(shelves)]
@@ -82,9 +82,9 @@ def linked(tmp_path: Path) -> Callable[..., None]:
 Linked = Callable[..., None]
 
 
-def test_what_is_pushed_comes_to_all(linked: Linked) -> None:
+def test_pushed_payload_reaches_all_peers(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
-        await links[0].fetch([sha256(b"greeting")], FETCH_S)  # from the last one to be reached
+        await links[0].fetch([sha256(b"greeting")], FETCH_S)  # from the last one to connect
         await links[0].fetch([sha256(b"farewell")], FETCH_S)
         links[0].push([*ITEMS, (b"three", b"")])
         for shelf in shelves[1:]:
@@ -95,7 +95,7 @@ def test_what_is_pushed_comes_to_all(linked: Linked) -> None:
     linked(work, Shelf(), Shelf((b"greeting", b"1")), Shelf((b"farewell", b"2")))
 
 
-def test_what_is_asked_for_comes_from_whoever_has_it(linked: Linked) -> None:
+def test_requested_payload_comes_from_any_peer_that_has_it(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
         await links[0].fetch([sha256(envelope) for envelope, _ in ITEMS], FETCH_S)
         assert shelves[0].items == dict(ITEMS)
@@ -103,7 +103,7 @@ def test_what_is_asked_for_comes_from_whoever_has_it(linked: Linked) -> None:
     linked(work, Shelf(), Shelf(ITEMS[0]), Shelf(ITEMS[1]))
 
 
-def test_asking_ends_after_its_time(linked: Linked) -> None:
+def test_fetch_ends_after_its_timeout(linked: Linked) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], _: Place) -> None:
         await links[0].fetch([sha256(b"nobody has it"), sha256(b"one")], FETCH_S)
         assert shelves[0].items == dict(ITEMS[:1])
@@ -122,7 +122,7 @@ def test_asking_ends_after_its_time(linked: Linked) -> None:
         ((LIMITS.frame_bytes_max + 1).to_bytes(4, "big"), Reason.OVERSIZED),
     ],
 )
-def test_a_peer_that_does_not_keep_to_the_protocol_is_left(
+def test_peer_that_violates_the_protocol_is_disconnected(
     data: bytes, reason: Reason, linked: Linked
 ) -> None:
     async def work(links: list[PayloadLink], shelves: list[Shelf], here: Place) -> None:
@@ -138,7 +138,7 @@ def test_a_peer_that_does_not_keep_to_the_protocol_is_left(
     linked(work, Shelf())
 
 
-def test_long_lists_are_several_frames_of_a_size_that_is_taken() -> None:
+def test_long_lists_are_split_within_the_frame_limit() -> None:
     items = [(bytes([n]), bytes(2**20)) for n in range(20)]
     messages = pushes(items)
     assert len(messages) == 7

@@ -1,6 +1,6 @@
-"""Finding the program, the version that everything is pinned to, and starting it again.
+"""Locating the CometBFT executable, its pinned version, and restarting it.
 
-Method: a script plays the program; it says how it was called and ends, or stays.
+A script stands in for the executable. It reports its arguments and then exits or keeps running.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from gridpact.node.cometbft.process import (
 ROOT = Path(__file__).resolve().parents[4]
 
 
-def test_make_builds_the_version_that_we_speak() -> None:
+def test_make_builds_the_supported_version() -> None:
     text = (ROOT / "Makefile").read_text(encoding="utf-8")
     assert re.findall(r"^COMETBFT := (\S+)$", text, re.MULTILINE) == [VERSION]
 
 
-def test_a_program_that_is_not_there_is_named_with_what_to_do(
+def test_missing_program_is_reported_with_a_remedy(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setenv(SETTING, str(tmp_path / "nothing"))
@@ -53,8 +53,8 @@ exec sleep 60
 """
 
 
-class Started:
-    """A program that is started again and again, and what its host was told."""
+class Supervisor:
+    """A supervised program, with the callbacks that its supervisor made."""
 
     def __init__(self, folder: Path, script: str) -> None:
         self.program = folder / "cometbft"
@@ -82,13 +82,13 @@ class Started:
         await self.is_up.wait()
 
 
-def test_a_program_that_cannot_start_is_trouble_until_it_answers(
+def test_program_is_unavailable_until_it_responds(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(process_module, "PAUSE_S", 0.0)
 
     async def run() -> None:
-        started = Started(tmp_path, ENDS)
+        started = Supervisor(tmp_path, ENDS)
         process = started.process
         assert process.trouble == "CometBFT is starting"
         process.start()
@@ -110,7 +110,7 @@ def test_a_program_that_cannot_start_is_trouble_until_it_answers(
     assert f"called with start --home {tmp_path} {sockets}\n" in log
 
 
-def test_pauses_grow_up_to_a_minute() -> None:
+def test_backoff_grows_up_to_a_minute() -> None:
     pauses = [pause_after(ends) for ends in range(9)]
     assert pauses == [0.5, 1, 2, 4, 8, 16, 32, 60, 60]
     assert pause_after(10**6) == PAUSE_MAX_S
@@ -124,7 +124,7 @@ def test_pauses_grow_up_to_a_minute() -> None:
         ("one\npanic: no space\n\ngoroutine 1:\nmain.go:7\n", "panic: no space"),
     ],
 )
-def test_the_reason_is_in_what_it_said_since_its_start(
+def test_exit_reason_comes_from_the_log_since_the_last_start(
     tmp_path: Path, said: str, reason: str
 ) -> None:
     log, before = tmp_path / "cometbft.log", "ERROR: long ago\n"
@@ -132,7 +132,7 @@ def test_the_reason_is_in_what_it_said_since_its_start(
     assert read_exit_reason(log, len(before)) == reason
 
 
-def test_a_log_that_was_cut_or_taken_away_ends_nothing(tmp_path: Path) -> None:
+def test_truncated_or_deleted_log_is_tolerated(tmp_path: Path) -> None:
     log = tmp_path / "cometbft.log"
     assert read_exit_reason(log, 5) == ""
     log.write_text("ERROR: now\n", encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The wire format: what we write reads back, what is broken is named, nothing else is raised."""
+"""The protobuf wire format: round trips, and malformed input raising only `WireError`."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def values_of(field: Field) -> st.SearchStrategy[Any]:
 
 
 def some(kind: type[Message]) -> st.SearchStrategy[Message]:
-    """Any message of a type."""
+    """Return a strategy for any message of a type."""
     fields = {}
     for field in kind.FIELDS.values():
         values = values_of(field)
@@ -51,8 +51,8 @@ def test_every_message_reads_back(number: int, data: st.DataObject) -> None:
     request = data.draw(some(request_type))
     assert abci.read_request(write_request(number, request)) == (number, request)
     response = data.draw(some(response_type))
-    found = read_response(abci.write_response(number, response))
-    assert found == (number + 1, response)
+    decoded = read_response(abci.write_response(number, response))
+    assert decoded == (number + 1, response)
 
 
 @given(st.binary(max_size=200))
@@ -76,7 +76,7 @@ def test_a_damaged_request_is_a_request_or_a_wire_error(number: int, data: st.Da
         return
 
 
-# What the public format says, byte by byte
+# Byte-level examples of the public format
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_unknown_fields_are_skipped_and_the_last_value_counts() -> None:
         ("0a" + "ff" * 9 + "02", "64 bits"),
     ],
 )
-def test_what_is_wrong_is_named(data: str, words: str) -> None:
+def test_malformed_input_is_described(data: str, words: str) -> None:
     with pytest.raises(WireError, match=words):
         decode(abci.Echo, bytes.fromhex(data))
 

@@ -1,4 +1,4 @@
-"""Sending to CometBFT: answers in every form of HTTP that Go uses, and answers that are none."""
+"""The CometBFT RPC client: all HTTP response forms that Go uses, and invalid responses."""
 
 from __future__ import annotations
 
@@ -25,8 +25,10 @@ def chunked(body: str) -> bytes:
     return f"{OK}Transfer-Encoding: chunked\r\n\r\n{parts}".encode()
 
 
-async def asked(answer: bytes, calls: int = 1) -> tuple[list[list[str]], list[bytes]]:
-    """What a client makes of an answer, and the bodies that it sent."""
+async def broadcast_with_response(
+    answer: bytes, calls: int = 1
+) -> tuple[list[list[str]], list[bytes]]:
+    """Return the client's result for a response, and the request bodies that it sent."""
     bodies: list[bytes] = []
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -51,7 +53,7 @@ async def asked(answer: bytes, calls: int = 1) -> tuple[list[list[str]], list[by
 @pytest.mark.parametrize("form", [plain, chunked])
 def test_both_forms_of_answers_are_read(form: type) -> None:
     both = f"[{TAKEN},{KNOWN}]"
-    told, bodies = asyncio.run(asked(form(both), 2))
+    told, bodies = asyncio.run(broadcast_with_response(form(both), 2))
     assert told == [["", "Internal: known"]] * 2
     calls = msgspec.json.decode(bodies[0])
     assert [call["params"]["tx"] for call in calls] == ["b25l", "dHdv"], "in order, in base64"
@@ -92,12 +94,12 @@ def test_a_node_is_up_when_it_answers_with_its_own_name(monkeypatch: pytest.Monk
         b"HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n",
     ],
 )
-def test_what_is_no_answer_is_an_error(answer: bytes) -> None:
+def test_invalid_response_is_an_error(answer: bytes) -> None:
     with pytest.raises(RpcError):
-        asyncio.run(asked(answer))
+        asyncio.run(broadcast_with_response(answer))
 
 
-def test_silence_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeout_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rpc_module, "ANSWER_WAITS_S", 0.1)
 
     async def silent() -> None:

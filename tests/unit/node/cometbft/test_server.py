@@ -1,7 +1,7 @@
-"""The socket: however the bytes are cut, the answers are the same; what is wrong ends it clearly.
+"""The ABCI socket: responses do not depend on how bytes are split, and errors close it cleanly.
 
-Method: a client sends recorded frames to a server on a real socket, cut at every byte; the handler
-answers with what it was asked, so that a frame that was cut wrongly shows.
+A client sends recorded frames over a real socket, split at every byte. The handler echoes each
+request, so that a wrongly reassembled frame is visible.
 """
 
 from __future__ import annotations
@@ -45,16 +45,16 @@ ASKED: list[tuple[int, Message]] = [
 ]
 
 
-def framed(number: int, request: Message) -> bytes:
+def encode_request(number: int, request: Message) -> bytes:
     data = write_request(number, request)
     return varint(len(data)) + data
 
 
-STREAM = b"".join(framed(number, request) for number, request in ASKED)
+STREAM = b"".join(encode_request(number, request) for number, request in ASKED)
 
 
-def told(number: int, request: Message) -> Message:
-    """The answer of the test's handler: a response of the right kind that names the request."""
+def expected_response(number: int, request: Message) -> Message:
+    """Return the test handler's response, which has the right type and identifies the request."""
     name = sha256(bytes([number]) + encode(request))
     response = abci.REQUESTS[number][1]
     for field in response.FIELDS.values():
@@ -68,13 +68,13 @@ def told(number: int, request: Message) -> Message:
 
 
 async def handler(number: int, request: Message) -> Message:
-    return told(number, request)
+    return expected_response(number, request)
 
 
 EXPECTED = b"".join(
     varint(len(data)) + data
     for data in (
-        abci.write_response(n, abci.Empty() if n == abci.FLUSH else told(n, request))
+        abci.write_response(n, abci.Empty() if n == abci.FLUSH else expected_response(n, request))
         for n, request in ASKED
     )
 )
@@ -99,7 +99,7 @@ class Client:
         return await asyncio.open_unix_connection(str(self.path))
 
     async def last_words(self, data: bytes) -> list[tuple[int, Message]]:
-        """What the server says to these bytes until it ends the connection."""
+        """Send bytes and return the server's responses until it closes the connection."""
         reader, writer = await self.connect()
         writer.write(data)
         said = await asyncio.wait_for(reader.read(-1), HANG_S)
@@ -108,11 +108,11 @@ class Client:
 
 
 def responses(data: bytes) -> list[tuple[int, Message]]:
-    found, at = [], 0
+    decoded, at = [], 0
     while (length := read_varint(data, at)) is not None:
         at = length[1] + length[0]
-        found.append(read_response(data[length[1] : at]))
-    return found
+        decoded.append(read_response(data[length[1] : at]))
+    return decoded
 
 
 def run(folder: Path, work: Callable[[Client], Awaitable[None]], **limits: int) -> None:
@@ -168,11 +168,13 @@ def test_a_stream_of_single_bytes_has_the_same_answers(tmp_path: Path) -> None:
         (varint(3) + b"\x0a\x01\x0a", "cut off"),
     ],
 )
-def test_what_is_malformed_ends_the_connection_after_what_came_before(
+def test_malformed_frame_closes_the_connection_after_earlier_responses(
     tmp_path: Path, data: bytes, words: str
 ) -> None:
     async def malformed(client: Client) -> None:
-        said = await client.last_words(framed(abci.ECHO, abci.Echo("first")) + data + STREAM)
+        said = await client.last_words(
+            encode_request(abci.ECHO, abci.Echo("first")) + data + STREAM
+        )
         assert [number for number, _ in said] == [abci.ECHO + 1, abci.EXCEPTION]
         last = said[-1][1]
         assert isinstance(last, abci.ResponseException)
@@ -187,7 +189,7 @@ def test_what_is_malformed_ends_the_connection_after_what_came_before(
 
 
 @pytest.mark.parametrize("error", [StoreError("the disk is full"), RuntimeError("a bug")])
-def test_a_request_that_fails_ends_the_connection_and_is_told(
+def test_handler_error_closes_the_connection_and_is_reported(
     tmp_path: Path, error: Exception
 ) -> None:
     async def failing(client: Client) -> None:
@@ -215,13 +217,15 @@ def test_connections_do_not_wait_for_each_other_and_keep_their_order(tmp_path: P
 
         client.server.handler = slow
         first, second = await client.connect(), await client.connect()
-        first[1].write(framed(abci.ECHO, abci.Echo("slow")) + framed(abci.ECHO, abci.Echo("a")))
-        second[1].write(framed(abci.ECHO, abci.Echo("b")))
-        answer = framed(abci.ECHO, abci.Echo("b"))
+        first[1].write(
+            encode_request(abci.ECHO, abci.Echo("slow")) + encode_request(abci.ECHO, abci.Echo("a"))
+        )
+        second[1].write(encode_request(abci.ECHO, abci.Echo("b")))
+        answer = encode_request(abci.ECHO, abci.Echo("b"))
         said = await asyncio.wait_for(second[0].readexactly(len(answer)), HANG_S)
         assert responses(said) == [(abci.ECHO + 1, abci.Echo("b"))]
         held.set()
-        size = len(framed(abci.ECHO, abci.Echo("slow")) + answer)
+        size = len(encode_request(abci.ECHO, abci.Echo("slow")) + answer)
         said = await asyncio.wait_for(first[0].readexactly(size), HANG_S)
         words = [message for _, message in responses(said)]
         assert words == [abci.Echo("slow"), abci.Echo("a")]
@@ -235,9 +239,11 @@ def test_a_flood_is_read_no_faster_than_it_is_answered(tmp_path: Path) -> None:
     async def flood(client: Client) -> None:
         count = 3 * REQUESTS_WAITING_MAX
         reader, writer = await client.connect()
-        one = framed(abci.ECHO, abci.Echo("again and again"))
-        answer = abci.write_response(abci.ECHO, told(abci.ECHO, abci.Echo("again and again")))
-        writer.write(one * count)
+        echo_frame = encode_request(abci.ECHO, abci.Echo("again and again"))
+        answer = abci.write_response(
+            abci.ECHO, expected_response(abci.ECHO, abci.Echo("again and again"))
+        )
+        writer.write(echo_frame * count)
         size = count * len(varint(len(answer)) + answer)
         said = await asyncio.wait_for(reader.readexactly(size), HANG_S)
         assert said == (varint(len(answer)) + answer) * count
@@ -263,7 +269,7 @@ def test_one_connection_too_many_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="no modes")
-def test_only_the_owner_reaches_the_socket_also_where_a_killed_one_left_it(tmp_path: Path) -> None:
+def test_socket_is_private_even_when_it_replaces_a_stale_one(tmp_path: Path) -> None:
     client = Client(tmp_path)
     with socket.socket(socket.AF_UNIX) as killed:
         killed.bind(str(client.path))

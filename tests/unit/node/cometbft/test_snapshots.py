@@ -1,4 +1,4 @@
-"""State sync between two adapters: the same state, or a refusal that leaves the ledger empty."""
+"""State sync between two adapters gives the same state, or leaves the ledger empty."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def taker(tmp_path: Path) -> Dialogue:
     return Dialogue(tmp_path / "taker", Bench())
 
 
-def listed(giver: Dialogue) -> tuple[abci.Snapshot, ...]:
+def list_snapshots(giver: Dialogue) -> tuple[abci.Snapshot, ...]:
     return giver.ask(abci.LIST_SNAPSHOTS, abci.Empty(), abci.ResponseListSnapshots).snapshots
 
 
@@ -57,9 +57,9 @@ def apply(taker: Dialogue, index: int, data: bytes) -> abci.ResponseApplySnapsho
 
 
 def test_a_snapshot_gives_state_and_height(giver: Dialogue, taker: Dialogue) -> None:
-    found = listed(giver)
-    assert len(found) == KEPT
-    last = found[-1]
+    offer_list = list_snapshots(giver)
+    assert len(offer_list) == KEPT
+    last = offer_list[-1]
     assert last.height == giver.adapter.height
     assert last.chunks > 2
     assert offer(taker, last, giver.adapter.application.last_hash) == abci.ACCEPT
@@ -74,7 +74,7 @@ def test_a_snapshot_gives_state_and_height(giver: Dialogue, taker: Dialogue) -> 
 
 
 def test_the_chain_goes_on_from_a_snapshot(giver: Dialogue, taker: Dialogue) -> None:
-    last = listed(giver)[-1]
+    last = list_snapshots(giver)[-1]
     offer(taker, last, giver.adapter.application.last_hash)
     for index in range(last.chunks):
         apply(taker, index, chunk(giver, last, index))
@@ -85,10 +85,8 @@ def test_the_chain_goes_on_from_a_snapshot(giver: Dialogue, taker: Dialogue) -> 
     assert audit_ledger(taker.folder / "ledger").violations == []
 
 
-def test_a_damaged_chunk_is_fetched_again_from_somebody_else(
-    giver: Dialogue, taker: Dialogue
-) -> None:
-    last = listed(giver)[-1]
+def test_corrupt_chunk_is_refetched_from_another_peer(giver: Dialogue, taker: Dialogue) -> None:
+    last = list_snapshots(giver)[-1]
     offer(taker, last, giver.adapter.application.last_hash)
     good = chunk(giver, last, 0)
     answer = apply(taker, 0, good[:-1] + b"\x00")
@@ -98,7 +96,7 @@ def test_a_damaged_chunk_is_fetched_again_from_somebody_else(
 
 
 def test_a_snapshot_of_another_record_is_rejected(giver: Dialogue, taker: Dialogue) -> None:
-    older, last = listed(giver)[-2:]
+    older, last = list_snapshots(giver)[-2:]
     before = taker.info()
     assert offer(taker, older, giver.adapter.application.last_hash) == abci.ACCEPT
     results = [
@@ -111,8 +109,8 @@ def test_a_snapshot_of_another_record_is_rejected(giver: Dialogue, taker: Dialog
     assert last.height > older.height
 
 
-def test_an_offer_that_makes_no_sense_is_rejected(giver: Dialogue, taker: Dialogue) -> None:
-    last, name = listed(giver)[-1], giver.adapter.application.last_hash
+def test_invalid_offer_is_rejected(giver: Dialogue, taker: Dialogue) -> None:
+    last, name = list_snapshots(giver)[-1], giver.adapter.application.last_hash
     hashes = sha256(b"") * 2
     for snapshot, result in (
         (abci.Snapshot(9, 2, 1, b"", hashes[:32]), abci.REJECT_FORMAT),
@@ -124,9 +122,9 @@ def test_an_offer_that_makes_no_sense_is_rejected(giver: Dialogue, taker: Dialog
     assert offer(giver, last, name) == abci.ABORT, "it has a ledger"
 
 
-def test_where_the_settings_do_not_say_so_nothing_is_given(taker: Dialogue) -> None:
+def test_snapshots_are_not_served_unless_configured(taker: Dialogue) -> None:
     taker.begin()
     taker.block(taker.bench.register("ann"))
-    assert listed(taker) == ()
+    assert list_snapshots(taker) == ()
     assert chunk(taker, abci.Snapshot(1, 1), 0) == b""
     assert not (taker.folder / "snapshots").exists()

@@ -1,4 +1,4 @@
-"""Voting weights of the ledger on CometBFT: told once, and no block of the ledger in between."""
+"""Validator updates on CometBFT: returned once, with an empty block during the transition."""
 
 from __future__ import annotations
 
@@ -77,10 +77,8 @@ def test_the_height_after_a_change_has_no_transactions(
     assert audit_ledger(dialogue.folder / "ledger").violations == []
 
 
-def test_a_block_that_is_executed_again_tells_the_same_weights(
-    dialogue: Dialogue, bench: Bench
-) -> None:
-    """CometBFT asks again after a crash between execution and disk."""
+def test_replayed_block_returns_the_same_updates(dialogue: Dialogue, bench: Bench) -> None:
+    """CometBFT replays the block after a crash between execution and commit."""
     last = bench.phase(Phase.FINAL)
     dialogue.bring(last)
     request = dialogue.request(last[0])
@@ -91,13 +89,13 @@ def test_a_block_that_is_executed_again_tells_the_same_weights(
     assert dialogue.crash().finalize(request) == first
 
 
-def test_who_is_not_elected_leaves_the_set_and_may_come_back(tmp_path: Path) -> None:
+def test_unelected_validator_leaves_the_set_and_may_return(tmp_path: Path) -> None:
     keys, names = SimulatedKeys(7), ["v1", "v2", "v3", "v4", "v5"]
     bench = Bench(msgspec.structs.replace(decided_by(names, keys), voting="elected"), keys)
     dialogue = Dialogue(tmp_path, bench)
     dialogue.begin()
     decided(dialogue, bench, bench.register("ann"))
-    found = []
+    history = []
     for day, elected in enumerate((names[1:], names[1:], names[:4])):
         start_s = SLOT + day * LENGTH_S
         decided(dialogue, bench, bench.tariff(first_s=start_s))
@@ -106,11 +104,13 @@ def test_who_is_not_elected_leaves_the_set_and_may_come_back(tmp_path: Path) -> 
         decided(dialogue, bench, ballot)
         for phase in WAY:
             updates = decided(dialogue, bench, bench.phase(phase, first_s=start_s))
-        found.append({one.pub_key.ed25519: one.power for one in updates.validator_updates})
-        if found[-1]:
+        history.append(
+            {update.pub_key.ed25519: update.power for update in updates.validator_updates}
+        )
+        if history[-1]:
             dialogue = dialogue.crash()
             assert dialogue.block().validator_updates == (), "told once"
     first, last = dialogue.keys["v1"], dialogue.keys["v5"]
-    assert found == [{first: 0}, {}, {first: 1, last: 0}]
+    assert history == [{first: 0}, {}, {first: 1, last: 0}]
     dialogue.adapter.close()
     assert audit_ledger(dialogue.folder / "ledger").violations == []

@@ -1,6 +1,6 @@
-"""Voting weights as diffs: what would halt CometBFT cannot come out.
+"""Validator updates never contain a change that would halt CometBFT.
 
-Method: random sets; the diff is applied by a model of CometBFT's own strict rules.
+The updates between random validator sets are applied by a model of CometBFT's rules.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ SETS = st.dictionaries(
 )
 
 
-def applied(current: dict[bytes, int], changes: list[ValidatorUpdate]) -> dict[bytes, int]:
-    """What CometBFT makes of the changes; it halts on a duplicate, an absent one, an empty set."""
+def apply_updates(current: dict[bytes, int], changes: list[ValidatorUpdate]) -> dict[bytes, int]:
+    """Apply updates as CometBFT does: halt on a duplicate key, an absent key or an empty set."""
     after = dict(current)
     seen = set()
     for change in changes:
@@ -43,7 +43,7 @@ def test_changes_turn_one_set_into_the_other(
     current: dict[bytes, int], wanted: dict[bytes, int]
 ) -> None:
     changes = weight_changes(current, wanted)
-    assert applied(current, changes) == wanted
+    assert apply_updates(current, changes) == wanted
     assert weight_changes(wanted, wanted) == []
     assert all(current.get(c.pub_key.ed25519, 0) != c.power for c in changes), "a diff, no list"
 
@@ -51,6 +51,6 @@ def test_changes_turn_one_set_into_the_other(
 @pytest.mark.parametrize(
     "wanted", [{}, {b"k" * 32: 0}, {b"k" * 32: -1}, {b"k" * 32: TOTAL_WEIGHT_MAX + 1}]
 )
-def test_a_set_that_would_halt_the_network_is_a_bug_of_ours(wanted: dict[bytes, int]) -> None:
+def test_set_that_would_halt_the_network_violates_an_invariant(wanted: dict[bytes, int]) -> None:
     with pytest.raises(InvariantError):
         weight_changes({b"k" * 32: 1}, wanted)

@@ -1,4 +1,4 @@
-"""The other end of ABCI: what CometBFT writes, and how it reads our answers."""
+"""CometBFT's end of ABCI: encoding requests and decoding responses."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.protobuf import Message, decode, encode, encode_bytes_field, fields_of
 
 RECHECK = 1
-"""The transaction was taken before; a block has been decided since."""
+"""`CheckTx` type for a transaction that is checked again after a block."""
 
 
 def write_request(number: int, request: Message) -> bytes:
-    """The frame of a request, without its length."""
+    """Encode a request, without the length prefix."""
     return encode_bytes_field(number, encode(request))
 
 
 def read_response(data: bytes) -> tuple[int, Message]:
-    """(number, message) of an answer's frame."""
+    """Decode a response frame into (number, message)."""
     known = {number + 1: response for number, (_, response) in abci.REQUESTS.items()}
     ((number, _, raw),) = fields_of(data)
     assert isinstance(raw, bytes)

@@ -10,8 +10,8 @@ from gridpact.lab.workload import Workload, send
 from gridpact.node import EmbeddedEngine
 
 
-def test_what_is_sent_together_is_one_block(tmp_path: Path) -> None:
-    """Though its signatures are checked in many parts: runs of a scenario have the same blocks."""
+def test_concurrent_submissions_form_one_block(tmp_path: Path) -> None:
+    """Signatures are verified in many batches, yet runs of a scenario must have the same blocks."""
 
     async def run() -> int:
         load = Workload(1, 10)

@@ -1,4 +1,4 @@
-"""An engine's door: who comes in, who waits, and what they are told."""
+"""An engine's intake: admission, pending transactions and their outcomes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NOW_S = 1_700_000_000
 
 
 class Rig:
-    """An intake on a bench's application; what is on the disk is what a test puts there."""
+    """An intake on a bench's application, with stored receipts supplied by the test."""
 
     def __init__(self) -> None:
         self.bench = Bench()
@@ -38,7 +38,7 @@ class Rig:
         return self.intake.admit(*signed, NOW_S)
 
     def refused(self, envelope: bytes, payload: bytes) -> Verdict:
-        """The verdict of one that is turned away and leaves no trace."""
+        """Return the verdict of a rejected transaction, which must leave no trace."""
         before = self.waiting()
         counts = dict(self.intake._per_sender)
         verdict = self.intake.admit(envelope, payload, NOW_S)
@@ -63,15 +63,15 @@ def run(work: Callable[[Rig], Awaitable[None]]) -> None:
     asyncio.run(whole())
 
 
-def test_what_comes_in_waits_in_the_order_in_which_it_came() -> None:
+def test_pending_transactions_keep_their_order_of_arrival() -> None:
     async def work(rig: Rig) -> None:
         signed = [rig.bench.register(name) for name in ("ann", "bob", "cyd")]
-        for one in signed:
-            taken = rig.admit(one)
+        for transaction in signed:
+            taken = rig.admit(transaction)
             assert isinstance(taken, Transaction)
             waiting = rig.intake.get(taken.id)
             assert waiting is not None
-            assert (waiting.sender, waiting.payload) == ("operator", one[1])
+            assert (waiting.sender, waiting.payload) == ("operator", transaction[1])
         assert rig.waiting() == [sha256(raw) for raw, _ in signed]
         assert len(rig.intake) == 3
         assert rig.intake.get(bytes(32)) is None
@@ -79,7 +79,7 @@ def test_what_comes_in_waits_in_the_order_in_which_it_came() -> None:
     run(work)
 
 
-def test_the_list_of_what_waits_may_change_while_it_is_read() -> None:
+def test_pending_set_may_change_during_iteration() -> None:
     async def work(rig: Rig) -> None:
         for name in ("ann", "bob", "cyd"):
             rig.admit(rig.bench.register(name))
@@ -90,11 +90,11 @@ def test_the_list_of_what_waits_may_change_while_it_is_read() -> None:
     run(work)
 
 
-def test_each_is_told_once_and_is_told_again_when_asked_again() -> None:
+def test_outcome_is_settled_once_and_can_be_read_again() -> None:
     async def work(rig: Rig) -> None:
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
-        for one in (ann, bob):
-            rig.admit(one)
+        for transaction in (ann, bob):
+            rig.admit(transaction)
         both = [asyncio.create_task(rig.intake.outcome(sha256(ann[0]))) for _ in range(2)]
         await asyncio.sleep(0)
         rig.intake.settle_all([receipt_of(ann), Receipt(bytes(32), 0, b"")])
@@ -110,7 +110,7 @@ def test_each_is_told_once_and_is_told_again_when_asked_again() -> None:
     run(work)
 
 
-def test_who_stops_waiting_leaves_the_answer_to_the_others() -> None:
+def test_cancelled_waiter_does_not_affect_the_others() -> None:
     async def work(rig: Rig) -> None:
         ann = rig.bench.register("ann")
         rig.admit(ann)
@@ -127,7 +127,7 @@ def test_who_stops_waiting_leaves_the_answer_to_the_others() -> None:
     run(work)
 
 
-def test_what_is_known_to_lead_nowhere_is_turned_away() -> None:
+def test_invalid_transaction_is_rejected_at_admission() -> None:
     async def work(rig: Rig) -> None:
         bench = rig.bench
         ann = bench.register("ann")
@@ -144,7 +144,7 @@ def test_what_is_known_to_lead_nowhere_is_turned_away() -> None:
     run(work)
 
 
-def test_a_phase_far_ahead_is_turned_away_and_a_near_one_waits() -> None:
+def test_distant_phase_is_rejected_and_a_near_one_waits() -> None:
     async def work(rig: Rig) -> None:
         for ahead_s, verdict in ((EARLY_MAX_S, None), (EARLY_MAX_S + 1, Verdict.TOO_EARLY)):
             body = MovePhase("lv1", 1, Phase.OPEN, SLOT, 1, NOW_S + ahead_s)
@@ -160,15 +160,15 @@ def test_a_phase_far_ahead_is_turned_away_and_a_near_one_waits() -> None:
 @pytest.mark.parametrize(
     ("limit", "most", "each"), [("WAITING_MAX", 3, 0), ("WAITING_PER_SENDER_MAX", 2, 2)]
 )
-def test_there_is_room_for_so_many(
+def test_pending_transactions_are_limited(
     monkeypatch: pytest.MonkeyPatch, limit: str, most: int, each: int
 ) -> None:
     monkeypatch.setattr(intake_module, limit, most)
 
     async def work(rig: Rig) -> None:
         signed = [rig.bench.register(f"p{number}") for number in range(most + 1)]
-        for one in signed[:most]:
-            assert isinstance(rig.admit(one), Transaction)
+        for transaction in signed[:most]:
+            assert isinstance(rig.admit(transaction), Transaction)
         assert rig.refused(*signed[most]) == Verdict.MEMPOOL_FULL
         other = rig.bench.tariff()
         if each:
@@ -181,13 +181,13 @@ def test_there_is_room_for_so_many(
     run(work)
 
 
-def test_old_answers_are_read_from_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_old_receipts_are_read_from_the_store(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(intake_module, "REMEMBERED_MAX", 1)
 
     async def work(rig: Rig) -> None:
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
-        for one in (ann, bob):
-            rig.admit(one)
+        for transaction in (ann, bob):
+            rig.admit(transaction)
         rig.intake.settle_all([receipt_of(ann), receipt_of(bob)])
         with pytest.raises(InputError, match="no such transaction"):
             await rig.intake.outcome(sha256(ann[0]))
@@ -198,7 +198,7 @@ def test_old_answers_are_read_from_the_disk(monkeypatch: pytest.MonkeyPatch) -> 
     run(work)
 
 
-def test_the_first_failure_is_told_to_everybody() -> None:
+def test_first_failure_reaches_all_waiters() -> None:
     async def work(rig: Rig) -> None:
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
         rig.admit(ann)
@@ -221,11 +221,11 @@ def test_the_first_failure_is_told_to_everybody() -> None:
     run(work)
 
 
-# What was checked
+# Candidate cache
 
 
 class Checks:
-    """Counts signatures that are really checked."""
+    """Counts the signatures that are actually verified."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.count = 0
@@ -276,11 +276,11 @@ def test_a_signature_is_checked_again_under_a_new_key(checks: Checks) -> None:
     assert checks.count == 2
 
 
-def test_what_is_no_transaction_is_unreadable_and_not_remembered(checks: Checks) -> None:
+def test_undecodable_transaction_is_not_cached(checks: Checks) -> None:
     bench = Bench()
     checked = CandidateCache(lambda: bench.application)
-    found = checked.candidate(b"no envelope", b"")
-    assert found == Unreadable(sha256(b"no envelope"), Verdict.MALFORMED_ENVELOPE)
+    result = checked.candidate(b"no envelope", b"")
+    assert result == Unreadable(sha256(b"no envelope"), Verdict.MALFORMED_ENVELOPE)
     assert checked.readable(b"no envelope") == Verdict.MALFORMED_ENVELOPE
     stranger = checked.candidate(*bench.bid("nobody", 200_000, 10))
     assert isinstance(stranger, Candidate)
@@ -289,23 +289,21 @@ def test_what_is_no_transaction_is_unreadable_and_not_remembered(checks: Checks)
     assert checked._known == {}
 
 
-def test_the_oldest_check_makes_room_for_a_new_one(
-    checks: Checks, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """What never comes into a block must not keep its place for ever."""
+def test_oldest_cache_entry_is_evicted(checks: Checks, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A transaction that is never committed must not stay cached forever."""
     monkeypatch.setattr(candidates_module, "CHECKED_MAX", 2)
     bench = Bench()
     checked = CandidateCache(lambda: bench.application)
     signed = [bench.register(name) for name in ("ann", "bob", "cyd")]
-    for one in (*signed, signed[2], signed[1]):
-        checked.candidate(*one)
+    for transaction in (*signed, signed[2], signed[1]):
+        checked.candidate(*transaction)
     assert checks.count == 3
     assert list(checked._known) == [sha256(raw) for raw, _ in signed[1:]]
     checked.candidate(*signed[0])
     assert checks.count == 4
 
 
-def test_who_waits_for_what_was_skipped_hears_that_nobody_here_knows() -> None:
+def test_transaction_skipped_by_a_snapshot_has_an_unknown_outcome() -> None:
     async def work(rig: Rig) -> None:
         signed = rig.bench.register("ann")
         taken = rig.admit(signed)
@@ -322,16 +320,16 @@ def test_who_waits_for_what_was_skipped_hears_that_nobody_here_knows() -> None:
     run(work)
 
 
-def test_the_answer_of_one_that_is_refused_again_is_kept_as_new(
+def test_repeated_rejection_refreshes_the_cached_outcome(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(intake_module, "REMEMBERED_MAX", 2)
 
     async def work(rig: Rig) -> None:
         ann, bob, eve = (rig.bench.register(name) for name in ("ann", "bob", "eve"))
-        for one in (ann, bob, ann, eve):
-            rig.admit(one)
-            rig.intake.refuse(sha256(one[0]), Verdict.BAD_SIGNATURE)
+        for transaction in (ann, bob, ann, eve):
+            rig.admit(transaction)
+            rig.intake.refuse(sha256(transaction[0]), Verdict.BAD_SIGNATURE)
         refusal = Refusal(sha256(ann[0]), Verdict.BAD_SIGNATURE)
         assert await rig.intake.outcome(sha256(ann[0])) == refusal
 

@@ -1,8 +1,8 @@
-"""Whatever is changed in a ledger that has forgotten somebody, `audit_ledger` says so.
+"""`audit_ledger` detects every change in a ledger from which a member was erased.
 
-Method: three ledgers with rows of every sort: one that forgot a member and went on, one that began
-with a snapshot, one that did both. Each case changes one bit of one row of a copy. The replay of
-whole ledgers has its own such tests in `tests/simulation`.
+Three ledgers have rows of every kind: one continued after an erasure, one was restored from a
+snapshot, and one did both. Each case flips one bit of one row in a copy. The replay of complete
+ledgers has equivalent tests in `tests/simulation`.
 """
 
 from __future__ import annotations
@@ -40,8 +40,10 @@ KEYS = {
     "first_state": ("key",),
     "annual_totals": ("participant", "year"),
 }
-"""Tables that an audit can judge and what identifies their rows: all but `written_by`, which no
-hash covers. The tests of whole ledgers say what is noticed of that one."""
+"""Auditable tables and their row keys. No hash covers `written_by`, so it is omitted.
+
+The tests of complete ledgers show which changes to that table are detected.
+"""
 
 Value = int | str | bytes
 Row = tuple[Value, ...]
@@ -59,7 +61,7 @@ class InThisProcess:
         return [self.known[check] for check in checks]
 
     async def close(self) -> None:
-        """Nothing runs."""
+        """Do nothing, because there is no worker process."""
 
 
 @pytest.fixture(autouse=True)
@@ -68,7 +70,7 @@ def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def lively(folder: Path) -> WrittenBench:
-    """A day, then keys that rotate inside a block, roles, endorsements, a member that left."""
+    """Add a day, then key rotations within a block, roles, endorsements and a departure."""
     bench = written_day(folder)
     bench.accept(bench.rotate("bob", "bob-2"), bench.grant("val-1", Role.AUDITOR))
     bench.accept(bench.close_account("cyd"))
@@ -87,7 +89,7 @@ def lively(folder: Path) -> WrittenBench:
 
 
 def waiting(bench: WrittenBench) -> None:
-    """Claims and an endorsement that no barrier has decided."""
+    """Add deferred transactions and an endorsement that no barrier has resolved."""
     bench.accept(bench.deposit("bob", 6), bench.grant("val-2", Role.AUDITOR))
     late = bench.phase(Phase.FINAL, sender=VALIDATORS[0], not_before_s=2**33)
     bench.accept(late, time_s=2**40)
@@ -126,8 +128,8 @@ def rows(folder: Path) -> dict[str, list[Row]]:
         return {t: db.execute(f"SELECT * FROM {t}").fetchall() for t in KEYS}  # noqa: S608
 
 
-def flipped(value: Value, chance: Random) -> Value:
-    """The value with one bit changed; something instead of nothing."""
+def flip_bit(value: Value, chance: Random) -> Value:
+    """Return the value with one bit flipped, or a non-empty value for an empty one."""
     if isinstance(value, int):
         return value ^ (1 << chance.randrange(63))
     if isinstance(value, bytes):
@@ -142,7 +144,7 @@ def flipped(value: Value, chance: Random) -> Value:
 
 
 def complaint(folder: Path) -> str:
-    """What the audit says; any other exception than its own is a failure."""
+    """Return the audit's error text; any unexpected exception fails the test."""
     try:
         return "; ".join(audit_ledger(folder).violations)
     except (InputError, StoreError) as error:
@@ -158,7 +160,7 @@ def test_the_ledgers_are_good_and_have_rows_of_every_sort(
     assert report.base_height > 0
     assert (report.first_height > 1) == (name != "forgot")
     assert (report.pruned_payloads > 0) == (name == "forgot")
-    empty = {table for table, found in rows(ledgers[name]).items() if not found}
+    empty = {table for table, table_rows in rows(ledgers[name]).items() if not table_rows}
     assert (
         empty
         == {
@@ -182,7 +184,7 @@ def test_every_flipped_bit_is_found(ledgers: dict[str, Path], name: str, tmp_pat
                 columns = [row[1] for row in db.execute(f"PRAGMA table_info({table})")]
                 row = chance.choice(content[table])
                 place = chance.randrange(len(row))
-                value = flipped(row[place], chance)
+                value = flip_bit(row[place], chance)
                 where = " AND ".join(f"{key} = ?" for key in keys)
                 identity = [row[columns.index(key)] for key in keys]
                 statement = f"UPDATE {table} SET {columns[place]} = ? WHERE {where}"  # noqa: S608
@@ -200,13 +202,13 @@ def test_every_flipped_bit_is_found(ledgers: dict[str, Path], name: str, tmp_pat
 
 @pytest.mark.parametrize("table", [table for table in KEYS if table != "private_payloads"])
 def test_a_missing_row_is_found(ledgers: dict[str, Path], table: str, tmp_path: Path) -> None:
-    """All but payloads: that one is missing is what the audit counts."""
+    """Payloads are excluded, because the audit counts a missing one as erased."""
     chance = Random(4)
     keys = KEYS[table]
     for number, row in enumerate(chance.choices(rows(ledgers["both"])[table], k=4)):
         folder = shutil.copytree(ledgers["both"], tmp_path / f"copy-{number}")
         with closing(sqlite3.connect(folder / "ledger.sqlite", isolation_level=None)) as db:
-            columns = [found[1] for found in db.execute(f"PRAGMA table_info({table})")]
+            columns = [column_info[1] for column_info in db.execute(f"PRAGMA table_info({table})")]
             where = " AND ".join(f"{key} = ?" for key in keys)
             identity = [row[columns.index(key)] for key in keys]
             db.execute(f"DELETE FROM {table} WHERE {where}", identity)  # noqa: S608

@@ -1,4 +1,4 @@
-"""The worker that checks signatures: it ends with its parent, and is replaced when it dies."""
+"""The signature worker exits with its parent and is replaced when it dies."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ except KeyboardInterrupt:
 
 
 def test_ctrl_c_is_not_for_the_worker() -> None:
-    """A terminal interrupts all processes of the foreground group; a worker would trace back."""
+    """A terminal interrupts the whole foreground group, and a worker would print a traceback."""
     with subprocess.Popen(
         [sys.executable, "-c", STARTS_A_WORKER],
         stdout=subprocess.PIPE,
@@ -48,7 +48,7 @@ def test_ctrl_c_is_not_for_the_worker() -> None:
 
 
 def test_a_killed_worker_is_replaced_and_asked_again() -> None:
-    """Answers stay in the order of the questions."""
+    """Results stay in request order."""
     public_key, signing_key = crypto_sign_keypair()
     good = (public_key, bytes(32), crypto_sign(bytes(32), signing_key)[:64])
     bad = (public_key, bytes(32), bytes(64))
@@ -70,7 +70,7 @@ def test_a_killed_worker_is_replaced_and_asked_again() -> None:
 
 
 def test_a_worker_that_always_dies_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nobody waits for ever for the check of a signature."""
+    """A signature check must never hang."""
     monkeypatch.setattr("gridpact.node.engine.signature_worker.__file__", "/nowhere/worker.py")
 
     async def run() -> None:

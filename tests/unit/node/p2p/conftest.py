@@ -1,4 +1,4 @@
-"""What holds for all tests of links."""
+"""Fixtures for all tests of peer connections."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from structlog.typing import EventDict
 
 @pytest.fixture(autouse=True)
 def logged(tmp_path: Path) -> Iterator[list[EventDict]]:
-    """What was logged; no test's log may hold any part of a private key."""
-    with capture_logs() as found:
-        yield found
-    said = repr(found)
+    """Capture the log, which must not contain any part of a private key."""
+    with capture_logs() as entries:
+        yield entries
+    said = repr(entries)
     assert "PRIVATE" not in said
     for path in tmp_path.rglob("*.pem"):
         secret = path.read_text().splitlines()[1]

@@ -1,6 +1,6 @@
-"""Validators on real sockets of this machine, and strangers who speak to them byte by byte.
+"""Meshes on real local sockets, and raw clients that send them arbitrary bytes.
 
-The short limits here are safe only on the idle clock: run tests with `run_on_idle_clock`.
+The short limits here are safe only on the idle clock, so run tests with `run_on_idle_clock`.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ QUICK = Limits(
     greeting_s=0.8, frame_s=0.3, unknown_max=4, retry_first_s=0.02, retry_most_s=0.1, close_s=1.0
 )
 PATIENT = Limits(retry_first_s=0.02, retry_most_s=0.1)
-"""For strangers who need time: nothing is late."""
+"""Limits with long timeouts, for slow raw clients."""
 
 
 def hello(name: str, *, version: int = VERSION, chain: bytes = CHAIN) -> bytes:
-    """A greeting's frame."""
+    """Return an encoded greeting frame."""
     return frame_on(GREETING, encode(Hello(version, chain, name)))
 
 
-class Watched(Counter[tuple[str, Reason]]):
-    """Refusals that say when there is one more."""
+class ObservedCounter(Counter[tuple[str, Reason]]):
+    """A rejection counter that signals each increment."""
 
     def __init__(self, changed: asyncio.Event) -> None:
         super().__init__()
@@ -49,7 +49,7 @@ class Watched(Counter[tuple[str, Reason]]):
 
 
 class Links(dict[str, Connection]):
-    """Connections by peer that say when there is one more or less."""
+    """Connections by peer, which signal each addition and removal."""
 
     def __init__(self, changed: asyncio.Event) -> None:
         super().__init__()
@@ -65,7 +65,7 @@ class Links(dict[str, Connection]):
 
 
 class Station:
-    """A mesh that notes what happens to it."""
+    """A mesh that records its frames, connections and rejections."""
 
     def __init__(self, place: Place, name: str, limits: Limits, knows: str) -> None:
         self.name = name
@@ -85,7 +85,7 @@ class Station:
             chance=random.Random(name),
             limits=limits,
         )
-        self.mesh.counts.refusals = Watched(self.changed)
+        self.mesh.counts.refusals = ObservedCounter(self.changed)
         self.mesh._outbound = Links(self.changed)
 
     def _received(self, peer: str, channel: int, data: bytes) -> None:
@@ -94,7 +94,7 @@ class Station:
         self.on_frame(peer, channel, data)
 
     async def until(self, happened: Callable[[], object]) -> None:
-        """Wait until something holds that a frame, a connection or a refusal changes."""
+        """Wait for a condition that depends on frames, connections or rejections."""
         async with asyncio.timeout(HANG_S):
             while not happened():
                 self.changed.clear()
@@ -108,20 +108,20 @@ class Station:
         return peer in self.mesh._outbound
 
     async def up(self, *peers: str) -> None:
-        """Wait until it can send to some."""
+        """Wait until frames can be sent to these peers."""
         await self.until(lambda: all(self.is_up(peer) for peer in peers))
 
 
 class Place:
-    """Names, keys and ports; closes all stations in the end."""
+    """Names, keys and ports of a test network; closes all its stations at the end."""
 
     def __init__(self, folder: Path, names: str) -> None:
         self.folder = folder
         self.chains: dict[str, bytes] = {}
         self.versions: dict[str, int] = {}
-        """Of those that are of another chain or version."""
+        """Overrides for members with another chain or protocol version."""
         self.listeners = {name: socket.create_server((HOST, 0)) for name in names}
-        self.ports = {name: found.getsockname()[1] for name, found in self.listeners.items()}
+        self.ports = {name: listener.getsockname()[1] for name, listener in self.listeners.items()}
         self.certificates: dict[str, str] = {}
         self.stations: list[Station] = []
         for name in names:
@@ -135,7 +135,7 @@ class Place:
         return Member(name, HOST, self.ports[name], self.certificates[name])
 
     async def station(self, name: str, *, knows: str = "abc", limits: Limits = QUICK) -> Station:
-        """A running mesh; again after it was closed, on the same port."""
+        """Start a mesh; after a close, it restarts on the same port."""
         station = Station(self, name, limits, knows)
         listener = self.listeners.pop(name, None) or socket.create_server((HOST, self.ports[name]))
         self.stations.append(station)
@@ -159,17 +159,17 @@ class Place:
 
 @contextlib.asynccontextmanager
 async def place(folder: Path, names: str = "abcx") -> AsyncIterator[Place]:
-    """A place for the time of a test."""
-    found = Place(folder, names)
+    """Provide a test network for the duration of a test."""
+    network = Place(folder, names)
     try:
         async with asyncio.timeout(HANG_S):
-            yield found
+            yield network
     finally:
-        await found.close()
+        await network.close()
 
 
 async def exchange(*stations: Station) -> None:
-    """Each sends to each, and it arrives: nothing that happened before harmed them."""
+    """Assert that frames arrive between all pairs, so earlier events did no harm."""
     names = [station.name for station in stations]
     for station in stations:
         await station.up(*(name for name in names if name != station.name))
@@ -187,7 +187,7 @@ async def exchange(*stations: Station) -> None:
 async def stranger(
     port: int, context: ssl.SSLContext | None, *says: bytes
 ) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
-    """A connection of somebody who is no mesh; it has said these, a write each."""
+    """Open a raw connection and send each of these byte strings in its own write."""
     reader, writer = await asyncio.open_connection(
         HOST, port, ssl=context, server_hostname="" if context else None
     )
@@ -203,7 +203,7 @@ async def stranger(
 
 
 async def left(reader: asyncio.StreamReader) -> bytes:
-    """What a stranger is told until the other end goes."""
+    """Read from a raw connection until the other end closes it."""
     told = b""
     with contextlib.suppress(OSError):
         while data := await reader.read(2**16):

@@ -1,4 +1,4 @@
-"""Keys and certificates: made, kept from others, and refused when they do not belong together."""
+"""TLS keys and certificates: generation, file permissions and rejection of mismatches."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def key(tmp_path: Path) -> Path:
     return path
 
 
-def test_an_identity_is_ed25519_and_does_not_end(tmp_path: Path) -> None:
+def test_identity_is_ed25519_and_does_not_expire(tmp_path: Path) -> None:
     from cryptography import x509
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
@@ -55,7 +55,7 @@ def test_an_identity_is_ed25519_and_does_not_end(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="no modes")
-def test_a_key_is_its_owners_alone(key: Path) -> None:
+def test_key_is_readable_only_by_its_owner(key: Path) -> None:
     assert key.stat().st_mode & 0o777 == 0o600
     with pytest.raises(FileExistsError):
         write_key(key, BOB_KEY)
@@ -80,14 +80,14 @@ def test_contexts_speak_tls_1_3_and_trust_the_pinned_only(key: Path) -> None:
     "certificate",
     ["", "bob", ANN + BOB, ANN.replace("M", "?", 1), ANN[:-40], BOB[:100] + BOB[104:]],
 )
-def test_what_is_no_certificate_is_refused(key: Path, certificate: str) -> None:
+def test_invalid_certificate_is_rejected(key: Path, certificate: str) -> None:
     with pytest.raises(InputError):
         mesh(member("ann", ANN), key, member("bob", certificate))
     with pytest.raises(InputError):
         mesh(member("ann", certificate), key, member("bob", BOB))
 
 
-def test_a_key_that_is_not_the_certificates_is_refused(key: Path, tmp_path: Path) -> None:
+def test_key_that_does_not_match_the_certificate_is_rejected(key: Path, tmp_path: Path) -> None:
     with pytest.raises(InputError, match="no private key of bob's certificate"):
         mesh(member("bob", BOB), key)
     with pytest.raises(InputError, match="No such file"):
@@ -99,7 +99,7 @@ def test_a_key_that_is_not_the_certificates_is_refused(key: Path, tmp_path: Path
     assert "AAAA" not in str(caught.value)
 
 
-def test_nobody_is_a_member_twice(key: Path) -> None:
+def test_duplicate_member_is_rejected(key: Path) -> None:
     ann, bob = member("ann", ANN), member("bob", BOB)
     for peers, words in (
         ([ann], "two members of one name"),

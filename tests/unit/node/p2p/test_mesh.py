@@ -1,4 +1,4 @@
-"""What honest validators have of their links: frames in order, back-pressure, and coming back."""
+"""Connections between correct validators: frame order, back-pressure and reconnection."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_three_exchange_frames_of_all_sizes(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_who_is_away_is_sent_nothing_and_nobody_waits(tmp_path: Path) -> None:
+def test_send_to_an_absent_peer_fails_without_blocking(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a, b = await here.station("a"), await here.station("b")
@@ -67,8 +67,8 @@ def test_who_is_away_is_sent_nothing_and_nobody_waits(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_who_comes_back_is_found_again(tmp_path: Path) -> None:
-    """Long before it would be tried again: its own connection tells that it is there."""
+def test_returning_peer_is_reconnected(tmp_path: Path) -> None:
+    """Its inbound connection cuts the reconnect backoff short."""
     slow = Limits(retry_first_s=3600.0, retry_most_s=3600.0)
 
     async def run() -> None:
@@ -84,7 +84,7 @@ def test_who_comes_back_is_found_again(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_who_is_not_there_is_named_once_with_the_reason(
+def test_unreachable_peer_is_logged_once_with_the_reason(
     tmp_path: Path, logged: list[EventDict]
 ) -> None:
     async def run() -> None:
@@ -95,8 +95,8 @@ def test_who_is_not_there_is_named_once_with_the_reason(
             while a.mesh.counts.unreached < 8:  # noqa: ASYNC110 - it tells nobody
                 await asyncio.sleep(0.01)
             assert missing == {"b": f"127.0.0.1:{here.ports['b']}: Connection refused"}
-            events = [one for one in logged if one["event"] == "peer is not reached"]
-            assert [(one["peer"], one["reason"]) for one in events] == list(missing.items())
+            events = [entry for entry in logged if entry["event"] == "peer is not reached"]
+            assert [(entry["peer"], entry["reason"]) for entry in events] == list(missing.items())
             await here.station("b", knows="ab")
             await a.up("b")
             assert missing == {}
@@ -112,7 +112,7 @@ def test_a_name_that_does_not_resolve_is_the_reason(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, host: str, reason: str
 ) -> None:
     def unknown(name: str, *_: object, **__: object) -> None:
-        """A resolver of our own: no name leaves the machine."""
+        """Fail resolution locally, so that no name leaves the machine."""
         name.encode("idna")
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
 
@@ -150,7 +150,7 @@ def test_a_frame_cut_at_every_byte_arrives_whole(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_a_second_connection_takes_the_place_of_the_first(tmp_path: Path) -> None:
+def test_second_connection_replaces_the_first(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a, b = await here.station("a"), await here.station("b")
@@ -172,7 +172,7 @@ def test_a_second_connection_takes_the_place_of_the_first(tmp_path: Path) -> Non
 
 
 async def flood(sender: Station, peer: str) -> int:
-    """Send until nothing more is taken for a while; how many frames were taken."""
+    """Send until frames are dropped for a while; return the number accepted."""
     taken = refused = 0
     while refused < 1000:
         if sender.mesh.send(peer, 1, taken.to_bytes(4, "big") + PIECE):
@@ -183,7 +183,7 @@ async def flood(sender: Station, peer: str) -> int:
     return taken
 
 
-def test_a_flood_waits_at_who_sends_it(tmp_path: Path) -> None:
+def test_flood_is_buffered_at_the_sender(tmp_path: Path) -> None:
     limits = Limits(unsent_bytes_max=2**20)
 
     async def run() -> None:
@@ -195,7 +195,9 @@ def test_a_flood_waits_at_who_sends_it(tmp_path: Path) -> None:
             taken = await flood(b, "a")
             assert len(a.got) == before + 1, "the pause holds from the very next frame"
             assert b.mesh.counts.behind
-            assert kept(a, "b") < 2**20, "what is here, besides what the system holds"
+            assert count_buffered_bytes(a, "b") < 2**20, (
+                "what is here, besides what the system holds"
+            )
             await exchange(a, c)
             a.on_frame = lambda *_: None
             a.mesh._inbound["b"].resume()
@@ -207,15 +209,15 @@ def test_a_flood_waits_at_who_sends_it(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def kept(station: Station, peer: str) -> int:
-    """Bytes that a connection keeps: cut or not, decrypted or not."""
+def count_buffered_bytes(station: Station, peer: str) -> int:
+    """Return the bytes that a connection buffers, in all stages of decryption and framing."""
     connection = station.mesh._inbound[peer]
     transport: Any = connection._transport
     incoming = transport._ssl_protocol._get_read_buffer_size()
     return len(connection._reader._buffer) + incoming
 
 
-def test_closing_sends_what_is_unsent(tmp_path: Path) -> None:
+def test_closing_flushes_the_send_buffer(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a, b = [await here.station(name, knows="ab", limits=PATIENT) for name in "ab"]
@@ -229,7 +231,7 @@ def test_closing_sends_what_is_unsent(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_closing_does_not_wait_for_who_takes_nothing(tmp_path: Path) -> None:
+def test_closing_does_not_wait_for_a_stalled_peer(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a = await here.station("a", limits=Limits(unsent_bytes_max=2**20, close_s=0.2))
@@ -245,7 +247,7 @@ def test_closing_does_not_wait_for_who_takes_nothing(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_who_takes_frames_may_refuse_one(tmp_path: Path) -> None:
+def test_frame_handler_may_reject_a_frame(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a, b, c = [await here.station(name) for name in "abc"]
@@ -264,8 +266,8 @@ def test_who_takes_frames_may_refuse_one(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_a_bug_of_who_takes_frames_is_told_and_ends_that_connection(tmp_path: Path) -> None:
-    """Also for a frame that waited while its peer was paused."""
+def test_bug_in_the_frame_handler_is_reported_and_ends_that_connection(tmp_path: Path) -> None:
+    """This includes a frame that was buffered while its connection was paused."""
     told: list[BaseException | None] = []
 
     async def run() -> None:
@@ -310,7 +312,7 @@ def test_our_own_frames_keep_to_the_limits(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_a_mesh_listens_where_its_member_says(tmp_path: Path) -> None:
+def test_mesh_listens_on_its_members_address(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             here.listeners.pop("a").close()
@@ -326,7 +328,7 @@ def test_a_mesh_listens_where_its_member_says(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_a_member_is_met_while_others_talk(tmp_path: Path) -> None:
+def test_member_is_added_during_traffic(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a = await here.station("a", knows="ab")

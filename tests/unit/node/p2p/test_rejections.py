@@ -1,7 +1,7 @@
-"""Who does not keep to the protocol is left, told apart, and harms nobody else's links.
+"""Peers that violate the protocol are disconnected and counted, without harming other peers.
 
-Method: two honest validators, a and b, run beside a third place from which something wrong comes;
-each refusal is counted under its name, and a and b exchange frames after it.
+Two correct validators, a and b, run beside a misbehaving third party. Each rejection is counted
+under its name, and a and b exchange frames afterwards.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ LIMIT = QUICK.frame_bytes_max
         ([hello("c"), b"\x00"], Reason.SLOW),
     ],
 )
-def test_a_member_that_breaks_the_protocol_is_left(
+def test_member_that_violates_the_protocol_is_disconnected(
     says: list[bytes], reason: Reason, tmp_path: Path, logged: list[EventDict]
 ) -> None:
     async def run() -> None:
@@ -77,8 +77,8 @@ def test_a_member_that_breaks_the_protocol_is_left(
     assert (entry["peer"], entry["reason"]) == ("c", reason)
 
 
-def test_slow_and_steady_is_too_slow(tmp_path: Path) -> None:
-    """A byte now and then does not push the end of a frame's time further away."""
+def test_trickled_frame_times_out(tmp_path: Path) -> None:
+    """An occasional byte does not extend a frame's deadline."""
 
     async def run() -> None:
         async with place(tmp_path) as here:
@@ -137,7 +137,7 @@ def one_of_the_same_name(place: Place) -> ssl.SSLContext:
         (lambda _: None, b"", Reason.SLOW),
     ],
 )
-def test_a_stranger_is_left(
+def test_unauthenticated_client_is_disconnected(
     context: Callable[[Place], ssl.SSLContext | None],
     says: bytes,
     reason: Reason,
@@ -153,7 +153,7 @@ def test_a_stranger_is_left(
                     async with stranger(a.port, shows, says) as (reader, _):
                         assert hello("a") not in await left(reader)
                 except OSError:
-                    pass  # the handshake already says no
+                    pass  # the handshake already fails
                 await a.until(lambda n=times: a.mesh.counts.refusals == {(UNKNOWN, reason): n})
             await exchange(a, b)
 
@@ -162,7 +162,7 @@ def test_a_stranger_is_left(
     assert (entry["peer"], entry["reason"]) == (UNKNOWN, reason)
 
 
-def test_who_comes_and_goes_is_no_offence(tmp_path: Path) -> None:
+def test_connect_and_disconnect_is_no_violation(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
             a, b = await here.station("a"), await here.station("b")
@@ -177,7 +177,7 @@ def test_who_comes_and_goes_is_no_offence(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
-def test_a_crowd_of_strangers_does_not_keep_a_member_out(tmp_path: Path) -> None:
+def test_connection_flood_does_not_lock_out_a_member(tmp_path: Path) -> None:
     limits = Limits(unknown_max=4, greeting_s=30.0, retry_first_s=0.02, retry_most_s=0.1)
 
     async def run() -> None:
@@ -188,7 +188,7 @@ def test_a_crowd_of_strangers_does_not_keep_a_member_out(tmp_path: Path) -> None
             await exchange(a, b)
             assert a.mesh.counts.refusals[UNKNOWN, Reason.CROWDED] >= 16
             assert len(a.mesh._unknown) <= 4
-            async with asyncio.timeout(HANG_S):  # the oldest have left, not the newest
+            async with asyncio.timeout(HANG_S):  # the oldest were evicted, not the newest
                 await asyncio.gather(*(left(reader) for reader, _ in crowd[:16]))
             for _, writer in crowd:
                 writer.close()
@@ -200,11 +200,11 @@ Listener = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None
 
 
 def saying(*data: bytes) -> Listener:
-    """A listener that says something and then waits for the other end to go."""
+    """Return a listener that sends data and then waits for the other end to close."""
 
     async def listener(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        for one in data:
-            writer.write(one)
+        for chunk in data:
+            writer.write(chunk)
         await left(reader)
         writer.close()
 
@@ -229,7 +229,7 @@ def saying(*data: bytes) -> Listener:
         ),
     ],
 )
-def test_who_listens_at_a_members_address_must_be_that_member(
+def test_listener_at_a_members_address_must_have_its_certificate(
     context: Callable[[Place], ssl.SSLContext | None],
     listener: Listener,
     reason: Reason,
@@ -238,8 +238,8 @@ def test_who_listens_at_a_members_address_must_be_that_member(
 ) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:
-            found = here.listeners.pop("c")
-            server = await asyncio.start_server(listener, sock=found, ssl=context(here))
+            sock = here.listeners.pop("c")
+            server = await asyncio.start_server(listener, sock=sock, ssl=context(here))
             async with server:
                 a, b = await here.station("a"), await here.station("b")
                 await a.until(lambda: a.mesh.counts.refusals["c", reason] >= 2)
@@ -253,8 +253,8 @@ def test_who_listens_at_a_members_address_must_be_that_member(
     assert len(logged) <= 2, "once for each of the two"
 
 
-def test_who_listens_with_tls_1_2_is_not_reached(tmp_path: Path) -> None:
-    """It ends the handshake by itself, which looks like any end."""
+def test_listener_with_tls_1_2_is_unreachable(tmp_path: Path) -> None:
+    """It aborts the handshake itself, which looks like any other disconnect."""
 
     async def run() -> None:
         async with place(tmp_path) as here:
@@ -298,8 +298,8 @@ def test_meshes_of_other_chains_versions_or_members_stay_apart(tmp_path: Path) -
     run_on_idle_clock(run())
 
 
-def test_who_is_turned_down_knows_it(tmp_path: Path) -> None:
-    """A mesh whose certificate the others do not have hears so, or sees them go."""
+def test_rejected_mesh_notices_the_rejection(tmp_path: Path) -> None:
+    """A mesh whose certificate is not pinned gets a TLS alert or sees its peers disconnect."""
 
     async def run() -> None:
         async with place(tmp_path) as here:

@@ -1,7 +1,7 @@
-"""Goal: what is about a forgotten member is in no file any more; everybody else notices nothing.
+"""An erased member's data remains in no file, and other members are unaffected.
 
-Method: a small day on disk; the bytes that must go are taken from the ledger before, and every file
-of its folder is searched for them afterwards.
+The bytes that must disappear are collected from a small ledger beforehand, and every file in its
+folder is searched for them afterwards.
 """
 
 from __future__ import annotations
@@ -35,22 +35,22 @@ from gridpact.node import (
 def personal_bytes(folder: Path, member: str) -> set[bytes]:
     """Payload values, salts, state values, lines and the secret of one member."""
     keys = SimulatedKeys(SEED)
-    found = {keys.secret(member)}
+    values = {keys.secret(member)}
     exported: Any = export_participant(folder, member)
     for transaction in exported["transactions"]:
         if transaction["sealed"]:
             sealed = bytes.fromhex(transaction["sealed"])
-            found |= {sealed[:32], sealed[32:]}
+            values |= {sealed[:32], sealed[32:]}
     items = [exported["account"], exported["secret"]]
     for bill in exported["bills"]:
         items += [bill, *bill["lines"]]
     for item in items:
-        found |= {bytes.fromhex(item["salt"]), bytes.fromhex(item["canonical"])}
-    return {data for data in found if len(data) > 6}
+        values |= {bytes.fromhex(item["salt"]), bytes.fromhex(item["canonical"])}
+    return {data for data in values if len(data) > 6}
 
 
 def left_in(folder: Path, wanted: set[bytes]) -> list[str]:
-    """Which of the bytes are in which file."""
+    """Return the files that contain any of these byte strings."""
     return [
         f"{path.name}: {data.hex()}"
         for path in folder.iterdir()
@@ -90,7 +90,7 @@ def ledger(day: Path, tmp_path: Path) -> Path:
     return shutil.copytree(day, tmp_path / "ledger")
 
 
-def test_the_story_of_a_forgotten_member(ledger: Path) -> None:
+def test_erasure_end_to_end(ledger: Path) -> None:
     gone = personal_bytes(ledger, "ann")
     assert len(gone) > 20
     assert left_in(ledger, gone)
@@ -123,7 +123,7 @@ def test_the_story_of_a_forgotten_member(ledger: Path) -> None:
     assert audit_ledger(ledger).height == report.height
 
 
-def test_totals_of_a_year_stay(ledger: Path) -> None:
+def test_annual_totals_are_retained(ledger: Path) -> None:
     exported: Any = export_participant(ledger, "ann")
     bill = exported["bills"][0]["value"]
     totals = forget_participant(ledger, "ann", SEED).totals
@@ -141,8 +141,8 @@ def test_totals_of_a_year_stay(ledger: Path) -> None:
     assert export_participant(ledger, "ann")["annual_totals"]
 
 
-def test_the_ledger_goes_on_and_forgets_another(ledger: Path) -> None:
-    """After the base everything is executed; a second member moves the base on."""
+def test_ledger_continues_and_erases_another_member(ledger: Path) -> None:
+    """Blocks after the base are executed, and a second erasure advances the base."""
     forget_participant(ledger, "ann", SEED)
     bench = WrittenBench.going_on(ledger)
     trade_a_slot(bench, ("bob", "cyd"), LATER)
@@ -227,8 +227,8 @@ def test_a_crash_between_the_steps_can_be_repeated(
 
 
 @pytest.mark.parametrize("step", ["forget", "wipe"])
-def test_a_process_that_dies_leaves_a_ledger_that_can_go_on(ledger: Path, step: str) -> None:
-    """Nothing is closed, so log and lock lie there as the crash left them."""
+def test_killed_process_leaves_a_recoverable_ledger(ledger: Path, step: str) -> None:
+    """Nothing is closed, so the WAL and the lock file remain as the crash left them."""
     wanted = personal_bytes(ledger, "ann")
     script = (
         "import os, sys; from pathlib import Path; from gridpact.node import LedgerStore\n"
@@ -245,7 +245,7 @@ def test_a_process_that_dies_leaves_a_ledger_that_can_go_on(ledger: Path, step: 
     assert audit_ledger(ledger).violations == []
 
 
-def test_a_reader_in_the_way_is_named_and_the_command_can_be_repeated(ledger: Path) -> None:
+def test_blocking_reader_is_reported_and_the_command_can_be_repeated(ledger: Path) -> None:
     wanted = personal_bytes(ledger, "ann")
     bench = WrittenBench.going_on(ledger)
     bench.barrier()
@@ -260,8 +260,8 @@ def test_a_reader_in_the_way_is_named_and_the_command_can_be_repeated(ledger: Pa
     assert left_in(ledger, wanted) == []
 
 
-def test_a_closed_account_that_nobody_forgot_stays_readable_after_another_is(ledger: Path) -> None:
-    """Its lines are under no tree of the base; a digest watches over them."""
+def test_closed_account_stays_readable_after_another_is_erased(ledger: Path) -> None:
+    """No Merkle tree of the base covers its lines, so a digest protects them."""
     bench = WrittenBench.going_on(ledger)
     bench.accept(bench.close_account("cyd"))
     bench.barrier()

@@ -1,4 +1,4 @@
-"""What tests of the engine start with."""
+"""Fixtures for the tests of the replica engine."""
 
 from __future__ import annotations
 

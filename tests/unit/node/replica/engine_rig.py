@@ -1,4 +1,4 @@
-"""An engine whose replica, links and catch-up are played by a test."""
+"""An engine whose replica, peer connections and block sync are scripted by the test."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ ME, OTHER, THIRD = "val-1", "val-2", "val-3"
 
 
 class Rig:
-    """An engine, what it asks of the replica and says to others, and a catch-up in our hands."""
+    """An engine with recorded replica events and peer messages, and a scripted catch-up."""
 
     def __init__(self, ledger: ReplicatedLedger, bench: Bench) -> None:
         self.ledger, self.bench = ledger, bench
@@ -42,16 +42,16 @@ class Rig:
         self.sent: list[tuple[str, Wire]] = []
         self.failures: list[Exception] = []
         self.words: list[tuple[str, Wire]] = []
-        """About blocks."""
+        """Received block sync messages."""
         self.wanted: list[Point] = []
-        """What was to be caught up with."""
+        """Targets of the requested catch-ups."""
         self.caught_up = asyncio.Event()
         self.there: Exception | None = None
-        """What becomes of catching up."""
+        """Controls the result of the catch-up."""
         self._noted = asyncio.Event()
         self._index = 0
         self.weights: dict[int, Weights] = {}
-        """By height; none are wanted, and none are told, where a test says nothing."""
+        """Voting weights by height; empty unless a test sets them."""
         self.engine = ReplicaEngine(
             ME,
             ledger,
@@ -62,7 +62,7 @@ class Rig:
         self.engine.failed = self.failures.append
         self.engine.catch_up = self
 
-    # The network and the catch-up, as the engine sees them
+    # The network and catch-up interfaces that the engine uses
 
     def feed(self, event: Event) -> None:
         self.fed.append(event)
@@ -82,13 +82,13 @@ class Rig:
     def on_message(self, peer: str, message: Wire) -> None:
         self.words.append((peer, message))
 
-    # What the test does
+    # Test actions
 
     def lead(self, term: int = 1, *, ready: bool = True) -> None:
         self.engine.on_output(Leadership(term, ME, ready))
 
     def distrust(self) -> None:
-        """The protocol replaces leaders that leave transactions out."""
+        """Act as a protocol that replaces censoring leaders."""
         self.engine._proposals.leaders_lie = True
         self.weights = dict.fromkeys(range(10), ((ME, 1), (OTHER, 1), (THIRD, 1)))
 
@@ -116,7 +116,7 @@ class Rig:
         return [(peer, said.items) for peer, said in self.sent if isinstance(said, Offered)]
 
     async def submit(self, *transactions: Signed) -> None:
-        """All of them are taken in, and whatever follows at once has happened."""
+        """Submit transactions that must be admitted, and run the resulting callbacks."""
         for signed in transactions:
             assert await self.engine.submit(*signed) == Verdict.ACCEPTED
         await turn()
@@ -134,7 +134,7 @@ class Rig:
 
 
 async def turn() -> None:
-    """Everything that is to happen soon has happened."""
+    """Run all callbacks that are already scheduled."""
     for _ in range(3):
         await asyncio.sleep(0)
 

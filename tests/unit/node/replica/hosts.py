@@ -1,4 +1,4 @@
-"""Hosts of real replicas with real logs: what they do is written down, in order."""
+"""Hosts of real replicas with real logs, which record their actions in order."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from gridpact.node.replica.wal import WriteAheadLog
 NAMES = ("a", "b", "c")
 FIRST = configuration_of(0, dict.fromkeys(NAMES, 1))
 Call = tuple[str, object]
-"""What was done, and with what."""
+"""A recorded action and its argument."""
 
 
-class Written(WriteAheadLog):
-    """A log that says what it does; it can be made to fail."""
+class RecordingLog(WriteAheadLog):
+    """A write-ahead log that records its calls and can be made to fail."""
 
     calls: list[Call]
     error: Exception | None = None
@@ -42,19 +42,19 @@ class Written(WriteAheadLog):
 
 
 class Station:
-    """One host; the test is its peers, or other stations are."""
+    """One host, whose peers are the test or other stations."""
 
     def __init__(self, folder: Path, name: str = "a", host_type: type[Host] = Host) -> None:
         self.name = name
         self.calls: list[Call] = []
         self.refused: Exception | None = None
-        """What the signer says from now on."""
+        """The signer's response to all further calls."""
         self.deliver: Callable[[str, bytes], None] = lambda _peer, _data: None
         self.noted: Callable[[], None] = lambda: None
-        """Called when the host has told something."""
+        """Called after each output of the host."""
         folder.mkdir(exist_ok=True)
-        wal, records = Written.open(folder / "raft.wal", CHAIN, name)
-        assert isinstance(wal, Written)
+        wal, records = RecordingLog.open(folder / "raft.wal", CHAIN, name)
+        assert isinstance(wal, RecordingLog)
         self.wal, wal.calls = wal, self.calls
         stored, self.begun = RAFT.recover(FIRST, records)
         origin = Origin("raft", CHAIN, name, 1, list(NAMES), ord(name), stored)
@@ -66,7 +66,7 @@ class Station:
         self.host = host_type(self.replica, view, self.records, self.send, self._tell)
         self.host.recorder = self.recorder = recorder
 
-    # What the host uses
+    # Interfaces that the host uses
 
     def send(self, peer: str, data: bytes) -> None:
         self.calls.append(("send", (peer, message_in(data))))
@@ -81,16 +81,16 @@ class Station:
         self.calls.append(("tell", told))
         self.noted()
 
-    # What the test uses
+    # Test actions
 
     def hear(self, peer: str, message: RaftMessage) -> list[Call]:
-        """A peer says something; what the host does then."""
+        """Deliver a peer's message and return the host's resulting actions."""
         before = len(self.calls)
         self.host.received(peer, framing(peer).seal(message, self.name))
         return self.calls[before:]
 
     def follow(self, leader: str = "b", entries: int = 0, term: int = 1) -> list[Call]:
-        """A leader sends its first entries, all of them decided."""
+        """Deliver a leader's first entries, all of them committed."""
         sent = [entry(index, term) for index in range(1, entries + 1)]
         return self.hear(leader, Append(term, 0, 0, sent, entries, 0))
 
@@ -101,7 +101,7 @@ class Station:
         return [what for kind, what in self.calls if kind == "send"]  # type: ignore[misc]
 
     def given(self) -> list[Step]:
-        """What is in the trace."""
+        """Return the steps in the trace."""
         _, steps = read_trace(self.recorder.path.read_bytes(), self.name)
         return [step for step in steps if isinstance(step, Step)]
 
@@ -112,7 +112,7 @@ class Station:
 
 
 def leadership(term: int, leader: str, *, ready: bool) -> Leadership:
-    """Who leads, among members that count alike."""
+    """Return a leadership among equally weighted members."""
     return Leadership(term, leader, ready, tuple((name, 1) for name in NAMES))
 
 
@@ -120,28 +120,28 @@ def entry(index: int, term: int) -> Entry:
     return Entry(term, configuration=False, payload=b"entry %d" % index)
 
 
-def hasty_words(begun: RaftPosition, calls: list[Call]) -> list[str]:
-    """Promises that were sent before the log and the signer had what they depend on.
+def find_premature_sends(begun: RaftPosition, calls: list[Call]) -> list[str]:
+    """Return the messages that were sent before the log and the signer had persisted their state.
 
     Args:
-        begun: what the log promised when the host began.
-        calls: everything that it did since.
+        begun: the log's position when the host started.
+        calls: all actions of the host since then.
     """
     written = advanced = begun
-    found = []
+    violations = []
     for kind, what in calls:
         if kind == "append":
             assert isinstance(what, tuple)
             written = RAFT.promises.passed(written, what)
         elif kind == "advance":
             if what != (written.term, written.voted_for, written.index):
-                found.append(f"the signer heard {what}, the log holds {written}")
+                violations.append(f"the signer heard {what}, the log holds {written}")
             advanced = written
         elif kind == "send":
             assert isinstance(what, tuple)
             if not _is_kept(*what, advanced):
-                found.append(f"{what} was sent with {advanced} durable")
-    return found
+                violations.append(f"{what} was sent with {advanced} durable")
+    return violations
 
 
 def _is_kept(peer: str, message: RaftMessage, durable: RaftPosition) -> bool:
@@ -155,7 +155,7 @@ def _is_kept(peer: str, message: RaftMessage, durable: RaftPosition) -> bool:
     return True
 
 
-class Company:
+class Cluster:
     """Three stations whose frames reach each other on the event loop."""
 
     def __init__(self, folder: Path, host_type: type[Host] = Host) -> None:
@@ -201,17 +201,17 @@ class Company:
             self.remove(name)
 
     async def until(self, condition: Callable[[], bool]) -> None:
-        """Wait until what the hosts have told makes something hold."""
+        """Wait until the hosts' outputs make a condition true."""
         async with asyncio.timeout(HANG_S):
             while not condition():
                 self._told.clear()
                 await self._told.wait()
 
     async def leader(self) -> Station:
-        """Who leads and can take proposals."""
+        """Return the leader that is ready for proposals."""
 
         def ready() -> list[Station]:
-            return [one for one in self.stations.values() if one.host._leadership.ready]
+            return [station for station in self.stations.values() if station.host._leadership.ready]
 
         await self.until(lambda: bool(ready()))
         return ready()[0]

@@ -1,4 +1,4 @@
-"""Validators' ledgers on disk, the blocks that they decide, and the bench that writes for all."""
+"""Validators' ledgers on disk, their blocks, and the bench that signs their transactions."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ def new_ledger(folder: Path, bench: Bench, engine: str = "raft") -> ReplicatedLe
     return ReplicatedLedger(LedgerStore.create(folder, bench.genesis), engine)
 
 
-def reopened(ledger: ReplicatedLedger) -> ReplicatedLedger:
-    """The same folder after a stop."""
+def reopen(ledger: ReplicatedLedger) -> ReplicatedLedger:
+    """Close a ledger and open its folder again."""
     ledger.close()
     return ReplicatedLedger(LedgerStore.open(ledger.store.folder), "raft")
 
 
 def block_of(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -> Block:
-    """The next block with these in it, whatever the state thinks of them."""
+    """Build the next block from these transactions, without validating them."""
     point = ledger.point
     return Block(point.height + 1, time_s, point.record, list(transactions))
 
 
-def proposed(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -> Block | None:
-    """The next block as a leader makes it."""
+def propose_block(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -> Block | None:
+    """Build the next block as a leader would."""
     pool = Pool()
     for signed in transactions:
         candidate = ledger.checked.candidate(*signed)
@@ -43,7 +43,7 @@ def proposed(ledger: ReplicatedLedger, *transactions: Signed, time_s: int = 1) -
 
 
 def a_slot_of_blocks(ledger: ReplicatedLedger, bench: Bench) -> list[Block]:
-    """Two members' slot, executed on a ledger block by block."""
+    """Execute a slot of two members on a ledger, block by block."""
     return [executed(ledger, transactions) for transactions in blocks_of_a_slot(bench)]
 
 
@@ -54,10 +54,10 @@ def executed(ledger: ReplicatedLedger, transactions: Iterable[Signed]) -> Block:
 
 
 def receipt_in(ledger: ReplicatedLedger, transaction_id: bytes) -> Receipt | None:
-    found = ledger.store.find_transaction(transaction_id)
-    return None if found is None else found[1]
+    location = ledger.store.find_transaction(transaction_id)
+    return None if location is None else location[1]
 
 
 def on_disk(ledger: ReplicatedLedger) -> list[str]:
-    """Everything that the ledger's file holds."""
+    """Return the complete contents of the ledger's database."""
     return list(ledger.store._db.iterdump())

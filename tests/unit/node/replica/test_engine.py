@@ -1,4 +1,4 @@
-"""The engine port on a Raft validator: taking in, leading, refusing."""
+"""The engine port of a Raft validator: admission, leadership and rejection."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ from gridpact.node.replica.blocks import (
     proposal_of,
 )
 
-# Taking in, and getting it decided
+# Admission and commit
 
 
-def test_a_leader_proposes_what_it_takes_in_and_gives_receipts(run: Run) -> None:
+def test_leader_proposes_admitted_transactions_and_returns_receipts(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
@@ -54,9 +54,9 @@ def test_a_leader_proposes_what_it_takes_in_and_gives_receipts(run: Run) -> None
         rig.decide(rig.proposals()[0][1])
         assert rig.proposed() == [[ann], [bob]]
         rig.decide(rig.proposals()[1][1])
-        told = await asyncio.gather(*waiting)
-        assert [one.verdict for one in told] == [Verdict.ACCEPTED] * 2
-        assert all(isinstance(one, Receipt) for one in told)
+        outcomes = await asyncio.gather(*waiting)
+        assert [receipt.verdict for receipt in outcomes] == [Verdict.ACCEPTED] * 2
+        assert all(isinstance(receipt, Receipt) for receipt in outcomes)
         assert rig.ledger.point.height == 2
         assert rig.sent == []
         assert rig.engine.waiting == 0
@@ -64,7 +64,7 @@ def test_a_leader_proposes_what_it_takes_in_and_gives_receipts(run: Run) -> None
     run(work)
 
 
-def test_a_receipt_waits_until_the_block_is_decided(run: Run) -> None:
+def test_receipt_waits_until_the_block_is_committed(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann = rig.bench.register("ann")
@@ -80,7 +80,7 @@ def test_a_receipt_waits_until_the_block_is_decided(run: Run) -> None:
     run(work)
 
 
-def test_a_follower_offers_to_the_leader_once(run: Run) -> None:
+def test_follower_forwards_to_the_leader_once(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
@@ -94,7 +94,7 @@ def test_a_follower_offers_to_the_leader_once(run: Run) -> None:
     run(work)
 
 
-def test_offers_are_made_again_to_whoever_leads_next(run: Run) -> None:
+def test_pending_transactions_are_forwarded_to_the_next_leader(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
@@ -113,7 +113,7 @@ def test_offers_are_made_again_to_whoever_leads_next(run: Run) -> None:
     run(work)
 
 
-def test_what_comes_in_without_a_leader_waits_for_one(run: Run) -> None:
+def test_transaction_without_a_leader_waits_for_one(run: Run) -> None:
     async def work(rig: Rig) -> None:
         ann = rig.bench.register("ann")
         await rig.submit(ann)
@@ -125,7 +125,7 @@ def test_what_comes_in_without_a_leader_waits_for_one(run: Run) -> None:
     run(work)
 
 
-def test_many_are_offered_in_messages_that_links_take(
+def test_forwarded_transactions_are_split_within_the_frame_limit(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def work(rig: Rig) -> None:
@@ -139,7 +139,7 @@ def test_many_are_offered_in_messages_that_links_take(
     run(work)
 
 
-def test_a_leader_takes_offers_and_keeps_no_place_for_their_answers(run: Run) -> None:
+def test_leader_accepts_forwarded_transactions_without_tracking_receipts(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann, tariff = rig.bench.register("ann"), rig.bench.tariff()
@@ -152,7 +152,7 @@ def test_a_leader_takes_offers_and_keeps_no_place_for_their_answers(run: Run) ->
     run(work)
 
 
-def test_who_does_not_lead_takes_no_offers(run: Run) -> None:
+def test_follower_ignores_forwarded_transactions(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         rig.say(OTHER, Offered([rig.bench.register("ann")]))
@@ -164,7 +164,7 @@ def test_who_does_not_lead_takes_no_offers(run: Run) -> None:
 
 
 def test_a_leader_that_is_not_ready_proposes_nothing(run: Run) -> None:
-    """What earlier leaders have left in the log comes first: it decides which record is the tip."""
+    """Entries from earlier leaders must be committed first, because they determine the tip."""
 
     async def work(rig: Rig) -> None:
         rig.lead(ready=False)
@@ -173,14 +173,14 @@ def test_a_leader_that_is_not_ready_proposes_nothing(run: Run) -> None:
         assert rig.fed == []
         rig.decide(block_of(rig.ledger, rig.bench.tariff()))
         rig.lead()
-        (found,) = rig.proposals()
-        assert found[1].parent == rig.ledger.point.record
-        assert found[1].items == [ann]
+        (proposal,) = rig.proposals()
+        assert proposal[1].parent == rig.ledger.point.record
+        assert proposal[1].items == [ann]
 
     run(work)
 
 
-def test_a_proposal_that_the_replica_refuses_is_made_again(run: Run) -> None:
+def test_rejected_proposal_is_repeated(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann = rig.bench.register("ann")
@@ -190,14 +190,14 @@ def test_a_proposal_that_the_replica_refuses_is_made_again(run: Run) -> None:
         rig.lead(term=2)
         await turn()
         assert [again for _, again in rig.proposals()[1:]] == [block]
-        rig.engine.on_output(Refused(token, ""))  # an old word
+        rig.engine.on_output(Refused(token, ""))  # a stale rejection
         rig.lead(term=2)
         assert len(rig.proposals()) == 2
 
     run(work)
 
 
-def test_the_block_of_another_leader_settles_ours(run: Run) -> None:
+def test_block_of_another_leader_settles_our_transactions(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         ann = rig.bench.register("ann")
@@ -212,14 +212,14 @@ def test_the_block_of_another_leader_settles_ours(run: Run) -> None:
     run(work)
 
 
-def test_a_stale_block_leaves_ours_waiting(run: Run) -> None:
+def test_stale_block_leaves_our_transactions_pending(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann, tariff = rig.bench.register("ann"), rig.bench.tariff()
         await rig.submit(ann)
         ours = rig.proposals()[0][1]
         (waiting,) = rig.waits(ann)
-        rig.decide(block_of(rig.ledger, tariff))  # of the leader before, decided first
+        rig.decide(block_of(rig.ledger, tariff))  # from the previous leader, committed first
         rig.decide(ours)
         await turn()
         assert rig.ledger.passed_over == 1
@@ -233,7 +233,7 @@ def test_a_stale_block_leaves_ours_waiting(run: Run) -> None:
     run(work)
 
 
-def test_other_weights_are_decided_before_the_next_block(run: Run) -> None:
+def test_weight_change_is_committed_before_the_next_block(run: Run) -> None:
     async def work(rig: Rig) -> None:
         wanted = ((ME, 2), (OTHER, 1))
         rig.weights[1] = wanted
@@ -255,9 +255,7 @@ def test_other_weights_are_decided_before_the_next_block(run: Run) -> None:
     run(work)
 
 
-def test_what_was_offered_and_lost_is_offered_again(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_lost_transaction_is_forwarded_again(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine_module, "LOOK_S", 0.01)
 
     async def work(rig: Rig) -> None:
@@ -270,7 +268,7 @@ def test_what_was_offered_and_lost_is_offered_again(
     run(work)
 
 
-def test_a_phase_that_waits_for_its_time_is_no_fault_of_the_leader(
+def test_phase_that_is_not_due_does_not_count_against_the_leader(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine_module, "LOOK_S", 0)
@@ -288,10 +286,10 @@ def test_a_phase_that_waits_for_its_time_is_no_fault_of_the_leader(
     run(work)
 
 
-def test_where_leaders_may_lie_everybody_hears_what_waits(
+def test_pending_transactions_are_broadcast_under_byzantine_faults(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A leader that leaves transactions out is missed by others than who took them in."""
+    """Validators other than the admitting one must be able to detect a censoring leader."""
     monkeypatch.setattr(engine_module, "LOOK_S", 0)
 
     async def work(rig: Rig) -> None:
@@ -325,15 +323,15 @@ def test_a_missing_leader_is_logged_once_each_time(
                 for _ in range(20):
                     await turn()
                 assert len(logged) == (1 if term < 2 else 2)
-        assert {one["event"] for one in logged} == {"no leader is known"}
+        assert {entry["event"] for entry in logged} == {"no leader is known"}
 
     run(work)
 
 
-def test_what_was_lost_is_offered_again_while_others_are_decided(
+def test_lost_transaction_is_forwarded_again_on_a_busy_chain(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A chain that is never quiet must not forget anybody."""
+    """A chain that is never idle must not starve a transaction."""
     monkeypatch.setattr(engine_module, "LOOK_S", 0.01)
 
     async def work(rig: Rig) -> None:
@@ -348,10 +346,10 @@ def test_what_was_lost_is_offered_again_while_others_are_decided(
     run(work)
 
 
-def test_a_chain_that_goes_on_is_not_flooded_with_what_waits(
+def test_busy_chain_is_not_flooded_with_pending_transactions(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With a block before each look, only what already waited at a patient one is offered again."""
+    """With a block before each tick, only long-pending transactions are forwarded again."""
     monkeypatch.setattr(engine_module, "LOOK_S", 0)
     monkeypatch.setattr(engine_module, "PATIENT_LOOKS", 10)
 
@@ -366,8 +364,8 @@ def test_a_chain_that_goes_on_is_not_flooded_with_what_waits(
     run(work)
 
 
-def test_what_others_offered_goes_with_the_leadership(run: Run) -> None:
-    """They offer it to whoever leads next; only what was taken in here comes back here."""
+def test_forwarded_transactions_are_dropped_on_losing_leadership(run: Run) -> None:
+    """Peers forward their own to the next leader; only locally admitted ones are retained."""
 
     async def work(rig: Rig) -> None:
         rig.lead(ready=False)
@@ -382,7 +380,7 @@ def test_what_others_offered_goes_with_the_leadership(run: Run) -> None:
     run(work)
 
 
-def test_what_could_not_be_taken_is_taken_after_the_block_that_it_waits_for(run: Run) -> None:
+def test_deferred_transaction_is_proposed_after_its_predecessor_commits(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         first, second = rig.bench.register("ann"), rig.bench.register("bob")
@@ -390,7 +388,7 @@ def test_what_could_not_be_taken_is_taken_after_the_block_that_it_waits_for(run:
         await rig.until(lambda: bool(rig.fed))
         (asked,) = rig.fed
         assert isinstance(asked, ReadRequest), "it does not know whether it lags"
-        rig.decide(block_of(rig.ledger, first))  # of the leader before
+        rig.decide(block_of(rig.ledger, first))  # from the previous leader
         rig.engine.on_output(ReadReady(asked.token, 1))
         await offered
         assert rig.proposed() == [[second]]
@@ -398,20 +396,20 @@ def test_what_could_not_be_taken_is_taken_after_the_block_that_it_waits_for(run:
     run(work)
 
 
-# Refusals
+# Rejections
 
 
 def refusal(signed: Signed, verdict: Verdict) -> Refusal:
     return Refusal(sha256(signed[0]), verdict)
 
 
-def test_what_is_wrong_is_refused_and_offered_to_nobody(run: Run) -> None:
+def test_invalid_transaction_is_rejected_and_not_forwarded(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         bench, engine = rig.bench, rig.engine
 
         async def judged(signed: Signed) -> Verdict:
-            """With everything that is decided, which is what this ledger has."""
+            """Validate at the committed height, which this ledger has already reached."""
             told = asyncio.create_task(engine.submit(*signed))
             await rig.until(lambda: bool(rig.fed))
             asked = rig.fed.pop()
@@ -437,8 +435,8 @@ def test_what_is_wrong_is_refused_and_offered_to_nobody(run: Run) -> None:
     run(work)
 
 
-def test_who_lacks_the_ledger_refuses_nobody_whom_the_others_know(run: Run) -> None:
-    """A validator that came back without its ledger knows no member yet."""
+def test_validator_without_a_ledger_catches_up_before_rejecting_a_sender(run: Run) -> None:
+    """A validator that restarted without its ledger knows no members yet."""
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -466,7 +464,7 @@ def bench_body(bench: Bench) -> Wire:
     return tariff.body
 
 
-def test_what_is_handed_in_twice_is_told_so(run: Run) -> None:
+def test_duplicate_submission_is_rejected(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         ann = rig.bench.register("ann")
@@ -479,17 +477,17 @@ def test_what_is_handed_in_twice_is_told_so(run: Run) -> None:
     run(work)
 
 
-def test_of_two_with_one_nonce_the_second_is_refused(run: Run) -> None:
+def test_second_transaction_with_the_same_nonce_is_rejected(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         body = bench_body(rig.bench)
-        one, other = (
+        original, other = (
             rig.bench.sign("prices", Kind.TARIFF, body, nonce=1, expiry_s=SLOT + late)
             for late in (0, 900)
         )
-        await rig.submit(one)
+        await rig.submit(original)
         await rig.submit(other)
-        waiting = rig.waits(one, other)
+        waiting = rig.waits(original, other)
         rig.decide(rig.proposals()[0][1])
         first, second = await asyncio.gather(*waiting)
         assert isinstance(first, Receipt)
@@ -500,8 +498,8 @@ def test_of_two_with_one_nonce_the_second_is_refused(run: Run) -> None:
     run(work)
 
 
-def test_a_gap_is_refused_before_anybody_is_offered_what_follows(run: Run) -> None:
-    """Once offered it might be in a block whatever this validator says."""
+def test_nonce_gap_is_rejected_before_forwarding(run: Run) -> None:
+    """Once forwarded, it might be committed regardless of this validator's verdict."""
 
     async def work(rig: Rig) -> None:
         rig.lead()
@@ -519,8 +517,8 @@ def test_a_gap_is_refused_before_anybody_is_offered_what_follows(run: Run) -> No
     run(work)
 
 
-def test_another_leader_is_not_offered_what_may_be_refused_yet(run: Run) -> None:
-    """On SDBFT another one leads after each block, also after that of the question itself."""
+def test_transaction_under_validation_is_not_forwarded_to_a_new_leader(run: Run) -> None:
+    """On SDBFT the leader changes after every block, including the read's own block."""
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -540,7 +538,7 @@ def test_another_leader_is_not_offered_what_may_be_refused_yet(run: Run) -> None
     run(work)
 
 
-def test_what_was_offered_waits_for_its_turn_however_long(
+def test_forwarded_transaction_waits_indefinitely_for_its_nonce(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine_module, "LOOK_S", 0.01)
@@ -553,7 +551,7 @@ def test_what_was_offered_waits_for_its_turn_however_long(
         other = rig.bench.sign(
             OPERATOR, Kind.DEPOSIT, Deposit("ann", 7), MoneyPayload(1, "x"), nonce=1
         )
-        rig.decide(block_of(rig.ledger, other))  # the first nonce went to another one
+        rig.decide(block_of(rig.ledger, other))  # the first nonce went to another validator
         await rig.until(lambda: len(rig.offers()) > 2)
         assert not waiting.done()
         rig.decide(block_of(rig.ledger, second))
@@ -562,7 +560,7 @@ def test_what_was_offered_waits_for_its_turn_however_long(
     run(work)
 
 
-def test_what_follows_one_that_waits_is_not_refused(
+def test_successor_of_a_pending_transaction_is_not_rejected(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine_module, "LOOK_S", 0.01)
@@ -577,7 +575,7 @@ def test_what_follows_one_that_waits_is_not_refused(
     run(work)
 
 
-def test_what_a_phase_has_made_late_is_refused(run: Run) -> None:
+def test_transaction_expired_by_a_phase_change_is_rejected(run: Run) -> None:
     async def work(rig: Rig) -> None:
         bench = rig.bench
         rig.follow()
@@ -597,15 +595,15 @@ def test_what_a_phase_has_made_late_is_refused(run: Run) -> None:
     run(work)
 
 
-# Judging
+# Proposal validation
 
 
 def subject_of(block: Block) -> bytes:
     return header_hash(header_of(proposal_of(block)))
 
 
-def test_a_proposal_is_judged_once_its_parent_is_executed(run: Run) -> None:
-    """ "Not yet" is no answer: a replica would call a good leader bad."""
+def test_proposal_is_validated_once_its_parent_is_executed(run: Run) -> None:
+    """An early verdict would make the replica treat a correct leader as faulty."""
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -624,7 +622,7 @@ def test_a_proposal_is_judged_once_its_parent_is_executed(run: Run) -> None:
     run(work)
 
 
-def test_what_no_honest_replica_votes_for_is_refused(run: Run) -> None:
+def test_invalid_proposal_is_rejected(run: Run) -> None:
     async def work(rig: Rig) -> None:
         ann = rig.bench.register("ann")
         good = block_of(rig.ledger, ann)
@@ -647,7 +645,7 @@ def test_what_no_honest_replica_votes_for_is_refused(run: Run) -> None:
 
 
 def test_one_empty_block_proves_the_last_record(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It comes once nothing else does; a leader cannot fill the chain with them."""
+    """It is proposed only when idle, and a leader cannot flood the chain with empty blocks."""
     monkeypatch.setattr(engine_module, "LOOK_S", 0.01)
 
     async def work(rig: Rig) -> None:
@@ -671,7 +669,7 @@ def test_one_empty_block_proves_the_last_record(run: Run, monkeypatch: pytest.Mo
     run(work)
 
 
-def test_judging_waits_while_the_ledger_catches_up(run: Run) -> None:
+def test_proposal_validation_waits_during_catch_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
         block = block_of(rig.ledger, rig.bench.register("ann"))
         rig.engine.on_output(Restore(5, encode(Point(5, bytes(32)))))

@@ -1,4 +1,4 @@
-"""The engine port on a Raft validator: reading, catching up, failing."""
+"""The engine port of a Raft validator: linearizable reads, catch-up and failure."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from gridpact.node.replica.blocks import (
 # Reading
 
 
-def test_a_leader_reads_when_it_knows_that_it_still_leads(run: Run) -> None:
+def test_leader_reads_after_confirming_its_leadership(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         reading = asyncio.create_task(rig.engine.values([CLOCK, "party/nobody"]))
@@ -55,7 +55,7 @@ def test_a_leader_reads_when_it_knows_that_it_still_leads(run: Run) -> None:
     run(work)
 
 
-def test_what_was_decided_before_a_read_is_seen_by_it(run: Run) -> None:
+def test_read_sees_all_earlier_commits(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         reading = asyncio.create_task(rig.engine.values([party_key("prices")]))
@@ -68,9 +68,9 @@ def test_what_was_decided_before_a_read_is_seen_by_it(run: Run) -> None:
         (party,) = await reading
         assert isinstance(party, Party)
         assert party.nonce == 1
-        found = await proving
-        assert found.entry is not None
-        assert (found.record.height, found.entry.value) == (1, party)
+        result = await proving
+        assert result.entry is not None
+        assert (result.record.height, result.entry.value) == (1, party)
 
     run(work)
 
@@ -87,7 +87,7 @@ def test_nothing_is_proved_before_the_first_block(run: Run) -> None:
     run(work)
 
 
-def test_a_follower_reads_once_it_has_what_the_leader_had(run: Run) -> None:
+def test_follower_reads_once_it_reaches_the_leaders_height(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         reading = asyncio.create_task(rig.engine.values([party_key("prices")]))
@@ -106,7 +106,7 @@ def test_a_follower_reads_once_it_has_what_the_leader_had(run: Run) -> None:
     run(work)
 
 
-def test_a_leader_answers_the_reads_of_others(run: Run) -> None:
+def test_leader_answers_read_requests_of_peers(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         rig.decide(block_of(rig.ledger))
@@ -123,7 +123,7 @@ def test_a_leader_answers_the_reads_of_others(run: Run) -> None:
     run(work)
 
 
-def test_only_so_many_reads_of_others_wait(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pending_peer_reads_are_limited(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reads_module, "READS_MAX", 2)
 
     async def work(rig: Rig) -> None:
@@ -135,7 +135,7 @@ def test_only_so_many_reads_of_others_wait(run: Run, monkeypatch: pytest.MonkeyP
     run(work)
 
 
-def test_a_read_asks_again_when_another_leads(run: Run) -> None:
+def test_read_is_repeated_after_a_leader_change(run: Run) -> None:
     async def work(rig: Rig) -> None:
         reading = asyncio.create_task(rig.engine.values([CLOCK]))
         await turn()
@@ -146,21 +146,21 @@ def test_a_read_asks_again_when_another_leads(run: Run) -> None:
         await rig.until(lambda: len(rig.sent) == 2)
         rig.lead(term=3)
         await rig.until(lambda: bool(rig.fed))
-        (first, one), (second, other) = rig.sent
+        (first, earlier), (second, other) = rig.sent
         assert (first, second) == (OTHER, THIRD)
-        assert isinstance(one, ReadAsked)
+        assert isinstance(earlier, ReadAsked)
         assert isinstance(other, ReadAsked)
         rig.engine.on_output(ReadReady(rig.fed[0].token, 0))  # type: ignore[union-attr]
         assert isinstance((await reading)[0], Clock)
         assert len(rig.engine._reads) == 0
-        rig.say(OTHER, ReadAnswered(one.token, 99))  # late: nobody waits for it
+        rig.say(OTHER, ReadAnswered(earlier.token, 99))  # a late response that no read awaits
         assert len(rig.engine._reads) == 0
 
     run(work)
 
 
-def test_an_answer_counts_although_another_leads_by_then(run: Run) -> None:
-    """Where each delegate leads for one block, the read's own block ends the leader's turn."""
+def test_response_of_the_previous_leader_remains_valid(run: Run) -> None:
+    """With one block per leader, the read's own block ends the leader's turn."""
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -177,9 +177,7 @@ def test_an_answer_counts_although_another_leads_by_then(run: Run) -> None:
     run(work)
 
 
-def test_a_read_that_is_refused_or_not_answered_is_tried_again(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_rejected_or_unanswered_read_is_retried(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reads_module, "RETRY_S", 0.001)
     monkeypatch.setattr(reads_module, "WAIT_S", 0.01)
 
@@ -189,7 +187,7 @@ def test_a_read_that_is_refused_or_not_answered_is_tried_again(
         await rig.until(lambda: len(rig.fed) == 1)
         rig.engine.on_output(Refused(rig.fed[0].token, ""))  # type: ignore[union-attr]
         await rig.until(lambda: len(rig.fed) == 2)
-        await rig.until(lambda: Overdue() in rig.fed)  # nobody answered: who leads may be gone
+        await rig.until(lambda: Overdue() in rig.fed)  # no response, so the leader may have failed
         monkeypatch.setattr(reads_module, "WAIT_S", HANG_S)
         await rig.until(lambda: isinstance(rig.fed[-1], ReadRequest))
         rig.engine.on_output(ReadReady(rig.fed[-1].token, 0))  # type: ignore[union-attr]
@@ -198,7 +196,7 @@ def test_a_read_that_is_refused_or_not_answered_is_tried_again(
     run(work)
 
 
-def test_a_read_that_nobody_waits_for_any_more_is_forgotten(run: Run) -> None:
+def test_cancelled_read_is_discarded(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         reading = asyncio.create_task(rig.engine.values([CLOCK]))
@@ -215,7 +213,7 @@ def test_a_read_that_nobody_waits_for_any_more_is_forgotten(run: Run) -> None:
 # Catching up
 
 
-def test_what_the_log_forgot_holds_back_what_follows(
+def test_commits_wait_until_compacted_blocks_are_fetched(
     run: Run, tmp_path: Path, bench: Bench
 ) -> None:
     ahead = new_ledger(tmp_path / "ahead", bench)
@@ -242,8 +240,8 @@ def test_what_the_log_forgot_holds_back_what_follows(
         assert result is not None
         rig.engine.after_block(result)
         rig.caught_up.set()
-        told = await asyncio.gather(*waiting)
-        assert all(isinstance(one, Receipt) for one in told)
+        outcomes = await asyncio.gather(*waiting)
+        assert all(isinstance(receipt, Receipt) for receipt in outcomes)
         assert rig.ledger.point == Point(2, rig.ledger.application.last_hash)
         assert rig.engine.leadership.leader == ME
 
@@ -251,7 +249,7 @@ def test_what_the_log_forgot_holds_back_what_follows(
 
 
 def test_nothing_is_proposed_while_catching_up(run: Run) -> None:
-    """It would follow a record that is not the last one."""
+    """The proposal would build on a stale tip."""
 
     async def work(rig: Rig) -> None:
         rig.lead()
@@ -264,7 +262,7 @@ def test_nothing_is_proposed_while_catching_up(run: Run) -> None:
     run(work)
 
 
-def test_one_catches_up_after_the_other(run: Run) -> None:
+def test_catch_ups_run_in_sequence(run: Run) -> None:
     async def work(rig: Rig) -> None:
         points = [Point(height, bytes(32)) for height in (3, 5)]
         for point in points:
@@ -284,8 +282,8 @@ def test_one_catches_up_after_the_other(run: Run) -> None:
     run(work)
 
 
-def test_who_waits_to_read_hears_of_a_snapshot(run: Run, tmp_path: Path, bench: Bench) -> None:
-    """A snapshot brings no blocks, and no other may follow for long."""
+def test_snapshot_wakes_pending_reads(run: Run, tmp_path: Path, bench: Bench) -> None:
+    """A snapshot brings no blocks, and the next block may be a long time away."""
     ahead = new_ledger(tmp_path / "ahead", bench)
     executed(ahead, [bench.tariff()])
     point = ahead.point
@@ -308,7 +306,7 @@ def test_who_waits_to_read_hears_of_a_snapshot(run: Run, tmp_path: Path, bench: 
     run(work)
 
 
-def test_a_snapshot_of_what_is_here_already_is_nothing_new(run: Run) -> None:
+def test_snapshot_at_or_below_the_tip_is_ignored(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         block = block_of(rig.ledger, rig.bench.tariff())
@@ -323,7 +321,7 @@ def test_a_snapshot_of_what_is_here_already_is_nothing_new(run: Run) -> None:
     run(work)
 
 
-def test_who_cannot_catch_up_stops(run: Run) -> None:
+def test_failed_catch_up_stops_the_engine(run: Run) -> None:
     async def work(rig: Rig) -> None:
         ann = rig.bench.register("ann")
         await rig.submit(ann)
@@ -338,9 +336,7 @@ def test_who_cannot_catch_up_stops(run: Run) -> None:
     run(work)
 
 
-def test_old_blocks_go_from_the_log_once_there_are_enough(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_log_is_compacted_after_enough_blocks(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(retained_blocks, "PART_BLOCKS", 3)
 
     async def work(rig: Rig) -> None:
@@ -355,7 +351,7 @@ def test_old_blocks_go_from_the_log_once_there_are_enough(
     run(work)
 
 
-def test_large_blocks_go_from_the_log_sooner(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_blocks_are_compacted_sooner(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         size = len(encode(block_of(rig.ledger)))
@@ -368,7 +364,7 @@ def test_large_blocks_go_from_the_log_sooner(run: Run, monkeypatch: pytest.Monke
     run(work)
 
 
-def test_what_a_snapshot_skipped_is_not_called_refused(
+def test_transaction_skipped_by_a_snapshot_is_not_reported_as_rejected(
     run: Run, tmp_path: Path, bench: Bench
 ) -> None:
     ahead = new_ledger(tmp_path / "ahead", bench)
@@ -397,7 +393,7 @@ def test_what_a_snapshot_skipped_is_not_called_refused(
 # Failure
 
 
-def test_everybody_is_told_when_it_fails(run: Run) -> None:
+def test_failure_reaches_all_pending_requests(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.follow()
         ann = rig.bench.register("ann")
@@ -420,7 +416,7 @@ def test_everybody_is_told_when_it_fails(run: Run) -> None:
     run(work)
 
 
-def test_who_waits_for_a_leader_is_told_when_it_fails(run: Run) -> None:
+def test_failure_reaches_a_read_that_waits_for_a_leader(run: Run) -> None:
     async def work(rig: Rig) -> None:
         reading = asyncio.create_task(rig.engine.values([CLOCK]))
         await turn()
@@ -431,8 +427,8 @@ def test_who_waits_for_a_leader_is_told_when_it_fails(run: Run) -> None:
     run(work)
 
 
-def test_a_disk_that_refuses_a_block_ends_it(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The state in memory has moved on and the disk has not: nothing more is executed on it."""
+def test_failed_block_write_stops_the_engine(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The in-memory state is ahead of the disk, so nothing more may be executed on it."""
 
     async def work(rig: Rig) -> None:
         rig.lead()
@@ -461,7 +457,7 @@ def test_a_disk_that_refuses_a_block_ends_it(run: Run, monkeypatch: pytest.Monke
     run(work)
 
 
-def test_a_stopped_engine_says_so(run: Run) -> None:
+def test_stopped_engine_raises(run: Run) -> None:
     async def work(rig: Rig) -> None:
         ann = rig.bench.register("ann")
         await rig.submit(ann)
@@ -475,7 +471,7 @@ def test_a_stopped_engine_says_so(run: Run) -> None:
 
 
 @pytest.mark.parametrize("data", [b"", b"\x07", b"\xff\x91\x01", b"\x00", b"\x01\x91\xff"])
-def test_what_makes_no_sense_is_dropped(run: Run, data: bytes) -> None:
+def test_malformed_peer_message_is_dropped(run: Run, data: bytes) -> None:
     async def work(rig: Rig) -> None:
         rig.lead()
         rig.engine.on_message(OTHER, data)
@@ -484,7 +480,7 @@ def test_what_makes_no_sense_is_dropped(run: Run, data: bytes) -> None:
     run(work)
 
 
-def test_words_about_blocks_go_to_the_catch_up(run: Run) -> None:
+def test_sync_messages_are_routed_to_the_catch_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
         for message in (BlocksAsked(1), BlocksSent([])):
             rig.say(THIRD, message)

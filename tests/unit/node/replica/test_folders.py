@@ -1,4 +1,4 @@
-"""Folders of Raft validators: what is written, and what is refused when it is read."""
+"""Home folders of Raft validators: their contents, and validation when they are read."""
 
 from __future__ import annotations
 
@@ -35,28 +35,24 @@ def homes(tmp_path_factory: pytest.TempPathFactory, genesis: Genesis) -> list[Pa
     return write_homes(tmp_path_factory.mktemp("net") / "net", genesis, engine="raft")
 
 
-def test_each_validator_gets_a_folder_that_knows_the_others(
-    homes: list[Path], genesis: Genesis
-) -> None:
+def test_each_home_folder_lists_the_other_validators(homes: list[Path], genesis: Genesis) -> None:
     assert [home.name for home in homes] == list(VALIDATORS)
     settings = [read_settings(home) for home in homes]
-    for home, found in zip(homes, settings, strict=True):
-        assert (found.name, found.engine) == (home.name, "raft")
-        assert found.members == settings[0].members
-        assert found.own.name == home.name
-        assert {one.name for one in found.others} == set(VALIDATORS) - {home.name}
+    for home, node_settings in zip(homes, settings, strict=True):
+        assert (node_settings.name, node_settings.engine) == (home.name, "raft")
+        assert node_settings.members == settings[0].members
+        assert node_settings.own.name == home.name
+        assert {peer.name for peer in node_settings.others} == set(VALIDATORS) - {home.name}
         assert read_genesis(home / GENESIS) == genesis
         shown = show(home / "signer")
-        assert shown.public.hex() == found.own.public_key
+        assert shown.public.hex() == node_settings.own.public_key
         assert (home / "link.key").stat().st_mode & 0o077 == 0
-    assert len({(one.host, one.port) for one in settings[0].members}) == 3
-    assert len({one.public_key for one in settings[0].members}) == 3
+    assert len({(peer.host, peer.port) for peer in settings[0].members}) == 3
+    assert len({peer.public_key for peer in settings[0].members}) == 3
 
 
 @pytest.mark.parametrize("engine", [EMBEDDED, "", "Raft", "flexible-raft"])
-def test_an_engine_that_is_no_raft_is_refused(
-    tmp_path: Path, genesis: Genesis, engine: str
-) -> None:
+def test_engine_without_replicas_is_rejected(tmp_path: Path, genesis: Genesis, engine: str) -> None:
     with pytest.raises(InputError, match="is not one of: raft, weighted-raft"):
         write_homes(tmp_path / "net", genesis, engine=engine)
     assert not (tmp_path / "net").exists()
@@ -72,7 +68,7 @@ def test_a_network_of_an_unknown_engine_is_refused(tmp_path: Path, genesis: Gene
 
 
 @pytest.mark.parametrize("make", [write_homes, Devnet.create])
-def test_a_folder_with_something_in_it_is_refused(
+def test_non_empty_folder_is_rejected(
     tmp_path: Path, genesis: Genesis, make: Callable[..., object]
 ) -> None:
     (tmp_path / "mine").touch()
@@ -82,10 +78,10 @@ def test_a_folder_with_something_in_it_is_refused(
 
 
 @pytest.mark.parametrize("limit", ["envelope_bytes", "payload_bytes"])
-def test_transactions_that_fit_no_entry_of_the_log_are_refused(
+def test_limits_beyond_one_log_entry_are_rejected(
     tmp_path: Path, limit: str, homes: list[Path]
 ) -> None:
-    """Such a one would wait at the head of the pool for ever, and all others behind it."""
+    """Such a transaction would block the head of the mempool forever."""
     limits = msgspec.structs.replace(DEFAULT_LIMITS, **{limit: 2**18})
     genesis = genesis_with(SimulatedKeys(7), limits=limits)
     with pytest.raises(InputError, match="one entry of the log takes"):
@@ -93,7 +89,9 @@ def test_transactions_that_fit_no_entry_of_the_log_are_refused(
     assert not (tmp_path / "net").exists()
 
 
-def test_weights_are_refused_where_all_count_alike(tmp_path: Path, genesis: Genesis) -> None:
+def test_unequal_weights_are_rejected_on_an_unweighted_engine(
+    tmp_path: Path, genesis: Genesis
+) -> None:
     weights = [Validator(name, 5 if name == "val-1" else 4) for name in VALIDATORS]
     weighted = msgspec.structs.replace(genesis, validators=weights)
     with pytest.raises(InputError, match=r"improved-pbft counts all alike, and .*equal"):
@@ -102,7 +100,7 @@ def test_weights_are_refused_where_all_count_alike(tmp_path: Path, genesis: Gene
     assert len(write_homes(tmp_path / "net", weighted, engine="raft")) == 3
 
 
-def test_weights_of_the_settings_are_refused_where_the_ledger_has_them(homes: list[Path]) -> None:
+def test_configured_weights_are_rejected_when_the_ledger_has_weights(homes: list[Path]) -> None:
     data = msgspec.json.decode((homes[0] / NODE).read_bytes())
     data["changes"] = [{"height": 1, "weights": dict.fromkeys(VALIDATORS, 1)}]
     (homes[0] / NODE).write_bytes(msgspec.json.encode(data))
@@ -111,7 +109,7 @@ def test_weights_of_the_settings_are_refused_where_the_ledger_has_them(homes: li
     assert not (homes[0] / LEDGER).exists()
 
 
-def test_a_devnet_knows_its_doors(tmp_path: Path, genesis: Genesis) -> None:
+def test_devnet_lists_its_rpc_sockets(tmp_path: Path, genesis: Genesis) -> None:
     net = Devnet.create(tmp_path / "net", genesis, "weighted-raft")
     assert list(net.homes) == list(VALIDATORS)
     assert len(set(net.doors)) == 3
@@ -127,9 +125,9 @@ Change = Callable[[dict[str, object]], object]
 def member(data: dict[str, object], at: int) -> dict[str, object]:
     members = data["members"]
     assert isinstance(members, list)
-    found = members[at]
-    assert isinstance(found, dict)
-    return found
+    entry = members[at]
+    assert isinstance(entry, dict)
+    return entry
 
 
 @pytest.mark.parametrize(
@@ -154,7 +152,7 @@ def member(data: dict[str, object], at: int) -> dict[str, object]:
         (lambda data: member(data, 1).pop("certificate"), "certificate"),
     ],
 )
-def test_settings_that_make_no_sense_are_refused(
+def test_invalid_settings_are_rejected(
     homes: list[Path], tmp_path: Path, change: Change, words: str
 ) -> None:
     data = msgspec.json.decode((homes[0] / NODE).read_bytes())
@@ -165,9 +163,7 @@ def test_settings_that_make_no_sense_are_refused(
     assert refused.value.problems[0].where == str(tmp_path / NODE)
 
 
-def test_all_that_is_wrong_in_the_settings_is_named_together(
-    homes: list[Path], tmp_path: Path
-) -> None:
+def test_all_invalid_settings_are_reported_together(homes: list[Path], tmp_path: Path) -> None:
     data = msgspec.json.decode((homes[0] / NODE).read_bytes())
     data.update(one_way_ms=-5, metrics_port=-1, extra=None)
     (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
@@ -195,18 +191,16 @@ def test_a_misspelt_key_is_named_beside_the_one_that_is_missing(
     assert "missing required field" in third
 
 
-def test_a_validator_listens_where_the_others_reach_it_unless_told(homes: list[Path]) -> None:
+def test_listen_address_defaults_to_the_advertised_one(homes: list[Path]) -> None:
     settings = read_settings(homes[1])
     assert settings.listening == settings.own
     behind_nat = msgspec.structs.replace(settings, listen_host="192.0.2.1")
-    found = behind_nat.listening
-    assert (found.host, found.port) == ("192.0.2.1", settings.own.port)
+    listening = behind_nat.listening
+    assert (listening.host, listening.port) == ("192.0.2.1", settings.own.port)
     assert behind_nat.own == settings.own
 
 
-def test_settings_from_before_there_were_listening_addresses_go_on(
-    homes: list[Path], tmp_path: Path
-) -> None:
+def test_settings_without_listen_addresses_remain_valid(homes: list[Path], tmp_path: Path) -> None:
     data = msgspec.json.decode((homes[1] / NODE).read_bytes())
     del data["listen_host"], data["listen_port"]
     (tmp_path / NODE).write_bytes(msgspec.json.encode(data))
@@ -214,7 +208,7 @@ def test_settings_from_before_there_were_listening_addresses_go_on(
 
 
 @pytest.mark.parametrize("data", [b"", b"{", b"[]", b"\xff\xfe", b"null"])
-def test_what_is_no_json_of_ours_is_refused(tmp_path: Path, data: bytes) -> None:
+def test_malformed_settings_file_is_rejected(tmp_path: Path, data: bytes) -> None:
     (tmp_path / NODE).write_bytes(data)
     (tmp_path / GENESIS).write_bytes(data)
     with pytest.raises(InputError, match="no settings of a validator"):
@@ -231,8 +225,8 @@ def test_a_folder_without_settings_is_refused(tmp_path: Path) -> None:
 
 
 def test_one_validator_alone_is_a_network(tmp_path: Path, genesis: Genesis) -> None:
-    one = msgspec.structs.replace(genesis, validators=[Validator("val-1", 1)])
-    (home,) = write_homes(tmp_path / "net", one, engine="raft")
+    solo_genesis = msgspec.structs.replace(genesis, validators=[Validator("val-1", 1)])
+    (home,) = write_homes(tmp_path / "net", solo_genesis, engine="raft")
     assert read_settings(home).others == []
 
 
@@ -245,10 +239,10 @@ def test_one_validator_alone_is_a_network(tmp_path: Path, genesis: Genesis) -> N
         ("ea-dpos", "finds out by itself who decides"),
     ],
 )
-def test_elections_are_refused_where_they_cannot_count(
+def test_elections_are_rejected_on_engines_that_ignore_them(
     tmp_path: Path, engine: str, reason: str
 ) -> None:
-    """By who makes the folders, and by a validator whose files were put together by hand."""
+    """Both when the folders are written and when a validator starts from hand-made files."""
     names = [f"v{number}" for number in range(5)]
     genesis = msgspec.structs.replace(decided_by(names, SimulatedKeys(7)), voting="elected")
     remedy = "take one of sdbft, pbft, score-dpos, cometbft, or make voting 'fixed'"

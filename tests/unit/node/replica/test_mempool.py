@@ -1,4 +1,4 @@
-"""The leader's pool: what it takes, in which order it gives, and how much at a time."""
+"""The leader's mempool: admission, ordering and block size."""
 
 from __future__ import annotations
 
@@ -29,26 +29,26 @@ def bench() -> Bench:
 
 
 def candidate(bench: Bench, signed: Signed) -> Candidate:
-    found = bench.candidate(*signed)
-    assert isinstance(found, Candidate)
-    return found
+    result = bench.candidate(*signed)
+    assert isinstance(result, Candidate)
+    return result
 
 
-def filled(bench: Bench, *signed: Signed) -> Pool:
+def fill_pool(bench: Bench, *signed: Signed) -> Pool:
     pool = Pool()
-    for one in signed:
-        assert pool.add(candidate(bench, one))
+    for transaction in signed:
+        assert pool.add(candidate(bench, transaction))
     return pool
 
 
 def give(pool: Pool, bench: Bench) -> list[Signed] | None:
-    """What the next block has in it, on the bench's state."""
+    """Return the contents of the next block on the bench's state."""
     block = pool.next_block(bench.application, TIME_S)
     return None if block is None else block.items
 
 
 def decide(pool: Pool, bench: Bench) -> list[Signed] | None:
-    """The next block is decided and executed."""
+    """Commit and execute the next block."""
     items = give(pool, bench)
     if items is not None:
         bench.decide(*items, time_s=TIME_S)
@@ -58,12 +58,12 @@ def decide(pool: Pool, bench: Bench) -> list[Signed] | None:
     return items
 
 
-def held(pool: Pool) -> list[Signed]:
-    return [(one.transaction.raw, one.sealed) for one in pool._candidates.values()]
+def list_pool(pool: Pool) -> list[Signed]:
+    return [(entry.transaction.raw, entry.sealed) for entry in pool._candidates.values()]
 
 
 def sizes(pool: Pool) -> int:
-    return total(held(pool))
+    return total(list_pool(pool))
 
 
 def phase(bench: Bench, not_before_s: int) -> Signed:
@@ -71,60 +71,58 @@ def phase(bench: Bench, not_before_s: int) -> Signed:
     return bench.write("operator", Kind.PHASE, body, expiry_s=NEVER)
 
 
-def test_a_block_has_what_waits_in_the_order_in_which_it_came(bench: Bench) -> None:
+def test_block_has_transactions_in_order_of_arrival(bench: Bench) -> None:
     signed = [bench.register("ann"), bench.tariff(), bench.register("bob"), bench.meter("ann")]
-    pool = filled(bench, *signed)
+    pool = fill_pool(bench, *signed)
     block = pool.next_block(bench.application, TIME_S)
     assert block == Block(1, TIME_S, bench.application.genesis_hash, signed)
     assert bench.application.process_proposal(proposal_of(block), bench.candidates(block.items))
-    assert held(pool) == signed, "it stays until it is decided"
+    assert list_pool(pool) == signed, "it stays until it is decided"
     assert decide(pool, bench) == signed
     assert len(pool) == 0
     assert give(pool, bench) is None
 
 
-def test_one_transaction_is_held_once(bench: Bench) -> None:
+def test_duplicate_is_stored_once(bench: Bench) -> None:
     tariff = bench.tariff()
-    pool = filled(bench, tariff, tariff)
+    pool = fill_pool(bench, tariff, tariff)
     assert len(pool) == 1
     assert pool._bytes == sizes(pool)
     assert candidate(bench, tariff).transaction.id in pool
 
 
 @pytest.mark.parametrize("limit", ["POOL_MAX", "POOL_BYTES_MAX"])
-def test_there_is_room_for_so_much(
-    bench: Bench, monkeypatch: pytest.MonkeyPatch, limit: str
-) -> None:
+def test_mempool_size_is_limited(bench: Bench, monkeypatch: pytest.MonkeyPatch, limit: str) -> None:
     signed = [bench.register(name) for name in ("ann", "bob", "cyd")]
-    room = 2 if limit == "POOL_MAX" else sizes(filled(bench, *signed[:2]))
+    room = 2 if limit == "POOL_MAX" else sizes(fill_pool(bench, *signed[:2]))
     monkeypatch.setattr(pool_module, limit, room)
-    pool = filled(bench, *signed[:2])
+    pool = fill_pool(bench, *signed[:2])
     third = candidate(bench, signed[2])
     assert not pool.add(third)
-    assert held(pool) == signed[:2]
+    assert list_pool(pool) == signed[:2]
     assert pool.add(candidate(bench, signed[0])), "it is here already"
     pool.drop(candidate(bench, signed[0]).transaction.id)
     pool.drop(bytes(32))
     assert pool.add(third)
-    assert held(pool) == signed[1:]
+    assert list_pool(pool) == signed[1:]
     assert pool._bytes == sizes(pool)
 
 
-def test_another_leader_makes_it_empty(bench: Bench) -> None:
+def test_leader_change_clears_the_mempool(bench: Bench) -> None:
     signed = [phase(bench, TIME_S + 1), bench.tariff()]
-    pool = filled(bench, *signed)
+    pool = fill_pool(bench, *signed)
     assert give(pool, bench) == signed[1:]
     pool.clear()
     assert (len(pool), pool._bytes, pool._later) == (0, 0, set())
 
 
-def test_what_follows_a_missing_nonce_waits_for_it(bench: Bench) -> None:
+def test_transaction_behind_a_nonce_gap_waits(bench: Bench) -> None:
     first, second, third = (bench.register(name) for name in ("ann", "bob", "cyd"))
     tariff = bench.tariff()
-    pool = filled(bench, third, second, tariff)
+    pool = fill_pool(bench, third, second, tariff)
     assert decide(pool, bench) == [tariff]
     assert decide(pool, bench) is None
-    assert held(pool) == [third, second]
+    assert list_pool(pool) == [third, second]
     pool.add(candidate(bench, first))
     assert decide(pool, bench) == [first]
     assert decide(pool, bench) == [second]
@@ -132,50 +130,50 @@ def test_what_follows_a_missing_nonce_waits_for_it(bench: Bench) -> None:
     assert len(pool) == 0
 
 
-def test_what_can_never_be_in_a_block_is_dropped(bench: Bench) -> None:
+def test_permanently_invalid_transaction_is_dropped(bench: Bench) -> None:
     used = bench.register("ann")
     bench.accept(used)
     stranger = bench.bid("nobody", 200_000, 10)
     forged = bench.sign("prices", Kind.GRANT_ROLE, grant_body(), nonce=1, key_of="ann")
     good = bench.register("bob")
-    pool = filled(bench, used, stranger, forged, good)
+    pool = fill_pool(bench, used, stranger, forged, good)
     assert give(pool, bench) == [good]
-    assert held(pool) == [good]
+    assert list_pool(pool) == [good]
     assert pool._bytes == sizes(pool)
 
 
-def test_what_has_expired_is_dropped(bench: Bench) -> None:
+def test_expired_transaction_is_dropped(bench: Bench) -> None:
     bench.join("ann", deposit_nano=10**9)
     bench.open()
     bid = bench.bid("ann", 200_000, 10, expiry_s=SLOT)
-    pool = filled(bench, bid)
+    pool = fill_pool(bench, bid)
     bench.walk(Phase.CLOSED)
     bench.open(first_s=SLOT + 900)
     bench.walk(Phase.CLOSED, first_s=SLOT + 900)
     assert give(pool, bench) is None
-    assert held(pool) == []
+    assert list_pool(pool) == []
 
 
 def grant_body() -> GrantRole:
     return GrantRole("ann", Role.AUDITOR, 1, 0)
 
 
-def test_a_phase_waits_until_its_time_and_holds_nobody_else_up(bench: Bench) -> None:
+def test_phase_that_is_not_due_blocks_no_other_sender(bench: Bench) -> None:
     early = phase(bench, TIME_S + 1)
     follower, tariff = bench.register("ann"), bench.tariff()
-    pool = filled(bench, early, follower, tariff)
+    pool = fill_pool(bench, early, follower, tariff)
     assert decide(pool, bench) == [tariff]
     assert give(pool, bench) is None
-    assert held(pool) == [early, follower]
+    assert list_pool(pool) == [early, follower]
     pool.after_block()
     block = pool.next_block(bench.application, TIME_S + 1)
     assert block is not None
     assert block.items == [early, follower]
 
 
-def test_what_waits_for_later_is_not_looked_at_before_the_next_block(bench: Bench) -> None:
+def test_deferred_transaction_is_not_retried_before_the_next_block(bench: Bench) -> None:
     early = phase(bench, TIME_S + 1)
-    pool = filled(bench, early)
+    pool = fill_pool(bench, early)
     assert give(pool, bench) is None
     assert pool.next_block(bench.application, TIME_S + 1) is None
     pool.after_block()
@@ -185,11 +183,11 @@ def test_what_waits_for_later_is_not_looked_at_before_the_next_block(bench: Benc
 @pytest.mark.parametrize(
     "payload_bytes", [[65_536] * 9, [100] * 1_500, [60_000, 1, 65_536, 40_000, 65_536, 65_536, 900]]
 )
-def test_a_block_fits_an_entry_of_the_log_and_leaves_nothing_out_that_does(
+def test_block_is_filled_up_to_the_size_of_a_log_entry(
     bench: Bench, payload_bytes: list[int]
 ) -> None:
     signed = [large(bench, nonce, size) for nonce, size in enumerate(payload_bytes, 1)]
-    pool = filled(bench, *signed)
+    pool = fill_pool(bench, *signed)
     given: list[Signed] = []
     while items := decide(pool, bench):
         block = block_with(bench, items)
@@ -206,19 +204,19 @@ def test_the_cap_of_the_genesis_holds(bench: Bench) -> None:
     limits = msgspec.structs.replace(DEFAULT_LIMITS, block_transactions=2)
     few = Bench(genesis_with(keys, limits=limits), keys)
     signed = [few.register(name) for name in ("ann", "bob", "cyd")]
-    pool = filled(few, *signed)
+    pool = fill_pool(few, *signed)
     assert decide(pool, few) == signed[:2]
     assert decide(pool, few) == signed[2:]
 
 
-def test_a_pool_full_of_what_must_wait_does_not_hide_the_rest(
+def test_deferred_transactions_do_not_hide_eligible_ones(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It is looked through slice by slice, so many slices for a block."""
+    """The mempool is examined in batches, with a limited number of batches per block."""
     monkeypatch.setattr(pool_module, "BLOCK_BYTES_MAX", 1)
     ahead = [bench.register(name) for name in ("gap", "ann", "bob", "cyd")][1:]
     tariff = bench.tariff()
-    pool = filled(bench, *ahead, tariff)
+    pool = fill_pool(bench, *ahead, tariff)
     assert give(pool, bench) == [tariff]
     monkeypatch.setattr(pool_module, "TRIES_MAX", 2)
     pool.after_block()
@@ -227,7 +225,7 @@ def test_a_pool_full_of_what_must_wait_does_not_hide_the_rest(
 
 
 def large(bench: Bench, nonce: int, payload_bytes: int) -> Signed:
-    """A transaction whose payload has this size and no sense, which only execution finds."""
+    """Return a transaction with a payload of this size that fails only on execution."""
     sealed = bytes(payload_bytes)
     raw = sign_envelope(
         genesis_hash=bench.application.genesis_hash,

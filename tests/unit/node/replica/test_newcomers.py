@@ -1,4 +1,4 @@
-"""Validators that join: folders that fit the network, and nobody taken for somebody else."""
+"""Joining validators: consistent home folders and rejection of duplicate identities."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def member(tmp_path: Path, homes: list[Path]) -> ReplicaMember:
     return make_newcomer(tmp_path / "new", homes[0], "val-9", "localhost", PORT)
 
 
-def test_a_newcomer_knows_the_others_and_they_it(
+def test_newcomer_and_existing_validators_list_each_other(
     tmp_path: Path, homes: list[Path], member: ReplicaMember
 ) -> None:
     write_member(tmp_path / "word.json", member)
@@ -69,7 +69,7 @@ def test_a_newcomer_knows_the_others_and_they_it(
         (lambda _: {"public_key": "12"}, "not 64 hexadecimal digits"),
     ],
 )
-def test_who_cannot_be_a_new_one_is_refused(
+def test_duplicate_or_invalid_newcomer_is_rejected(
     homes: list[Path],
     member: ReplicaMember,
     change: Callable[[ReplicaMember], dict[str, object]],
@@ -82,7 +82,7 @@ def test_who_cannot_be_a_new_one_is_refused(
     assert (homes[1] / NODE).read_bytes() == before
 
 
-def test_an_engine_that_does_not_grow_is_named(tmp_path: Path, genesis: Genesis) -> None:
+def test_engine_without_membership_changes_is_rejected(tmp_path: Path, genesis: Genesis) -> None:
     (home, *_) = write_homes(tmp_path / "raft", genesis, engine="raft")
     with pytest.raises(InputError, match=r"raft adds no validators .* sdbft, pbft, improved-pbft"):
         make_newcomer(tmp_path / "new", home, "val-9", "localhost", PORT)
@@ -90,13 +90,13 @@ def test_an_engine_that_does_not_grow_is_named(tmp_path: Path, genesis: Genesis)
 
 
 @pytest.mark.parametrize("data", [b"", b"{}", b'{"name": "x"}', b"\xff"])
-def test_a_file_that_introduces_nobody_is_refused(tmp_path: Path, data: bytes) -> None:
+def test_invalid_member_file_is_rejected(tmp_path: Path, data: bytes) -> None:
     (tmp_path / "word.json").write_bytes(data)
     with pytest.raises(InputError, match=r"no newcomer: .*gridpact join"):
         read_member(tmp_path / "word.json")
 
 
-def test_members_that_come_into_the_settings_are_met_once(
+def test_members_added_to_the_settings_are_connected_once(
     homes: list[Path], member: ReplicaMember, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(newcomers, "LOOK_S", 0)
@@ -125,9 +125,7 @@ def test_members_that_come_into_the_settings_are_met_once(
     assert met == [member]
 
 
-def test_who_is_known_is_admitted_again_without_a_change(
-    homes: list[Path], member: ReplicaMember
-) -> None:
+def test_admitting_a_known_member_changes_nothing(homes: list[Path], member: ReplicaMember) -> None:
     admit(homes[0], member)
     before = read_settings(homes[0])
     admit(homes[0], member)

@@ -1,4 +1,4 @@
-"""A ledger that decided blocks are executed on: which ones, and what stays of the others."""
+"""The replicated ledger: which committed blocks are executed and which are skipped."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from tests.unit.node.replica.ledgers import (
     executed,
     new_ledger,
     on_disk,
-    proposed,
+    propose_block,
     receipt_in,
-    reopened,
+    reopen,
 )
 
 from gridpact.core.codec import decode, encode, sha256
@@ -47,7 +47,7 @@ def ledger(tmp_path: Path, bench: Bench) -> ReplicatedLedger:
 
 
 def passed_over(ledger: ReplicatedLedger, block: Block) -> None:
-    """A block that is not executed, neither in memory nor on the disk."""
+    """Assert that a block is skipped, changing neither memory nor disk."""
     before, root, point = on_disk(ledger), ledger.application.state_map.root, ledger.point
     entries = dict(ledger.application.state.entries)
     count = ledger.passed_over
@@ -58,9 +58,9 @@ def passed_over(ledger: ReplicatedLedger, block: Block) -> None:
     assert ledger.application.state.entries == entries
 
 
-def test_a_decided_block_is_executed_once(ledger: ReplicatedLedger, bench: Bench) -> None:
+def test_committed_block_is_executed_once(ledger: ReplicatedLedger, bench: Bench) -> None:
     ann = bench.register("ann")
-    block = proposed(ledger, ann)
+    block = propose_block(ledger, ann)
     assert block is not None
     result = ledger.execute(decode(Block, encode(block)))
     assert result is not None
@@ -72,11 +72,10 @@ def test_a_decided_block_is_executed_once(ledger: ReplicatedLedger, bench: Bench
 
 
 @pytest.mark.parametrize("change", ["parent", "height-below", "height-above", "genesis"])
-def test_a_block_that_does_not_follow_the_tip_is_passed_over(
+def test_block_that_does_not_extend_the_tip_is_skipped(
     ledger: ReplicatedLedger, bench: Bench, change: str
 ) -> None:
-    """A leader that was replaced may leave one behind: it names another record, or none that is
-    there yet."""
+    """A deposed leader may leave a block whose parent is another record or a future one."""
     executed(ledger, [bench.register("ann")])
     block = block_of(ledger, bench.register("bob"))
     other = {
@@ -90,9 +89,7 @@ def test_a_block_that_does_not_follow_the_tip_is_passed_over(
     ledger.close()
 
 
-def test_a_block_on_which_another_was_built_first_is_passed_over(
-    ledger: ReplicatedLedger, bench: Bench
-) -> None:
+def test_block_that_lost_to_a_sibling_is_skipped(ledger: ReplicatedLedger, bench: Bench) -> None:
     ann, tariff = bench.register("ann"), bench.tariff()
     first, second = block_of(ledger, ann), block_of(ledger, tariff)
     assert ledger.execute(first) is not None
@@ -102,7 +99,7 @@ def test_a_block_on_which_another_was_built_first_is_passed_over(
 
 
 @pytest.mark.parametrize("payload", [b"", b"another"])
-def test_a_block_without_a_payload_that_it_names_is_passed_over(
+def test_block_with_a_missing_payload_is_skipped(
     ledger: ReplicatedLedger, bench: Bench, payload: bytes
 ) -> None:
     tariff, ann = bench.tariff(), bench.register("ann")
@@ -111,7 +108,7 @@ def test_a_block_without_a_payload_that_it_names_is_passed_over(
     ledger.close()
 
 
-def test_what_is_no_transaction_gets_its_verdict_and_changes_nothing(
+def test_undecodable_transaction_gets_a_verdict_and_changes_nothing(
     ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     root = ledger.application.state_map.root
@@ -131,7 +128,7 @@ def test_an_empty_block_is_executed(ledger: ReplicatedLedger) -> None:
     ledger.close()
 
 
-def test_two_ledgers_that_execute_the_same_have_the_same_records(
+def test_same_blocks_give_the_same_records(
     tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
@@ -144,12 +141,12 @@ def test_two_ledgers_that_execute_the_same_have_the_same_records(
     ledger.close()
 
 
-def test_a_restart_goes_on_where_it_was(ledger: ReplicatedLedger, bench: Bench) -> None:
+def test_restart_resumes_at_the_stored_height(ledger: ReplicatedLedger, bench: Bench) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     point = ledger.point
-    again = reopened(ledger)
+    again = reopen(ledger)
     assert again.point == point
-    for block in blocks:  # the log repeats what the ledger has
+    for block in blocks:  # the log replays blocks that the ledger has
         assert again.execute(block) is None
     assert again.passed_over == 0, "they were executed"
     passed_over(again, msgspec.structs.replace(blocks[-1], height=point.height + 1))
@@ -171,7 +168,7 @@ def test_the_ledger_of_another_engine_is_refused(tmp_path: Path, bench: Bench, e
     store.close()
 
 
-def test_a_disk_that_refuses_a_block_keeps_the_one_before(
+def test_failed_write_keeps_the_previous_block(
     ledger: ReplicatedLedger, bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     executed(ledger, [bench.register("ann")])
@@ -181,22 +178,22 @@ def test_a_disk_that_refuses_a_block_keeps_the_one_before(
     with pytest.raises(StoreError, match="full"):
         ledger.execute(block_of(ledger, *big))
     assert on_disk(ledger) == before
-    again = reopened(ledger)
+    again = reopen(ledger)
     assert again.point == point
     again.close()
 
 
-# Giving blocks
+# Serving blocks
 
 
-def test_blocks_are_given_as_they_were_decided(
+def test_blocks_are_served_as_committed(
     tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     assert ledger.blocks(1, MANY, BYTES_MAX) == blocks
     assert ledger.blocks(3, 2, BYTES_MAX) == blocks[2:4]
     assert ledger.blocks(len(blocks) + 1, MANY, BYTES_MAX) == []
-    again = reopened(ledger)
+    again = reopen(ledger)
     other = new_ledger(tmp_path / "other", bench)
     for block in again.blocks(1, MANY, BYTES_MAX):
         assert other.execute(block) is not None
@@ -205,7 +202,7 @@ def test_blocks_are_given_as_they_were_decided(
     again.close()
 
 
-def test_so_many_bytes_are_given_at_a_time_and_one_block_at_least(
+def test_served_blocks_respect_the_size_limit_but_include_at_least_one(
     ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
@@ -216,13 +213,11 @@ def test_so_many_bytes_are_given_at_a_time_and_one_block_at_least(
     ledger.close()
 
 
-def test_nothing_is_given_from_where_payloads_were_removed(
-    ledger: ReplicatedLedger, bench: Bench
-) -> None:
+def test_blocks_with_erased_payloads_are_not_served(ledger: ReplicatedLedger, bench: Bench) -> None:
     blocks = a_slot_of_blocks(ledger, bench)
     bid = blocks[2].items[0][0]
-    found = "SELECT seq FROM transactions WHERE envelope = ?"
-    query = f"DELETE FROM private_payloads WHERE seq = ({found})"  # noqa: S608
+    selection = "SELECT seq FROM transactions WHERE envelope = ?"
+    query = f"DELETE FROM private_payloads WHERE seq = ({selection})"  # noqa: S608
     ledger.store._db.execute(query, (bid,))
     assert ledger.blocks(1, MANY, BYTES_MAX) == blocks[:2]
     assert ledger.blocks(3, MANY, BYTES_MAX) == []
@@ -230,52 +225,52 @@ def test_nothing_is_given_from_where_payloads_were_removed(
     ledger.close()
 
 
-# Beginning with a snapshot
+# Restoring from a snapshot
 
 
 @pytest.fixture
 def behind(
     tmp_path: Path, ledger: ReplicatedLedger, bench: Bench
 ) -> tuple[ReplicatedLedger, ReplicatedLedger, Path]:
-    """(a ledger with a block, one far ahead, a restored copy of that one)."""
-    one = new_ledger(tmp_path / "behind", bench)
+    """Return a ledger with one block, a ledger far ahead, and a restored copy of the latter."""
+    lagging = new_ledger(tmp_path / "behind", bench)
     blocks = a_slot_of_blocks(ledger, bench)
-    assert one.execute(blocks[0]) is not None
+    assert lagging.execute(blocks[0]) is not None
     data, _ = snapshot_ledger(ledger.store.folder)
     folder = tmp_path / "behind.restored"
     restore_ledger(data, folder, where="test")
-    return one, ledger, folder
+    return lagging, ledger, folder
 
 
 Behind = tuple[ReplicatedLedger, ReplicatedLedger, Path]
 
 
-def test_a_ledger_goes_on_with_a_snapshot_in_its_place(behind: Behind, bench: Bench) -> None:
-    one, ahead, folder = behind
-    place = one.store.folder
-    one.begin_with(folder)
-    assert one.point == ahead.point
-    assert one.store.folder == place
+def test_ledger_continues_from_a_restored_snapshot(behind: Behind, bench: Bench) -> None:
+    lagging, ahead, folder = behind
+    place = lagging.store.folder
+    lagging.begin_with(folder)
+    assert lagging.point == ahead.point
+    assert lagging.store.folder == place
     assert [path.name for path in place.parent.glob("behind*")] == ["behind"]
     block = block_of(ahead, bench.register("cyd"))
     assert ahead.execute(block) is not None
-    assert one.execute(block) is not None
-    assert one.point == ahead.point
-    height = one.point.height
-    assert one.blocks(1, MANY, BYTES_MAX) == one.blocks(height - 1, MANY, BYTES_MAX) == []
-    assert one.blocks(height, MANY, BYTES_MAX) == [block]
-    again = reopened(one)
+    assert lagging.execute(block) is not None
+    assert lagging.point == ahead.point
+    height = lagging.point.height
+    assert lagging.blocks(1, MANY, BYTES_MAX) == lagging.blocks(height - 1, MANY, BYTES_MAX) == []
+    assert lagging.blocks(height, MANY, BYTES_MAX) == [block]
+    again = reopen(lagging)
     assert again.point == ahead.point
     again.close()
     ahead.close()
 
 
 class PowerFailureError(Exception):
-    """Nothing of this process happens any more."""
+    """Simulates a power failure, after which this process does nothing more."""
 
 
 def crash_at(number: int, monkeypatch: pytest.MonkeyPatch) -> Callable[[], bool]:
-    """Let the number-th change to names or files of `begin_with` be the first that fails."""
+    """Make the file operations of `begin_with` fail, from the given one on."""
     left = [number]
 
     def step() -> None:
@@ -290,7 +285,7 @@ def crash_at(number: int, monkeypatch: pytest.MonkeyPatch) -> Callable[[], bool]
         return real_rename(path, target)
 
     def rmtree(path: Path, **_: object) -> None:
-        """File by file, as the real one."""
+        """Delete file by file, as the real function does."""
         for child in sorted(Path(path).iterdir()) if Path(path).exists() else []:
             step()
             child.unlink()
@@ -306,16 +301,16 @@ def crash_at(number: int, monkeypatch: pytest.MonkeyPatch) -> Callable[[], bool]
     return lambda: left[0] >= 0
 
 
-def test_a_crash_on_the_way_leaves_the_old_ledger_the_new_one_or_none(
+def test_crash_during_restore_leaves_the_old_ledger_the_new_one_or_none(
     behind: Behind, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    one, ahead, folder = behind
-    place, here, there = one.store.folder, one.point, ahead.point
-    one.close()
+    lagging, ahead, folder = behind
+    place, here, there = lagging.store.folder, lagging.point, ahead.point
+    lagging.close()
     kept = tmp_path / "kept"
     shutil.copytree(place, kept / "place")
     shutil.copytree(folder, kept / "restored")
-    found: list[Point | None] = []
+    points: list[Point | None] = []
     for number in range(100):
         shutil.rmtree(place, ignore_errors=True)
         shutil.rmtree(folder, ignore_errors=True)
@@ -329,24 +324,22 @@ def test_a_crash_on_the_way_leaves_the_old_ledger_the_new_one_or_none(
         ledger.close()
         if place.exists():
             after = ReplicatedLedger(LedgerStore.open(place), "raft")
-            found.append(after.point)
+            points.append(after.point)
             after.close()
             assert not place.with_name("behind.old").exists()
         else:
-            found.append(None)
+            points.append(None)
         if whole():
             break
-    assert found[0] == here
-    assert found[-1] == there
-    assert set(found) <= {here, None, there}
-    assert len(found) > 3
+    assert points[0] == here
+    assert points[-1] == there
+    assert set(points) <= {here, None, there}
+    assert len(points) > 3
     ahead.close()
 
 
-def test_a_disk_that_refuses_is_a_store_error(
-    behind: Behind, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    one, ahead, folder = behind
+def test_failed_rename_is_a_store_error(behind: Behind, monkeypatch: pytest.MonkeyPatch) -> None:
+    lagging, ahead, folder = behind
 
     def refuse(*_: object) -> None:
         raise OSError(30, "Read-only file system")
@@ -354,14 +347,14 @@ def test_a_disk_that_refuses_is_a_store_error(
     with monkeypatch.context() as patch:
         patch.setattr(Path, "rename", refuse)
         with pytest.raises(StoreError, match="Read-only"):
-            one.begin_with(folder)
-    again = ReplicatedLedger(LedgerStore.open(one.store.folder), "raft")
+            lagging.begin_with(folder)
+    again = ReplicatedLedger(LedgerStore.open(lagging.store.folder), "raft")
     assert again.point.height == 1
     again.close()
     ahead.close()
 
 
-def test_a_ledger_whose_state_is_not_its_own_is_refused(
+def test_state_that_does_not_match_its_root_is_rejected(
     ledger: ReplicatedLedger, bench: Bench
 ) -> None:
     executed(ledger, [bench.register("ann")])

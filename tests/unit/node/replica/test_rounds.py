@@ -1,4 +1,4 @@
-"""What a leader remembers of the ends of settlement rounds."""
+"""The acknowledgements that a leader records at the end of settlement rounds."""
 
 from __future__ import annotations
 
@@ -10,28 +10,28 @@ from gridpact.node.replica.rounds import LedRounds
 WEIGHTS = [("ann", 1), ("bob", 1), ("cid", 1)]
 
 
-def asked(number: int, leader: str = "") -> dict[str, Entry | None]:
-    """What a block changes that ends a round, or in which its report takes effect."""
+def round_changes(number: int, leader: str = "") -> dict[str, Entry | None]:
+    """Return the write set of a block that ends a round or applies its report."""
     names = ["bob"] if leader else []
     value = Participation(number, WEIGHTS, leader, names)
     return {participation_key("lv1"): Entry(value, b"", 0, encode(value)), "clock": None}
 
 
-def test_it_is_remembered_until_the_next_round_ends() -> None:
+def test_acknowledgements_are_kept_until_the_next_round_ends() -> None:
     rounds = LedRounds(["lv1", "lv2"])
     assert rounds.waited_for("lv1", 1) == ()
-    rounds.note(asked(1), ("bob",))
+    rounds.note(round_changes(1), ("bob",))
     others = {rounds_key("lv1"): Entry(Rounds(1), b"", 0, encode(Rounds(1)))}
     rounds.note(others, ("cid",))
-    rounds.note(asked(1, leader="ann"), ("cid",))
+    rounds.note(round_changes(1, leader="ann"), ("cid",))
     assert rounds.waited_for("lv1", 1) == ("bob",)
     assert [rounds.waited_for("lv2", 1), rounds.waited_for("lv1", 2)] == [(), ()]
-    rounds.note(asked(2), ("cid",))
+    rounds.note(round_changes(2), ("cid",))
     assert [rounds.waited_for("lv1", number) for number in (1, 2)] == [(), ("cid",)]
 
 
-def test_who_followed_at_the_end_of_a_round_says_nothing_of_it() -> None:
+def test_follower_reports_no_acknowledgements() -> None:
     rounds = LedRounds(["lv1"])
-    rounds.note(asked(1), ("bob",))
-    rounds.note(asked(2), ())
+    rounds.note(round_changes(1), ("bob",))
+    rounds.note(round_changes(2), ())
     assert [rounds.waited_for("lv1", number) for number in (1, 2)] == [(), ()]

@@ -1,4 +1,4 @@
-"""Getting what the log has forgotten from other validators, in memory and on real folders."""
+"""Block sync and state sync between validators, with in-memory messages and real folders."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.node.replica.ledgers import (
     block_of,
     new_ledger,
     on_disk,
-    reopened,
+    reopen,
 )
 
 from gridpact.core.codec import Wire
@@ -42,7 +42,7 @@ HERE, NEAR, FAR = "val-1", "val-2", "val-3"
 
 
 class World:
-    """Ledgers whose messages reach each other on the event loop, unless they are lost."""
+    """Ledgers that exchange messages on the event loop, with optional message loss."""
 
     def __init__(self, folder: Path, bench: Bench) -> None:
         self.folder, self.bench = folder, bench
@@ -52,7 +52,7 @@ class World:
         self.ledgers: dict[str, ReplicatedLedger] = {}
         self.syncs: dict[str, LedgerSync] = {}
         self.executed: list[BlockResult] = []
-        """By the ledger that catches up."""
+        """Block results of the ledger that catches up."""
         self._noted = asyncio.Event()
         for name in (HERE, NEAR, FAR):
             self.join(name, new_ledger(folder / name, bench))
@@ -75,14 +75,14 @@ class World:
         self.syncs[receiver].on_message(sender, decode_message(data))
 
     def decide(self, blocks: list[Block], *names: str) -> Point:
-        """These have decided more."""
+        """Commit further blocks on these ledgers."""
         for name in names:
             for block in blocks:
                 assert self.ledgers[name].execute(block) is not None
         return self.ledgers[names[0]].point
 
     def asked(self) -> list[str]:
-        """Whom the one that catches up has asked for blocks."""
+        """Return the peers that received a block request."""
         return [to for sender, to, message in self.said if isinstance(message, BlocksAsked)]
 
     def got(self, kind: type[Wire]) -> list[Wire]:
@@ -107,7 +107,7 @@ class World:
 
 @pytest.fixture(scope="module")
 def bench() -> Bench:
-    """Where a chain of six blocks has led to."""
+    """The bench after a chain of six blocks."""
     return Bench()
 
 
@@ -115,9 +115,9 @@ def bench() -> Bench:
 def blocks(tmp_path_factory: pytest.TempPathFactory, bench: Bench) -> list[Block]:
     """The six blocks."""
     ledger = new_ledger(tmp_path_factory.mktemp("writer") / "ledger", bench)
-    found = a_slot_of_blocks(ledger, bench)
+    chain = a_slot_of_blocks(ledger, bench)
     ledger.close()
-    return found
+    return chain
 
 
 Run = Callable[[Callable[[World], Awaitable[None]]], None]
@@ -170,11 +170,12 @@ def test_blocks_come_in_several_messages(
     run(work)
 
 
-def test_who_is_there_already_asks_nobody(run: Run, blocks: list[Block]) -> None:
+def test_current_ledger_sends_no_request(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         point = world.decide(blocks, HERE)
         await world.catch_up(point)
-        await world.catch_up(Point(2, bytes(32)))  # of the past: what is there now has followed it
+        # a point in the past, which the ledger has passed
+        await world.catch_up(Point(2, bytes(32)))
         assert world.said == []
 
     run(work)
@@ -197,10 +198,10 @@ def test_the_next_peer_is_asked_when_one_has_nothing(
     run(work)
 
 
-def test_a_peer_that_is_away_costs_little_time(
+def test_unreachable_peer_costs_only_the_short_timeout(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After a start no link is up yet: only who may be taking a snapshot is waited for long."""
+    """No connection is up after a start, so only an announced snapshot gets the long timeout."""
     monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
 
     async def work(world: World) -> None:
@@ -215,7 +216,7 @@ def test_a_peer_that_is_away_costs_little_time(
 def test_a_snapshot_that_takes_long_is_waited_for(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The peer says at once that it takes one."""
+    """The peer announces the snapshot immediately."""
     large_gap(monkeypatch)
     monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
     real, slow = sync_module.snapshot_ledger, threading.Event()
@@ -241,9 +242,7 @@ def test_a_snapshot_that_takes_long_is_waited_for(
     run(work)
 
 
-def test_who_cannot_give_everything_is_asked_for_the_rest_later(
-    run: Run, blocks: list[Block]
-) -> None:
+def test_partial_response_is_followed_by_another_request(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         world.decide(blocks[:3], NEAR)
         point = world.decide(blocks, FAR)
@@ -254,10 +253,10 @@ def test_who_cannot_give_everything_is_asked_for_the_rest_later(
     run(work)
 
 
-def test_all_are_asked_again_after_a_while_when_nobody_has_it(
+def test_retry_is_delayed_when_no_peer_has_the_blocks(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Answers that bring nothing come at once: without a pause they would fill the links."""
+    """Empty responses arrive at once, so without a delay they would flood the connections."""
 
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
@@ -275,7 +274,7 @@ def test_all_are_asked_again_after_a_while_when_nobody_has_it(
         await world.until(lambda: len(world.asked()) >= 8)
         world.decide([last], NEAR)
         with pytest.raises(StoreError, match="move the ledger away"):
-            await catching  # such a record there is not, but so far it came
+            await catching  # no such record exists, but the ledger reached this height
 
     run(work)
 
@@ -300,7 +299,7 @@ def test_a_lost_answer_is_asked_for_again(run: Run, blocks: list[Block]) -> None
     run(work)
 
 
-def test_what_nobody_asked_for_is_not_taken(run: Run, blocks: list[Block]) -> None:
+def test_unsolicited_blocks_are_ignored(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         sync = world.syncs[HERE]
         sync.on_message(NEAR, BlocksSent(blocks))
@@ -318,7 +317,7 @@ def test_what_nobody_asked_for_is_not_taken(run: Run, blocks: list[Block]) -> No
     run(work)
 
 
-def test_another_record_at_the_point_stops_the_validator(run: Run, blocks: list[Block]) -> None:
+def test_hash_mismatch_at_the_target_stops_the_validator(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         world.decide(blocks, NEAR)
         with pytest.raises(StoreError, match="move the ledger away"):
@@ -335,7 +334,7 @@ def large_gap(monkeypatch: pytest.MonkeyPatch, part_bytes: int = 1_000) -> None:
     monkeypatch.setattr(sync_module, "PART_BYTES", part_bytes)
 
 
-def test_who_lacks_very_much_begins_with_a_snapshot(
+def test_large_gap_is_closed_with_a_snapshot(
     run: Run, blocks: list[Block], bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large_gap(monkeypatch)
@@ -356,13 +355,13 @@ def test_who_lacks_very_much_begins_with_a_snapshot(
         assert world.here.execute(block) is not None
         assert world.ledgers[NEAR].execute(block) is not None
         assert world.here.point == world.ledgers[NEAR].point
-        world.ledgers[HERE] = reopened(world.here)
+        world.ledgers[HERE] = reopen(world.here)
         assert world.here.point == world.ledgers[NEAR].point
 
     run(work)
 
 
-def test_who_lacks_a_block_more_than_the_snapshot_has_gets_that_too(
+def test_blocks_after_the_snapshot_are_fetched_too(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large_gap(monkeypatch)
@@ -377,14 +376,14 @@ def test_who_lacks_a_block_more_than_the_snapshot_has_gets_that_too(
     run(work)
 
 
-def test_a_snapshot_is_given_where_payloads_were_removed(run: Run, blocks: list[Block]) -> None:
+def test_snapshot_is_served_when_payloads_were_erased(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
         world.ledgers[NEAR].store._db.execute("DELETE FROM private_payloads")
         await world.catch_up(point)
         assert world.here.point == point
         assert world.got(BlocksSent) == []
-        # and who began with a snapshot gives one itself to who lacks what came before
+        # a restored ledger in turn serves a snapshot to a peer that lacks earlier blocks
         world.lost = lambda _sender, receiver, _message: receiver == NEAR
         await world.syncs[FAR].to(point)
         assert world.ledgers[FAR].point == point
@@ -393,7 +392,7 @@ def test_a_snapshot_is_given_where_payloads_were_removed(run: Run, blocks: list[
 
 
 @pytest.mark.parametrize("which", ["first", "middle", "last"])
-def test_a_lost_part_is_got_in_the_end(
+def test_lost_chunk_is_fetched_eventually(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch, which: str
 ) -> None:
     large_gap(monkeypatch)
@@ -418,7 +417,7 @@ def test_a_lost_part_is_got_in_the_end(
     run(work)
 
 
-def test_a_snapshot_that_is_gone_is_begun_anew(
+def test_discarded_snapshot_restarts_the_transfer(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large_gap(monkeypatch)
@@ -442,7 +441,7 @@ def test_a_snapshot_that_is_gone_is_begun_anew(
     run(work)
 
 
-def test_two_that_ask_at_once_both_get_there(
+def test_two_concurrent_requesters_both_catch_up(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large_gap(monkeypatch)
@@ -455,7 +454,7 @@ def test_two_that_ask_at_once_both_get_there(
     run(work)
 
 
-def test_a_part_that_does_not_exist_is_not_given(run: Run, blocks: list[Block]) -> None:
+def test_nonexistent_chunk_is_not_served(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         world.decide(blocks, NEAR)
         sync = world.syncs[NEAR]
@@ -492,7 +491,7 @@ def test_a_damaged_snapshot_is_refused_and_the_ledger_stays(
     run(work)
 
 
-def test_what_a_crash_left_of_a_snapshot_is_removed(
+def test_partial_restore_from_a_crash_is_removed(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large_gap(monkeypatch)
@@ -512,7 +511,7 @@ def test_what_a_crash_left_of_a_snapshot_is_removed(
     run(work)
 
 
-def test_who_is_alone_says_that_nobody_can_help(tmp_path: Path, bench: Bench) -> None:
+def test_validator_without_peers_cannot_catch_up(tmp_path: Path, bench: Bench) -> None:
     async def work() -> None:
         ledger = new_ledger(tmp_path / "ledger", bench)
         sync = LedgerSync(ledger, [], lambda _peer, _message: None, lambda _result: None)

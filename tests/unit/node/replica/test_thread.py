@@ -1,4 +1,4 @@
-"""The network thread: what it hands on, and how it ends."""
+"""The network thread: forwarding between the two loops, and shutdown."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from gridpact.node.replica.thread import NetworkThread, StartedHost
 
 
 class Rig:
-    """A thread around one host, and what the application's loop heard."""
+    """A thread around one host, with the callbacks received on the application's loop."""
 
     def __init__(self, folder: Path) -> None:
         self.told: list[ReplicaOutput] = []
@@ -28,7 +28,7 @@ class Rig:
         self.failures: list[Exception] = []
         self.closed_in = ""
         self.error: Exception | None = None
-        """What keeps the thread from starting."""
+        """Error that prevents the thread from starting."""
         self._heard = asyncio.Event()
         self._folder = folder
         self.thread = NetworkThread(self.make, self.tell, self.received, self.failed)
@@ -68,7 +68,7 @@ class Rig:
                 await self._heard.wait()
 
     def hear(self, message: Append | VoteRequest) -> None:
-        """A peer says something; in the thread."""
+        """Deliver a peer's message inside the thread."""
         self.thread._loop.call_soon_threadsafe(self.station.hear, "b", message)
 
 
@@ -77,7 +77,7 @@ Run = Callable[[Callable[[Rig], Awaitable[None]]], None]
 
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
-    """Runs a test on a thread, which must have ended after `close`."""
+    """Run a test on a thread, which must have ended after `close`."""
 
     def started(work: Callable[[Rig], Awaitable[None]]) -> None:
         async def whole() -> None:
@@ -94,7 +94,7 @@ def run(tmp_path: Path) -> Run:
     return started
 
 
-def test_both_loops_hear_each_other(run: Run) -> None:
+def test_calls_cross_between_both_loops(run: Run) -> None:
     async def work(rig: Rig) -> None:
         await rig.thread.start()
         rig.thread.feed(Propose(7, b"block"))
@@ -111,7 +111,7 @@ def test_both_loops_hear_each_other(run: Run) -> None:
     run(work)
 
 
-def test_what_keeps_it_from_starting_is_raised_by_start(run: Run) -> None:
+def test_startup_error_is_raised_by_start(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.error = StoreError("the log is damaged")
         with pytest.raises(StoreError, match="damaged"):
@@ -122,7 +122,7 @@ def test_what_keeps_it_from_starting_is_raised_by_start(run: Run) -> None:
 
 
 def test_a_thread_that_did_not_start_can_be_closed_at_any_moment(tmp_path: Path) -> None:
-    """Its loop is closed between two looks at it."""
+    """Its loop closes between the check and the call."""
 
     async def work() -> None:
         rig = Rig(tmp_path / "a")
@@ -138,8 +138,8 @@ def test_a_thread_that_did_not_start_can_be_closed_at_any_moment(tmp_path: Path)
 
 
 @pytest.mark.parametrize("started", [True, False])
-def test_who_is_told_late_is_not_answered(run: Run, started: bool) -> None:
-    """The application may still ask for something while the thread is gone."""
+def test_calls_after_the_thread_ended_are_ignored(run: Run, started: bool) -> None:
+    """The application may still make requests after the thread has ended."""
 
     async def work(rig: Rig) -> None:
         if started:
@@ -183,7 +183,7 @@ def test_a_callback_that_raises_ends_the_thread(run: Run, where: str) -> None:
     run(work)
 
 
-def test_an_error_while_closing_is_told(run: Run) -> None:
+def test_error_while_closing_is_reported(run: Run) -> None:
     async def work(rig: Rig) -> None:
         await rig.thread.start()
 
@@ -199,7 +199,7 @@ def test_an_error_while_closing_is_told(run: Run) -> None:
     run(work)
 
 
-def test_a_start_that_is_given_up_is_closed(run: Run) -> None:
+def test_cancelled_start_is_closed(run: Run) -> None:
     async def work(rig: Rig) -> None:
         starting = asyncio.create_task(rig.thread.start())
         await asyncio.sleep(0)

@@ -1,4 +1,4 @@
-"""Two loops that hand each other calls, when one of them has no time."""
+"""Calls between two event loops while one of them is busy."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gridpact.node.replica.host import Host, ReplicaOutput
 from gridpact.node.replica.thread import NetworkThread
 
 MANY = 2_000
-"""More than what the operating system notes of wake-ups that nobody has seen yet."""
+"""More calls than the loop's wake-up pipe can hold."""
 
 
 class _NoHost:
@@ -33,16 +33,16 @@ def _leadership(term: int) -> Leadership:
     return Leadership(term, "", ready=False)
 
 
-async def _made(thread: NetworkThread) -> tuple[Host, Callable[..., None], Any]:
+async def _make_host(thread: NetworkThread) -> tuple[Host, Callable[..., None], Any]:
     return cast(Host, _NoHost()), lambda *_: None, _nothing
 
 
-async def _flooded(told: list[ReplicaOutput]) -> NetworkThread:
-    """A thread that has said very much while this loop was busy."""
+async def _flood_thread(told: list[ReplicaOutput]) -> NetworkThread:
+    """Return a thread that has queued many outputs while this loop was busy."""
 
     async def made(thread: NetworkThread) -> Any:
         threads.append(thread)
-        return await _made(thread)
+        return await _make_host(thread)
 
     threads: list[NetworkThread] = []
     thread = NetworkThread(made, told.append, lambda *_: None, lambda _: None)
@@ -66,10 +66,10 @@ def _run(main: Coroutine[Any, Any, None]) -> None:
     asyncio.run(bounded())
 
 
-def test_all_is_told_in_order() -> None:
+def test_outputs_are_delivered_in_order() -> None:
     async def run() -> None:
         told: list[ReplicaOutput] = []
-        thread = await _flooded(told)
+        thread = await _flood_thread(told)
         for _ in range(MANY):
             await asyncio.sleep(0)
         await thread.close()
@@ -78,11 +78,11 @@ def test_all_is_told_in_order() -> None:
     _run(run())
 
 
-def test_what_a_busy_loop_has_not_seen_hides_no_signal() -> None:
-    """A validator that executed many blocks in a row did not notice that it was asked to end."""
+def test_backlog_of_outputs_hides_no_signal() -> None:
+    """A validator that executes many blocks in a row must still notice SIGTERM."""
 
     async def run() -> None:
-        thread = await _flooded([])
+        thread = await _flood_thread([])
         seen = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, seen.set)
         os.kill(os.getpid(), signal.SIGTERM)
@@ -92,10 +92,10 @@ def test_what_a_busy_loop_has_not_seen_hides_no_signal() -> None:
     _run(run())
 
 
-def test_others_have_their_turn_while_very_much_is_told() -> None:
+def test_other_tasks_run_during_a_backlog_of_outputs() -> None:
     async def run() -> None:
         told: list[ReplicaOutput] = []
-        thread = await _flooded(told)
+        thread = await _flood_thread(told)
         await asyncio.sleep(0)
         await asyncio.sleep(0)
         assert 0 < len(told) < MANY
@@ -104,12 +104,12 @@ def test_others_have_their_turn_while_very_much_is_told() -> None:
     _run(run())
 
 
-def test_nothing_is_told_after_the_end_was_asked_for() -> None:
-    """Blocks that wait are executed after the next start: nobody waits for them now."""
+def test_nothing_is_delivered_after_close() -> None:
+    """Pending blocks are executed after the next start, so shutdown need not wait for them."""
 
     async def run() -> None:
         told: list[ReplicaOutput] = []
-        thread = await _flooded(told)
+        thread = await _flood_thread(told)
         await thread.close()
         await asyncio.sleep(0)
         assert told == []
@@ -117,7 +117,7 @@ def test_nothing_is_told_after_the_end_was_asked_for() -> None:
     _run(run())
 
 
-def test_one_that_raises_does_not_hold_back_the_next() -> None:
+def test_failing_callback_does_not_block_the_next() -> None:
     async def run() -> None:
         both = asyncio.Event()
 
@@ -129,7 +129,7 @@ def test_one_that_raises_does_not_hold_back_the_next() -> None:
         raised: list[object] = []
         loop = asyncio.get_running_loop()
         loop.set_exception_handler(lambda _, context: raised.append(context["exception"]))
-        thread = NetworkThread(_made, take, lambda *_: None, lambda _: None)
+        thread = NetworkThread(_make_host, take, lambda *_: None, lambda _: None)
         await thread.start()
         thread.tell(_leadership(0))
         thread.tell(_leadership(1))
@@ -141,7 +141,7 @@ def test_one_that_raises_does_not_hold_back_the_next() -> None:
 
 
 @pytest.mark.parametrize("error", [ValueError("no"), OSError("taken")])
-def test_what_keeps_it_from_starting_is_raised(error: Exception) -> None:
+def test_startup_error_is_raised(error: Exception) -> None:
     async def refused(_: NetworkThread) -> Any:
         raise error
 

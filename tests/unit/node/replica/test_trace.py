@@ -1,4 +1,4 @@
-"""Writing traces: a file for each start, whole before anything is done, and never in the way."""
+"""Trace recording: one file per start, written before the effects, and never fatal."""
 
 from __future__ import annotations
 
@@ -23,47 +23,45 @@ def frames(path: Path) -> list[Step | End]:
     return list(read_trace(path.read_bytes(), str(path))[1])
 
 
-def test_a_start_begins_a_new_file(tmp_path: Path) -> None:
+def test_each_start_creates_a_new_file(tmp_path: Path) -> None:
     for name in ("trace", "trace-1", "trace-2"):
-        one = Alone(tmp_path)
-        one.decide(name.encode())
-        assert one.close() == tmp_path / name
+        node = Alone(tmp_path)
+        node.decide(name.encode())
+        assert node.close() == tmp_path / name
         assert (tmp_path / name).stat().st_mode & 0o077 == 0, "it has what the ledger has"
     assert [file.name for file in trace_files(tmp_path)] == ["trace", "trace-1", "trace-2"]
 
 
-def test_the_end_has_the_state(tmp_path: Path) -> None:
-    one = Alone(tmp_path)
-    one.decide(b"block")
-    assert frames(one.close())[-1] == End(RAFT.state_hash(one.replica))
+def test_trace_ends_with_the_state_hash(tmp_path: Path) -> None:
+    node = Alone(tmp_path)
+    node.decide(b"block")
+    assert frames(node.close())[-1] == End(RAFT.state_hash(node.replica))
 
 
-def test_a_step_is_in_the_file_before_any_of_it_is_done(tmp_path: Path) -> None:
+def test_step_is_written_before_its_effects_run(tmp_path: Path) -> None:
     async def work() -> None:
-        one = Station(tmp_path)
+        node = Station(tmp_path)
         seen: list[Step] = []
-        one.deliver = lambda _peer, _data: seen.append(one.given()[-1])
-        one.host.start()
-        one.hear("b", VoteRequest(1, 0, 0, trial=True, asked_to=False))
+        node.deliver = lambda _peer, _data: seen.append(node.given()[-1])
+        node.host.start()
+        node.hear("b", VoteRequest(1, 0, 0, trial=True, asked_to=False))
         assert [type(step.event) for step in seen] == [Received]
-        one.close()
+        node.close()
 
     asyncio.run(work())
 
 
-def test_what_a_signer_refused_is_in_the_trace(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_signer_rejection_is_in_the_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(_data: bytes) -> bytes:
         raise SignerGoneError("the signer is gone")
 
     async def work() -> None:
-        one = Station(tmp_path)
-        one.host.start()
-        monkeypatch.setattr(one.recorder._signer, "sign", refuse, raising=False)
+        node = Station(tmp_path)
+        node.host.start()
+        monkeypatch.setattr(node.recorder._signer, "sign", refuse, raising=False)
         with pytest.raises(SignerGoneError):
-            one.hear("b", VoteRequest(1, 0, 0, trial=False, asked_to=False))
-        one.close()
+            node.hear("b", VoteRequest(1, 0, 0, trial=False, asked_to=False))
+        node.close()
 
     asyncio.run(work())
     (last,) = frames(tmp_path / "trace")[-1:]
@@ -74,12 +72,12 @@ def test_what_a_signer_refused_is_in_the_trace(
 
 
 @pytest.mark.parametrize("first", [True, False])
-def test_a_disk_that_refuses_ends_the_trace_and_nothing_else(
+def test_write_failure_stops_only_the_trace(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, first: bool
 ) -> None:
-    one = Alone(tmp_path)
+    node = Alone(tmp_path)
     if not first:
-        one.decide(b"block")
+        node.decide(b"block")
     whole = len(frames(tmp_path / "trace"))
 
     def refuse(_file: int, _data: bytes) -> int:
@@ -87,12 +85,12 @@ def test_a_disk_that_refuses_ends_the_trace_and_nothing_else(
 
     with monkeypatch.context() as patched:
         patched.setattr(os, "write", refuse)
-        one.give(None if first else Propose(9, b"other"))
-    one.give(ReadRequest(3))
-    assert len(frames(one.close())) == whole
+        node.give(None if first else Propose(9, b"other"))
+    node.give(ReadRequest(3))
+    assert len(frames(node.close())) == whole
 
 
-def test_a_folder_that_refuses_does_not_keep_a_validator_from_starting(
+def test_unwritable_trace_does_not_prevent_the_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def refuse(*_: object) -> int:
@@ -100,18 +98,18 @@ def test_a_folder_that_refuses_does_not_keep_a_validator_from_starting(
 
     with monkeypatch.context() as patched:
         patched.setattr(os, "open", refuse)
-        one = Alone(tmp_path)
-    one.decide(b"block")
-    assert one.replica.commit == 2
-    one.close()
+        node = Alone(tmp_path)
+    node.decide(b"block")
+    assert node.replica.commit == 2
+    node.close()
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_trace_has_an_end_to_its_size(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_trace_size_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trace, "TRACE_BYTES_MAX", 2_000)
-    one = Alone(tmp_path)
-    one.decide(*(bytes(100) for _ in range(50)))
-    path = one.close()
+    node = Alone(tmp_path)
+    node.decide(*(bytes(100) for _ in range(50)))
+    path = node.close()
     assert 1_500 < path.stat().st_size <= 2_000
     (played,) = replay([path]).traces
     assert (played.ending, played.difference) == ("not closed", "")

@@ -1,4 +1,4 @@
-"""Three validators in this process, with their real signers, logs, links, ledgers and doors."""
+"""Three validators in this process, with real signers, logs, connections, ledgers and RPC."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from gridpact.node.verification.audit import audit_ledger
 
 
 class Network:
-    """Validators that run, by name."""
+    """The running validators, by name."""
 
     def __init__(self, folder: Path) -> None:
         self.bench = Bench()
@@ -46,17 +46,18 @@ class Network:
         await asyncio.gather(*(self.running.pop(name).close() for name in names))
 
     async def decide(self, *transactions: Signed, at: str) -> None:
-        """Hand in at one validator, and wait for the receipts there."""
+        """Submit transactions to one validator and wait for its receipts."""
         engine = self.running[at].engine
-        await engine.values([CLOCK])  # it judges by its own ledger: let it have what there is
+        # it validates against its own ledger, so let it catch up first
+        await engine.values([CLOCK])
         for signed in transactions:
             assert await engine.submit(*signed) == Verdict.ACCEPTED
-        told = await engine.receipts([sha256(raw) for raw, _ in transactions])
-        assert [one.verdict for one in told] == [Verdict.ACCEPTED] * len(told)
-        assert all(isinstance(one, Receipt) for one in told)
+        outcomes = await engine.receipts([sha256(raw) for raw, _ in transactions])
+        assert [receipt.verdict for receipt in outcomes] == [Verdict.ACCEPTED] * len(outcomes)
+        assert all(isinstance(receipt, Receipt) for receipt in outcomes)
 
     async def agreed(self) -> Point:
-        """Where all that run are, once each has everything that is decided now."""
+        """Return the common ledger point, once all running validators have caught up."""
         for validator in self.running.values():
             await validator.engine.values([CLOCK])
         points = {validator.ledger.point for validator in self.running.values()}
@@ -65,7 +66,7 @@ class Network:
 
 
 async def until(happened: Callable[[], bool]) -> None:
-    """Wait for what a validator tells nobody."""
+    """Poll for a condition that the validator does not signal."""
     while not happened():  # noqa: ASYNC110
         await asyncio.sleep(0.01)
 
@@ -89,7 +90,7 @@ def run(tmp_path: Path) -> Run:
     return started
 
 
-def test_three_validators_have_one_record_and_one_may_be_away(run: Run) -> None:
+def test_three_validators_agree_and_tolerate_one_failure(run: Run) -> None:
     async def work(network: Network) -> None:
         blocks = blocks_of_a_slot(Bench())
         await network.start(*VALIDATORS)
@@ -112,7 +113,7 @@ def test_three_validators_have_one_record_and_one_may_be_away(run: Run) -> None:
     run(work)
 
 
-def test_programs_use_a_validator_through_its_door(run: Run) -> None:
+def test_programs_use_a_validator_over_rpc(run: Run) -> None:
     async def work(network: Network) -> None:
         await network.start(*VALIDATORS)
         doors = [door_path(network.homes[name]) for name in VALIDATORS]
@@ -133,7 +134,7 @@ def test_programs_use_a_validator_through_its_door(run: Run) -> None:
     run(work)
 
 
-def test_what_one_lost_comes_back_and_a_restored_log_waits_for_its_operator(
+def test_lost_ledger_is_recovered_and_a_stale_log_needs_the_operator(
     run: Run, tmp_path: Path
 ) -> None:
     async def work(network: Network) -> None:
@@ -143,7 +144,7 @@ def test_what_one_lost_comes_back_and_a_restored_log_waits_for_its_operator(
         await network.agreed()
         await network.stop("val-3")
         shutil.copy(home / "raft.wal", tmp_path / "copy")
-        shutil.rmtree(home / LEDGER)  # the log has all of it
+        shutil.rmtree(home / LEDGER)  # the log holds every block
         await network.start("val-3")
         await network.decide(network.bench.register("bob"), at="val-3")
         await network.agreed()
@@ -165,12 +166,12 @@ def said(validator: ReplicaValidator) -> tuple[bool, str]:
     return health.is_well, health.reason
 
 
-def test_a_validator_alone_says_whom_it_misses(run: Run) -> None:
+def test_isolated_validator_reports_its_unreachable_peers(run: Run) -> None:
     async def work(network: Network) -> None:
         await network.start("val-1")
         validator = network.running["val-1"]
         await until(lambda: validator.health().reason.count("Connection refused") == 2)
-        others = {one.name: f"{one.host}:{one.port}" for one in validator.settings.others}
+        others = {peer.name: f"{peer.host}:{peer.port}" for peer in validator.settings.others}
         missing = "; ".join(
             f"{name} at {where}: Connection refused" for name, where in others.items()
         )
@@ -186,7 +187,7 @@ def test_a_validator_alone_says_whom_it_misses(run: Run) -> None:
     run(work)
 
 
-def test_a_damaged_log_is_moved_away_alone_and_the_validator_begins_anew(run: Run) -> None:
+def test_validator_recovers_after_its_corrupt_log_is_moved_away(run: Run) -> None:
     async def work(network: Network) -> None:
         home = network.homes["val-3"]
         log = home / "raft.wal"
@@ -195,7 +196,7 @@ def test_a_damaged_log_is_moved_away_alone_and_the_validator_begins_anew(run: Ru
             await network.decide(network.bench.register(name), at="val-1")
         await network.agreed()
         written = log.stat().st_size
-        # behind the damage stands another record, or it would be the torn end of the last one
+        # An intact append must follow the damage, or it would look like a torn tail.
         await network.decide(network.bench.register("cyd"), at="val-1")
         before = await network.agreed()
         await network.stop("val-3")
@@ -219,7 +220,7 @@ def test_a_damaged_log_is_moved_away_alone_and_the_validator_begins_anew(run: Ru
     run(work)
 
 
-def test_a_start_that_fails_leaves_everything_free(run: Run) -> None:
+def test_failed_start_releases_all_resources(run: Run) -> None:
     async def work(network: Network) -> None:
         home = network.homes["val-1"]
         (home / "raft.wal").write_bytes(b"no log")
@@ -241,7 +242,7 @@ def test_a_start_that_fails_leaves_everything_free(run: Run) -> None:
     run(work)
 
 
-def test_what_makes_a_validator_stop_is_told_to_everybody(run: Run) -> None:
+def test_fatal_error_reaches_all_waiters(run: Run) -> None:
     async def work(network: Network) -> None:
         await network.start("val-1")
         validator = network.running["val-1"]

@@ -1,4 +1,4 @@
-"""The log of a replica: what a crash may cut off, and what is no crash."""
+"""The write-ahead log: torn writes are truncated, and other corruption is rejected."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ except StoreError as error:
     print(error)
 assert wal.size == size
 """
-"""A process that may write a hundred bytes more."""
+"""Script of a process that may write only a hundred more bytes."""
 
 
 def shortened(records: Sequence[bytes]) -> list[bytes]:
@@ -73,7 +73,7 @@ def read(path: Path) -> list[bytes]:
 
 @pytest.fixture
 def written(tmp_path: Path) -> tuple[Path, list[int]]:
-    """A log with three appends, closed, and where each of them begins and the last ends."""
+    """A closed log with three appends, and the offsets of their boundaries."""
     path = tmp_path / "raft.wal"
     wal = begin(path)
     places = [wal.size]
@@ -87,7 +87,7 @@ def written(tmp_path: Path) -> tuple[Path, list[int]]:
 Written = tuple[Path, list[int]]
 
 
-def test_what_was_appended_is_read_back_in_order(written: Written) -> None:
+def test_appended_records_are_read_back_in_order(written: Written) -> None:
     path, places = written
     assert path.stat().st_size == places[-1]
     wal, records = WriteAheadLog.open(path, CHAIN, NAME)
@@ -114,7 +114,7 @@ def test_a_flipped_byte_in_the_last_append_is_cut_off_with_it(written: Written) 
     path, places = written
     whole = path.read_bytes()
     for at in range(places[-2], places[-1]):
-        path.write_bytes(flipped(whole, at))
+        path.write_bytes(flip_byte(whole, at))
         assert read(path) == BEFORE
 
 
@@ -128,7 +128,7 @@ def test_garbage_after_the_last_append_is_cut_off(written: Written) -> None:
 
 
 def test_a_large_torn_append_is_cut_off_without_reading_it_many_times(tmp_path: Path) -> None:
-    """Its bytes look like lengths; copying what they promise would take minutes."""
+    """Its bytes look like lengths, and copying that much at each offset would take minutes."""
     path = tmp_path / "raft.wal"
     wal = begin(path)
     wal.append((b"small",))
@@ -144,7 +144,7 @@ def test_a_flipped_byte_in_an_earlier_append_is_refused(written: Written) -> Non
     path, places = written
     whole = path.read_bytes()
     for at in range(places[0], places[-2]):
-        damaged = flipped(whole, at)
+        damaged = flip_byte(whole, at)
         path.write_bytes(damaged)
         with pytest.raises(StoreError, match="damaged at byte"):
             WriteAheadLog.open(path, CHAIN, NAME)
@@ -156,7 +156,7 @@ def test_a_lost_append_before_the_last_is_refused(written: Written) -> None:
     whole = path.read_bytes()
     damaged = whole[: places[1]] + whole[places[2] :]
     path.write_bytes(damaged + whole[places[2] : places[3]])
-    # both later ones stand where they do not belong, so they are no appends of this file
+    # both later appends are at the wrong offsets, so they do not count as intact
     assert read(path) == [*APPENDS[0]]
     path.write_bytes(whole[: places[1]] + bytes(places[2] - places[1]) + whole[places[2] :])
     with pytest.raises(StoreError, match=f"byte {places[1]}"):
@@ -177,7 +177,7 @@ def test_the_log_of_another_replica_or_chain_is_refused(
 
 
 def test_an_empty_file_is_no_log(tmp_path: Path) -> None:
-    """A log begins whole: a file without its header is none of ours."""
+    """A log is created atomically, so a file without a header is invalid."""
     path = tmp_path / "raft.wal"
     path.write_bytes(b"")
     with pytest.raises(StoreError, match="another replica or chain"):
@@ -185,7 +185,7 @@ def test_an_empty_file_is_no_log(tmp_path: Path) -> None:
     assert path.read_bytes() == b""
 
 
-def test_a_crash_while_a_log_begins_leaves_none(tmp_path: Path) -> None:
+def test_crash_during_creation_leaves_no_log(tmp_path: Path) -> None:
     path = tmp_path / "raft.wal"
     path.with_suffix(".new").write_bytes(b"half of a hea")
     begin(path).close()
@@ -199,26 +199,26 @@ def test_a_folder_that_is_not_there_is_refused(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_full_disk_is_said_and_what_was_there_is_readable(written: Written) -> None:
+def test_full_disk_is_reported_and_earlier_records_stay_readable(written: Written) -> None:
     path, _ = written
-    found = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", FULL_DISK, str(path)], capture_output=True, text=True, check=True
     )
-    assert "the log cannot be written: File too large" in found.stdout
+    assert "the log cannot be written: File too large" in result.stdout
     assert path.stat().st_size > 32
     assert read(path) == [*RECORDS, b"fits"]
 
 
-# Shortening
+# Compaction
 
 
-def numbered(index: int, term: int) -> Entry:
+def number_records(index: int, term: int) -> Entry:
     return Entry(term, configuration=False, payload=b"%d of %d" % (index, term))
 
 
 @st.composite
 def histories(draw: st.DrawFn) -> list[bytes]:
-    """Records as a replica writes them: terms rise, entries follow what is there."""
+    """Generate records as a replica writes them, with rising terms and contiguous entries."""
     records: list[bytes] = []
     term = base = last = 0
     for step in draw(st.lists(st.sampled_from("vvteeeeskl"), max_size=30)):
@@ -231,7 +231,7 @@ def histories(draw: st.DrawFn) -> list[bytes]:
             first = draw(st.integers(base + 1, last + 1))
             count = draw(st.integers(1, 4))
             last = first + count - 1
-            entries = [numbered(index, term) for index in range(first, last + 1)]
+            entries = [number_records(index, term) for index in range(first, last + 1)]
             records.append(record_bytes(Entries(first, entries)))
         elif step == "s" and last > base:
             base = draw(st.integers(base + 1, last))
@@ -244,9 +244,7 @@ def histories(draw: st.DrawFn) -> list[bytes]:
 
 @settings(max_examples=60)
 @given(histories(), st.data())
-def test_a_shortened_log_gives_what_the_long_one_gave(
-    records: list[bytes], data: st.DataObject
-) -> None:
+def test_compacted_log_recovers_the_same_state(records: list[bytes], data: st.DataObject) -> None:
     limit, wal_module.REWRITE_BYTES = wal_module.REWRITE_BYTES, 0
     try:
         with tempfile.TemporaryDirectory() as folder:
@@ -268,9 +266,12 @@ def test_a_shortened_log_gives_what_the_long_one_gave(
 
 @settings(max_examples=200)
 @given(histories())
-def test_a_shortened_log_promises_no_more_than_the_long_one(records: list[bytes]) -> None:
-    """What a signer is told after a restart is what was confirmed, or less: never entries of an
-    earlier term as if they were confirmed in this one, since a leader may still remove those."""
+def test_compacted_log_implies_no_higher_sign_state(records: list[bytes]) -> None:
+    """After a restart, the signer must get at most the confirmed position.
+
+    Entries of an earlier term must never count as confirmed in the current one, because a leader
+    may still remove them.
+    """
     promised = RAFT.promises.passed(RAFT.promises.none, records)
     shorter = RAFT.promises.passed(RAFT.promises.none, shortened(records))
     assert (shorter.term, shorter.voted_for) == (promised.term, promised.voted_for)
@@ -286,12 +287,12 @@ def stored_in(path: Path) -> Stored:
 
 @pytest.fixture
 def long(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[WriteAheadLog, Path]:
-    """A log that is to be shortened, open."""
+    """An open log that is due for compaction."""
     path = tmp_path / "raft.wal"
     wal = begin(path)
     wal.append((record_bytes(Vote(1, "val-1")),))
     for index in range(1, 9):
-        wal.append((record_bytes(Entries(index, [numbered(index, 1)])),))
+        wal.append((record_bytes(Entries(index, [number_records(index, 1)])),))
     wal.append((record_bytes(Snapshot(6, 1, FIRST, b"six", keeps_rest=True)),))
     monkeypatch.setattr(wal_module, "REWRITE_BYTES", 100)
     return wal, path
@@ -301,7 +302,7 @@ Long = tuple[WriteAheadLog, Path]
 
 
 @pytest.mark.parametrize("fails", ["write_durably", "rename", "sync_folder"])
-def test_a_crash_while_shortening_leaves_the_old_log_or_the_new(
+def test_crash_during_compaction_leaves_the_old_log_or_the_new(
     long: Long, monkeypatch: pytest.MonkeyPatch, fails: str
 ) -> None:
     wal, path = long
@@ -317,13 +318,13 @@ def test_a_crash_while_shortening_leaves_the_old_log_or_the_new(
     assert stored_in(path) == before
     assert (path.stat().st_size == size) == (fails != "sync_folder")
     again, _ = WriteAheadLog.open(path, CHAIN, NAME)
-    again.append((record_bytes(Entries(9, [numbered(9, 1)])),))
+    again.append((record_bytes(Entries(9, [number_records(9, 1)])),))
     again.close()
-    before.entries.append(numbered(9, 1))
+    before.entries.append(number_records(9, 1))
     assert stored_in(path) == before
 
 
-def test_a_half_written_new_file_is_forgotten(long: Long) -> None:
+def test_partial_compaction_file_is_ignored(long: Long) -> None:
     wal, path = long
     before = stored_in(path)
     path.with_suffix(".new").write_bytes(b"half")
@@ -334,23 +335,23 @@ def test_a_half_written_new_file_is_forgotten(long: Long) -> None:
     assert list(path.parent.iterdir()) == [path]
 
 
-def test_it_is_shortened_only_when_it_has_grown(long: Long) -> None:
+def test_log_is_compacted_only_after_it_has_grown(long: Long) -> None:
     wal, path = long
     wal.shorten(shortened)
     short = path.read_bytes()
-    wal.append((record_bytes(Entries(9, [numbered(9, 1)])),))
+    wal.append((record_bytes(Entries(9, [number_records(9, 1)])),))
     wal.shorten(shortened)
     assert len(path.read_bytes()) > len(short)
     while wal.size < len(short) + 100:
-        wal.append((record_bytes(Entries(9, [numbered(9, 1)])),))
+        wal.append((record_bytes(Entries(9, [number_records(9, 1)])),))
     wal.shorten(shortened)
     assert len(path.read_bytes()) < len(short) + 100
-    wal.append((record_bytes(Entries(10, [numbered(10, 1)])),))
+    wal.append((record_bytes(Entries(10, [number_records(10, 1)])),))
     wal.close()
     assert len(stored_in(path).entries) == 4
 
 
-def flipped(data: bytes, at: int) -> bytes:
+def flip_byte(data: bytes, at: int) -> bytes:
     return data[:at] + bytes([data[at] ^ 0x10]) + data[at + 1 :]
 
 

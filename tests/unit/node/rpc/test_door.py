@@ -1,4 +1,4 @@
-"""A node's door and who comes in: real sockets, with an embedded engine or a played one behind."""
+"""A node's RPC server and client on real sockets, with an embedded or a scripted engine."""
 
 from __future__ import annotations
 
@@ -41,8 +41,8 @@ from gridpact.node.rpc.messages import (
 from gridpact.node.runtime.frames import FrameError
 
 
-class Played:
-    """An engine that says what a test wants."""
+class ScriptedEngine:
+    """An engine with scripted responses."""
 
     genesis_hash = bytes(32)
 
@@ -51,9 +51,9 @@ class Played:
         self.verdict = Verdict.ACCEPTED
         self.error: Exception | None = None
         self.full = 0
-        """So many are not taken."""
+        """Number of submissions to reject."""
         self.answers = asyncio.Event()
-        """Receipts are there."""
+        """Whether receipts are available."""
         self.found: list[Wire | None] = []
         self.looked_up = 0
 
@@ -72,7 +72,7 @@ class Played:
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
         await self.answers.wait()
         self.check()
-        return [Receipt(one, int(Verdict.ACCEPTED), b"") for one in ids]
+        return [Receipt(key, int(Verdict.ACCEPTED), b"") for key in ids]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         self.check()
@@ -83,10 +83,10 @@ class Played:
         raise self.error or InputError([])
 
 
-class Watched(LocalApi):
-    """A door that notes what is asked, and may keep what was said to itself."""
+class RecordingServer(LocalApi):
+    """An RPC server that records requests and can withhold its responses."""
 
-    def __init__(self, engine: EmbeddedEngine | Played, name: str = "val-1") -> None:
+    def __init__(self, engine: EmbeddedEngine | ScriptedEngine, name: str = "val-1") -> None:
         super().__init__(engine, lambda number: status(name, number))
         self.requests: list[Request] = []
         self.asked = asyncio.Event()
@@ -106,7 +106,7 @@ def status(name: str, number: int) -> NodeStatus:
 
 
 class Rig:
-    """Doors in a folder, and the clients that came in."""
+    """RPC servers in a folder, and their clients."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -118,14 +118,16 @@ class Rig:
         self._stack.push_async_callback(engine.close)
         return engine
 
-    async def open(self, engine: EmbeddedEngine | Played, name: str = "val-1") -> Watched:
-        door = Watched(engine, name)
+    async def open(
+        self, engine: EmbeddedEngine | ScriptedEngine, name: str = "val-1"
+    ) -> RecordingServer:
+        door = RecordingServer(engine, name)
         await door.start(self.path(name))
         self._stack.push_async_callback(door.close)
         return door
 
     async def open_at(self, name: str, height: int, validators: list[str]) -> None:
-        """Open the door of a node that has waited for these at the end of round 7."""
+        """Start the server of a node that waited for these validators at the end of round 7."""
 
         def own(number: int) -> NodeStatus:
             return msgspec.structs.replace(status(name, number), height=height)
@@ -133,7 +135,7 @@ class Rig:
         def waited_for(market: str, number: int) -> list[str]:
             return validators if (market, number) == ("lv1", 7) else []
 
-        door = LocalApi(Played(), own, waited_for)
+        door = LocalApi(ScriptedEngine(), own, waited_for)
         await door.start(self.path(name))
         self._stack.push_async_callback(door.close)
 
@@ -146,7 +148,7 @@ class Rig:
         return remote
 
     async def raw(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """A client that may say anything."""
+        """Open a raw connection that can send arbitrary bytes."""
         reader, writer = await asyncio.open_unix_connection(self.path())
         self._stack.callback(writer.close)
         return reader, writer
@@ -179,7 +181,7 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Run:
 # All requests
 
 
-def test_everything_that_an_engine_does_can_be_asked_for(run: Run) -> None:
+def test_every_engine_operation_is_available_over_rpc(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = await rig.embedded()
         await rig.open(engine)
@@ -195,7 +197,7 @@ def test_everything_that_an_engine_does_can_be_asked_for(run: Run) -> None:
         ids = [sha256(signed[0]) for signed in (ann, tariff)]
         receipts = await remote.receipts(ids)
         assert receipts == await engine.receipts(ids)
-        assert all(isinstance(one, Receipt) for one in receipts)
+        assert all(isinstance(receipt, Receipt) for receipt in receipts)
         assert await remote.submit(*ann) == Verdict.NONCE_USED
         assert await remote.submit(ann[0][:-1], ann[1]) == Verdict.MALFORMED_ENVELOPE
         forged = rig.bench.sign("prices", 20, tariff_body(rig), nonce=2, key_of="ann")
@@ -206,12 +208,12 @@ def test_everything_that_an_engine_does_can_be_asked_for(run: Run) -> None:
         assert await remote.values(keys) == await engine.values(keys)
         assert isinstance((await remote.values([CLOCK]))[0], Clock)
         for key in keys:
-            found, there = await remote.query(key), await engine.query(key)
-            assert (found.record, found.proof) == (there.record, there.proof)
-            assert (found.entry is None) == (there.entry is None) == (key == "party/nobody")
-            if found.entry is not None and there.entry is not None:
-                assert found.entry.value == there.entry.value
-                assert found.entry.content() == there.entry.content()
+            proved, there = await remote.query(key), await engine.query(key)
+            assert (proved.record, proved.proof) == (there.record, there.proof)
+            assert (proved.entry is None) == (there.entry is None) == (key == "party/nobody")
+            if proved.entry is not None and there.entry is not None:
+                assert proved.entry.value == there.entry.value
+                assert proved.entry.content() == there.entry.content()
         with pytest.raises(InputError, match="no such transaction"):
             await remote.receipts([bytes(32)])
 
@@ -224,23 +226,23 @@ def tariff_body(rig: Rig) -> Wire:
     return transaction.body
 
 
-def test_what_is_handed_in_together_goes_in_one_request_in_order(run: Run) -> None:
+def test_concurrent_submissions_share_one_request_in_order(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         remote = await rig.connect()
         items = [(b"%d" % number, b"payload") for number in range(remote_module.SUBMIT_MAX + 3)]
         await asyncio.gather(*(remote.submit(*item) for item in items))
         assert engine.submitted == items
-        sizes = [len(one.items) for one in door.requests if isinstance(one, Submit)]
+        sizes = [len(request.items) for request in door.requests if isinstance(request, Submit)]
         assert sizes == [remote_module.SUBMIT_MAX, 3]
 
     run(work)
 
 
-def test_much_that_is_handed_in_together_goes_in_messages_that_doors_take(run: Run) -> None:
+def test_large_batches_are_split_within_the_message_limit(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         remote = await rig.connect()
         items = [(b"%d" % number, bytes(65_536)) for number in range(400)]
@@ -249,7 +251,7 @@ def test_much_that_is_handed_in_together_goes_in_messages_that_doors_take(run: R
         assert set(told) == {Verdict.ACCEPTED}
         assert engine.submitted == items
         await door.close()
-        again = Played()
+        again = ScriptedEngine()
         await rig.open(again)
         await remote.status()
         assert again.submitted == items
@@ -259,7 +261,7 @@ def test_much_that_is_handed_in_together_goes_in_messages_that_doors_take(run: R
 
 def test_several_requests_are_under_way_at_once(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         waiting = asyncio.create_task(remote.receipts([bytes(32)]))
@@ -271,7 +273,7 @@ def test_several_requests_are_under_way_at_once(run: Run) -> None:
     run(work)
 
 
-# Who took part
+# Participation
 
 
 @pytest.mark.parametrize(
@@ -285,27 +287,27 @@ def test_several_requests_are_under_way_at_once(run: Run) -> None:
     ],
     ids=["led", "nobody says", "others have followed", "lags for ever", "away"],
 )
-def test_the_node_that_led_says_whom_it_waited_for(
-    run: Run, others: dict[str, tuple[int, list[str]]], found: tuple[str, list[str]] | None
+def test_leader_reports_its_acknowledgements(
+    run: Run, others: dict[str, tuple[int, list[str]]], expected: tuple[str, list[str]] | None
 ) -> None:
     async def work(rig: Rig) -> None:
-        await rig.open(Played())
+        await rig.open(ScriptedEngine())
         for name, (height, validators) in others.items():
             await rig.open_at(name, height, validators)
         remote = await rig.connect("val-1", "val-2", "val-3")
         assert await remote.acknowledged("lv1", 6) is None
         told = await remote.acknowledged("lv1", 7)
-        assert found == (None if told is None else (told.name, told.validators))
+        assert expected == (None if told is None else (told.name, told.validators))
 
     run(work)
 
 
-def test_a_node_that_does_not_answer_is_left_out(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unresponsive_node_is_skipped(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(remote_module, "SILENT_S", 0.05)
 
     async def work(rig: Rig) -> None:
-        await rig.open(Played())
-        silent = await rig.open(Played(), "val-2")
+        await rig.open(ScriptedEngine())
+        silent = await rig.open(ScriptedEngine(), "val-2")
         silent.silent = True
         remote = await rig.connect("val-1", "val-2")
         assert await remote.acknowledged("lv1", 7) is None
@@ -317,9 +319,9 @@ def test_a_node_that_does_not_answer_is_left_out(run: Run, monkeypatch: pytest.M
 # Errors
 
 
-def test_what_made_an_engine_stop_is_told(run: Run) -> None:
+def test_engine_failure_is_reported_to_the_client(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         engine.error = StoreError("the disk is full")
@@ -330,9 +332,9 @@ def test_what_made_an_engine_stop_is_told(run: Run) -> None:
     run(work)
 
 
-def test_a_bug_behind_the_door_is_told_and_not_waited_for(run: Run) -> None:
+def test_server_bug_is_reported_instead_of_hanging(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         engine.error = InvariantError("never")
@@ -357,9 +359,9 @@ def test_a_bug_behind_the_door_is_told_and_not_waited_for(run: Run) -> None:
         (6).to_bytes(4, "big") + b"\x91" * 6,
     ],
 )
-def test_what_makes_no_sense_ends_that_connection_and_no_other(run: Run, data: bytes) -> None:
+def test_malformed_message_ends_only_its_connection(run: Run, data: bytes) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         remote = await rig.connect()
         before = list(door.requests)
@@ -375,9 +377,9 @@ def test_what_makes_no_sense_ends_that_connection_and_no_other(run: Run, data: b
     run(work)
 
 
-def test_who_leaves_in_the_middle_of_a_message_is_forgotten(run: Run) -> None:
+def test_disconnect_within_a_message_is_cleaned_up(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        door = await rig.open(Played())
+        door = await rig.open(ScriptedEngine())
         remote = await rig.connect()
         reader, writer = await rig.raw()
         writer.write(encode_frame(Status(7))[:-1])
@@ -389,14 +391,14 @@ def test_who_leaves_in_the_middle_of_a_message_is_forgotten(run: Run) -> None:
     run(work)
 
 
-def test_a_request_that_no_door_takes_is_refused_here(
+def test_oversized_request_is_rejected_by_the_client(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Asked again at every door, it would be dismissed for ever."""
+    """Otherwise it would be retried and dropped at every node forever."""
     monkeypatch.setattr(messages_module, "MESSAGE_BYTES_MAX", 2_000)
 
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         with pytest.raises(FrameError, match="at most 2000 are taken"):
@@ -409,11 +411,9 @@ def test_a_request_that_no_door_takes_is_refused_here(
     run(work)
 
 
-def test_an_answer_that_no_client_takes_is_an_error(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_oversized_response_is_an_error(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         monkeypatch.setattr(messages_module, "MESSAGE_BYTES_MAX", 2_000)
@@ -427,7 +427,7 @@ def test_an_answer_that_no_client_takes_is_an_error(
 
 def test_an_answer_of_another_kind_is_an_error(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         remote = await rig.connect()
 
@@ -441,20 +441,20 @@ def test_an_answer_of_another_kind_is_an_error(run: Run) -> None:
     run(work)
 
 
-def test_a_client_waits_with_more_than_so_many_requests(
+def test_concurrent_requests_per_client_are_limited(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(server_module, "REQUESTS_MAX", 2)
 
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         reader, writer = await rig.raw()
         for number in range(1, 4):
             writer.write(encode_frame(Receipts(number, [])))
         other = await rig.connect()
         await other.status()
-        assert sum(isinstance(one, Receipts) for one in door.requests) == 2
+        assert sum(isinstance(request, Receipts) for request in door.requests) == 2
         engine.answers.set()
         numbers = {(await read(reader, ANSWERS)).number for _ in range(3)}
         assert numbers == {1, 2, 3}
@@ -468,7 +468,7 @@ def test_a_client_that_does_not_read_gets_no_more_answers(
     monkeypatch.setattr(server_module, "UNSENT_BYTES_MAX", 2**16)
 
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         engine.found = [SlotSeals([Seal(1, bytes(32), 1)] * 20_000)]
         await rig.open(engine)
         reader, writer = await rig.raw()
@@ -486,9 +486,9 @@ def test_a_client_that_does_not_read_gets_no_more_answers(
 # The socket
 
 
-def test_only_its_owner_may_use_a_door(run: Run) -> None:
+def test_only_the_owner_may_use_the_socket(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        await rig.open(Played())
+        await rig.open(ScriptedEngine())
         mode = rig.path().stat().st_mode
         assert stat.S_ISSOCK(mode)
         assert stat.S_IMODE(mode) == 0o600
@@ -499,11 +499,11 @@ def test_only_its_owner_may_use_a_door(run: Run) -> None:
     run(work)
 
 
-def test_a_door_that_a_crash_left_is_replaced(run: Run) -> None:
+def test_stale_socket_is_replaced(run: Run) -> None:
     async def work(rig: Rig) -> None:
         with socket.socket(socket.AF_UNIX) as killed:
             killed.bind(str(rig.path()))
-        await rig.open(Played())
+        await rig.open(ScriptedEngine())
         assert (await (await rig.connect()).status()).name == "val-1"
 
     run(work)
@@ -519,7 +519,7 @@ def test_a_long_path_leaves_nothing_in_a_shared_folder(
     assert path == door_path(home / ".." / home.name) == home / "door.sock"
 
     async def work(rig: Rig) -> None:
-        door = LocalApi(Played(), lambda number: status("far", number))  # type: ignore[arg-type]
+        door = LocalApi(ScriptedEngine(), lambda number: status("far", number))  # type: ignore[arg-type]
         await door.start(path)
         try:
             remote = await RemoteEngine.connect([path])
@@ -534,21 +534,21 @@ def test_a_long_path_leaves_nothing_in_a_shared_folder(
     run(work)
 
 
-# Several doors
+# Failover
 
 
-def test_who_comes_early_waits_for_the_first_door_that_opens(run: Run) -> None:
+def test_early_client_waits_for_the_first_server(run: Run) -> None:
     async def work(rig: Rig) -> None:
         connecting = asyncio.create_task(rig.connect("val-1", "val-2"))
         await asyncio.sleep(0)
-        await rig.open(Played(), "val-2")
+        await rig.open(ScriptedEngine(), "val-2")
         remote = await connecting
         assert (await remote.status()).name == "val-2"
 
     run(work)
 
 
-def test_the_next_door_answers_when_one_closes_meanwhile(run: Run) -> None:
+def test_client_fails_over_when_a_server_closes(run: Run) -> None:
     async def work(rig: Rig) -> None:
         engine = await rig.embedded()
         first = await rig.open(engine, "val-1")
@@ -563,15 +563,15 @@ def test_the_next_door_answers_when_one_closes_meanwhile(run: Run) -> None:
         assert await submitting == Verdict.ACCEPTED, "the first had taken it in"
         assert isinstance((await remote.receipts([sha256(ann[0])]))[0], Receipt)
         assert (await remote.status()).name == "val-2"
-        assert [type(one) for one in second.requests] == [Submit, Receipts, Status]
+        assert [type(request) for request in second.requests] == [Submit, Receipts, Status]
         assert remote._items == {}
 
     run(work)
 
 
-def test_a_nonce_that_is_used_at_the_first_door_is_said_so(run: Run) -> None:
+def test_used_nonce_is_reported_on_the_first_attempt(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         await rig.open(engine)
         remote = await rig.connect()
         engine.verdict = Verdict.NONCE_USED
@@ -581,14 +581,14 @@ def test_a_nonce_that_is_used_at_the_first_door_is_said_so(run: Run) -> None:
     run(work)
 
 
-def test_what_a_node_had_before_it_died_is_handed_in_again(
+def test_transaction_known_to_a_dead_node_is_resubmitted(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It may have waited there and nowhere else."""
+    """It may have been pending on that node only."""
     monkeypatch.setattr(remote_module, "KNOWN_MAX", 2)
 
     async def work(rig: Rig) -> None:
-        engine, other = Played(), Played()
+        engine, other = ScriptedEngine(), ScriptedEngine()
         first = await rig.open(engine, "val-1")
         await rig.open(other, "val-2")
         remote = await rig.connect("val-1", "val-2")
@@ -604,9 +604,9 @@ def test_what_a_node_had_before_it_died_is_handed_in_again(
     run(work)
 
 
-def test_what_was_taken_in_and_not_answered_is_handed_in_again(run: Run) -> None:
+def test_accepted_transaction_without_a_receipt_is_resubmitted(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine, other = Played(), Played()
+        engine, other = ScriptedEngine(), ScriptedEngine()
         first = await rig.open(engine, "val-1")
         await rig.open(other, "val-2")
         remote = await rig.connect("val-1", "val-2")
@@ -621,15 +621,15 @@ def test_what_was_taken_in_and_not_answered_is_handed_in_again(run: Run) -> None
         await remote.status()
         await first.close()
         other.answers.set()
-        assert [one.transaction for one in await waiting] == ids
+        assert [outcome.transaction for outcome in await waiting] == ids
         assert other.submitted == items[1:]
 
     run(work)
 
 
-def test_what_a_full_node_does_not_take_is_handed_in_once_more(run: Run) -> None:
+def test_resubmission_is_retried_on_a_full_mempool(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine, other = Played(), Played()
+        engine, other = ScriptedEngine(), ScriptedEngine()
         first = await rig.open(engine, "val-1")
         await rig.open(other, "val-2")
         remote = await rig.connect("val-1", "val-2")
@@ -645,9 +645,9 @@ def test_what_a_full_node_does_not_take_is_handed_in_once_more(run: Run) -> None
     run(work)
 
 
-def test_who_has_left_is_told_so_and_does_not_come_back(run: Run) -> None:
+def test_closed_client_raises_and_does_not_reconnect(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        engine = Played()
+        engine = ScriptedEngine()
         door = await rig.open(engine)
         remote = await rig.connect()
         door.silent = True
@@ -668,9 +668,9 @@ def test_who_has_left_is_told_so_and_does_not_come_back(run: Run) -> None:
     run(work)
 
 
-def test_a_closed_door_tells_who_waits_inside(run: Run) -> None:
+def test_closing_the_server_releases_pending_requests(run: Run) -> None:
     async def work(rig: Rig) -> None:
-        door = await rig.open(Played())
+        door = await rig.open(ScriptedEngine())
         reader, writer = await rig.raw()
         writer.write(encode_frame(Receipts(1, [])) + encode_frame(Status(2)))
         await read(reader, ANSWERS)

@@ -1,4 +1,4 @@
-"""Frames come out as they went in, however the stream is cut, and long ones are refused early."""
+"""Frames survive any split of the stream, and oversized ones are rejected early."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ READERS = {
 
 
 def read_all(reader: FrameReader) -> list[bytes]:
-    found = []
+    messages = []
     while (message := reader.next()) is not None:
-        found.append(message)
-    return found
+        messages.append(message)
+    return messages
 
 
 @pytest.mark.parametrize("head", READERS)
 @pytest.mark.parametrize("size", [1, 2, 3, 5, 7, 301, 1000])
 def test_pieces_of_any_size(head: str, size: int) -> None:
     length_at, stream = READERS[head]
-    reader, found = FrameReader(MOST, length_at), []
+    reader, messages = FrameReader(MOST, length_at), []
     for at in range(0, len(stream), size):
         reader.feed(stream[at : at + size])
-        found += read_all(reader)
-    assert found == MESSAGES
+        messages += read_all(reader)
+    assert messages == MESSAGES
     assert not reader.begun
 
 
@@ -43,15 +43,15 @@ def test_one_cut_at_every_byte(head: str) -> None:
     for at in range(len(stream) + 1):
         reader = FrameReader(MOST, length_at)
         reader.feed(stream[:at])
-        found = read_all(reader)
-        assert found == MESSAGES[: len(found)]
-        assert reader.begun == (stream[:at] != whole(length_at, stream, len(found)))
+        messages = read_all(reader)
+        assert messages == MESSAGES[: len(messages)]
+        assert reader.begun == (stream[:at] != whole(length_at, stream, len(messages)))
         reader.feed(stream[at:])
-        assert found + read_all(reader) == MESSAGES
+        assert messages + read_all(reader) == MESSAGES
 
 
 def whole(length_at, stream: bytes, count: int) -> bytes:  # type: ignore[no-untyped-def]
-    """The bytes of the first frames."""
+    """Return the bytes of the first frames."""
     at = 0
     for _ in range(count):
         length, start = length_at(bytearray(stream), at)
@@ -88,7 +88,7 @@ def test_waiting_ends_with_a_message_or_with_the_stream() -> None:
         reader.wait(read)
 
 
-def test_what_was_read_is_not_kept() -> None:
+def test_consumed_bytes_are_released() -> None:
     reader = FrameReader(2000)
     for _ in range(100):
         reader.feed(frame(bytes(1000), 2000) + b"\x00")

@@ -1,4 +1,4 @@
-"""What a node tells over HTTP."""
+"""A node's HTTP endpoints for metrics and health."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def get(port: int, path: str) -> tuple[int, str]:
     return answer.status, answer.read().decode()
 
 
-def test_figures_have_names_labels_and_kinds() -> None:
+def test_metrics_have_names_labels_and_types() -> None:
     with serving(Health(is_well=True, reason="")) as port:
         status, text = get(port, "/metrics")
     assert status == 200

@@ -1,4 +1,4 @@
-"""Work that is shared by processes ends when it is interrupted."""
+"""A worker pool stops its queued work when it is interrupted."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from gridpact.node.runtime.workers import worker_pool
 
 TASKS = 200
 WORK = range(200_000)
-"""So much to add up that tasks are left when the last one was handed in."""
+"""Work per task, enough that tasks are still queued after the last is submitted."""
 
 
-def test_what_has_not_begun_is_left_when_somebody_interrupts() -> None:
+def test_interrupt_cancels_queued_tasks() -> None:
     tasks: list[Future[int]] = []
 
     def work() -> None:
@@ -26,7 +26,7 @@ def test_what_has_not_begun_is_left_when_somebody_interrupts() -> None:
     assert any(task.cancelled() for task in tasks)
 
 
-def test_all_is_done_otherwise() -> None:
+def test_all_tasks_complete_without_an_interrupt() -> None:
     with worker_pool(2) as pool:
         tasks = [pool.submit(sum, range(number)) for number in range(5)]
         assert [task.result() for task in tasks] == [0, 0, 1, 3, 6]

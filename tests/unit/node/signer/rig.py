@@ -1,4 +1,4 @@
-"""A signer on its own: a folder, and what a replica would give it to sign."""
+"""A standalone signer: its folder, and the messages that a replica would ask it to sign."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ CHAIN = bytes(range(32))
 NAME = "a"
 PROMISES = RaftPromises()
 LITTLE = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
-"""Enough for tests."""
+"""Low key derivation cost, for tests only."""
 NOW_MS = 1_800_000_000_000
 
 
 def make(folder: Path) -> Path:
-    """The folder of a Raft signer whose key is not protected."""
+    """Create the folder of a Raft signer with an unencrypted key."""
     make_key(folder, kind="raft", chain=CHAIN, name=NAME, passphrase=None)
     return folder
 
@@ -39,17 +39,17 @@ def make(folder: Path) -> Path:
 def begin(
     signer: ReplicaSigner | SignerClient, term: int, voted_for: str, last: int, index: int = 0
 ) -> Begun:
-    """A host states what its whole log promises, which ends at `last`."""
+    """Report a host's complete log, which ends at `last`."""
     return signer.begin(RaftPosition(term, voted_for, index, last))
 
 
 def advance(signer: ReplicaSigner | SignerClient, term: int, voted_for: str, index: int) -> None:
-    """More of a host's log is durable."""
+    """Report that more of the host's log is durable."""
     signer.advance(RaftPosition(term, voted_for, index, index))
 
 
-class Opened:
-    """The signer of a folder in this process."""
+class LocalSigner:
+    """The signer of a folder, opened in this process."""
 
     def __init__(self, folder: Path, promises: RaftPromises = PROMISES) -> None:
         self.file = PositionFile(folder / POSITION, RaftPosition)
@@ -66,7 +66,7 @@ class Opened:
 
 
 def signed(message: RaftMessage, to: str = "b", sender: str = NAME, chain: bytes = CHAIN) -> bytes:
-    """What the signature of a frame covers."""
+    """Return the sign bytes of a frame."""
     names = sender.encode() + b"\x00" + to.encode() + b"\x00"
     return FRAME_TAG + chain + names + msgspec.msgpack.encode(message)
 

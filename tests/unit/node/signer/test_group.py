@@ -1,9 +1,9 @@
-"""Signers under replicas that keep to the protocol. Goal: the rules never get in their way.
+"""Signers under correct replicas: double-sign protection must never obstruct them.
 
-Method: three Raft replicas with a signer each, on a network that loses and delays, with disks that
-take their time, and crashes of host and signer, together or one by one; seeds are the parameters.
-A refused signature or a start that is refused without a restore fails the test. Then one host is
-restored from an older copy, which must be noticed, and comes back without ever signing twice.
+Three Raft replicas with a signer each run on a lossy, delaying network with slow disks. Hosts and
+signers crash together or separately, under several seeds. A rejected signature, or a rejected start
+without a restore, fails the test. One host is then restored from an older copy; this must be
+detected, and the host must rejoin without double-signing.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class Host:
         self.group, self.name, self.folder = group, name, folder
         make_key(folder, kind="raft", chain=CHAIN, name=name, passphrase=None)
         self.records: list[bytes] = []
-        """What is durable."""
+        """The durable records."""
         self.decided: dict[int, bytes] = {}
         self.life = 0
         self.file: PositionFile[RaftPosition] | None = None
@@ -86,7 +86,7 @@ class Host:
             self.file = None
 
     def begin(self) -> Status:
-        """Start from the disk, as a node's host must."""
+        """Recover from the disk, as a node's host does."""
         if self.file is None:
             self.open_signer()
         stored, self.position = RAFT.recover(MEMBERS, self.records)
@@ -128,7 +128,7 @@ class Host:
             self.pump()
 
     def pump(self) -> None:
-        """Do effects in order, up to what the disk has not done."""
+        """Execute effects in order, up to the first unfinished disk write."""
         while self.waiting:
             effect = self.waiting[0]
             if isinstance(effect, Persist):
@@ -169,7 +169,7 @@ class Host:
             self.step(TimerFired(timer))
 
     def alive(self, call: Callable[[], None]) -> Callable[[], None]:
-        """The call, unless the host has crashed in between."""
+        """Wrap a call so that it is skipped if the host crashes first."""
         life = self.life
         return lambda: call() if self.life == life and self.is_up else None
 
@@ -190,7 +190,7 @@ class Group:
         self.verifier = Ed25519Verifier(self.keys)
         self.decided: dict[int, bytes] = {}
         self.votes: dict[tuple[str, int], str] = {}
-        """(member, term) -> for whom a vote has left its host."""
+        """The candidates for which a vote was sent, by (member, term)."""
         self.hosts = {name: Host(self, name, folder / name) for name in NAMES}
         for host in self.hosts.values():
             host.open_signer()
@@ -228,7 +228,7 @@ class Group:
         self.now_ms = until_ms
 
     def propose(self) -> None:
-        """A client tries everybody."""
+        """Offer a proposal to every host."""
         number = next(self.numbers)
         for host in self.hosts.values():
             if host.is_up:
@@ -256,7 +256,7 @@ def trade(group: Group, rounds: int, *, crashes: bool) -> None:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_signers_do_not_hinder_who_keeps_to_the_protocol(tmp_path: Path, seed: int) -> None:
+def test_signers_do_not_obstruct_correct_replicas(tmp_path: Path, seed: int) -> None:
     group = Group(tmp_path, seed)
     trade(group, 250, crashes=True)
     trade(group, 50, crashes=False)
@@ -266,7 +266,7 @@ def test_signers_do_not_hinder_who_keeps_to_the_protocol(tmp_path: Path, seed: i
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_a_restored_host_comes_back_without_signing_twice(tmp_path: Path, seed: int) -> None:
+def test_restored_host_rejoins_without_double_signing(tmp_path: Path, seed: int) -> None:
     group = Group(tmp_path, seed)
     trade(group, 60, crashes=False)
     restored = group.hosts[group.random.choice(NAMES)]
@@ -295,7 +295,7 @@ def test_a_restored_host_comes_back_without_signing_twice(tmp_path: Path, seed: 
 
 
 class Forgetful(ReplicaSigner):
-    """Believes whatever a host states: the broken twin."""
+    """A mutant that trusts any position that a host reports."""
 
     def begin(self, log: RaftPosition) -> Begun:
         self._status, self._signed = Status.READY, log
@@ -313,10 +313,10 @@ def is_vote_from(data: bytes, term: int) -> bool:
 def second_election(
     folder: Path, signer_type: type[ReplicaSigner]
 ) -> tuple[Group, Host, Host, Status]:
-    """One gives its vote, is restored to before that, and meets who would like to have it too.
+    """Let a host vote, restore it to before the vote, and have a second candidate request it.
 
     Returns:
-        The group, who was restored, who got the first vote and is down, and what the signer said.
+        The group, the restored host, the first candidate (now down) and the signer's response.
     """
     group = Group(folder, 1, signer_type)
     trade(group, 20, crashes=False)
@@ -353,7 +353,7 @@ def test_a_restored_voter_is_silent_until_the_others_are_back(tmp_path: Path) ->
     group.close()
 
 
-def test_broken_twin_votes_twice(tmp_path: Path) -> None:
+def test_mutant_votes_twice(tmp_path: Path) -> None:
     group, _, _, status = second_election(tmp_path, Forgetful)
     assert status is Status.READY
     with pytest.raises(AssertionError, match="two votes"):

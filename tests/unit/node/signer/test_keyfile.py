@@ -42,7 +42,7 @@ def _no_passphrase(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def problem(path: Path, passphrase: bytes | None = SECRET) -> str:
-    """Why a key stays locked; the file is as it was."""
+    """Return the error from unlocking a key, and assert that the file is unchanged."""
     before = path.read_bytes() if path.exists() else b""
     with pytest.raises(InputError) as caught:
         unlock(path, passphrase)
@@ -65,14 +65,14 @@ def test_the_file_is_private_and_has_the_secret_nowhere(path: Path) -> None:
     assert [item.name for item in path.parent.iterdir()] == [path.name]
 
 
-def test_what_shows_a_key_does_not_tell_it(path: Path) -> None:
+def test_repr_does_not_reveal_the_key(path: Path) -> None:
     key = unlock(path, SECRET)
     assert repr(key) == f"SigningKey({key.public.hex()})"
     with pytest.raises(TypeError, match="not copied"):
         pickle.dumps(key)
 
 
-def test_a_wrong_passphrase_is_told(path: Path) -> None:
+def test_wrong_passphrase_is_reported(path: Path) -> None:
     assert "wrong passphrase" in problem(path, b"wrong")
     assert PASSPHRASE in problem(path, None)
 
@@ -93,7 +93,7 @@ def test_a_file_that_others_can_read_is_refused(path: Path, mode: int) -> None:
     assert f"mode {mode:03o} lets others read it; chmod 600 key-1.json" in problem(path)
 
 
-def test_damage_is_told(path: Path) -> None:
+def test_corruption_is_reported(path: Path) -> None:
     whole = path.read_text()
     public = public_key(path).hex()
     for broken, words in [
@@ -129,7 +129,7 @@ def test_a_key_is_unprotected_only_when_asked_for(tmp_path: Path) -> None:
     assert b"unprotected" in (tmp_path / "key").read_bytes()
 
 
-def test_a_passphrase_comes_from_file_then_environment_then_person(
+def test_passphrase_comes_from_file_then_environment_then_prompt(
     path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked: list[str] = []
@@ -182,7 +182,7 @@ def signer(tmp_path: Path) -> Path:
     return folder
 
 
-def test_the_old_key_vouches_for_the_new_one(signer: Path) -> None:
+def test_old_key_signs_the_new_one(signer: Path) -> None:
     known = public_key(key_path(signer, 1))
     rotation = add_key(signer, SECRET, effort=LITTLE)
     assert rotation.number == 2

@@ -1,8 +1,8 @@
-"""The signer of CometBFT. Goal: never two signatures for one place, never a step back.
+"""The CometBFT signer never signs twice for one height, round and step, and never regresses.
 
-Method: requests as CometBFT sends them, against the service without a socket; each refusal also
-asserts that the position on the disk stays. What is signed is compared with bytes that CometBFT
-v0.38.25 itself made of the same values.
+Requests are sent as CometBFT sends them, to the service without a socket. Each rejection also
+asserts that the sign state on disk is unchanged. Sign bytes are compared with those that CometBFT
+v0.38.25 produced for the same values.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 class Asker:
-    """CometBFT in the test's place."""
+    """Sends requests in place of CometBFT."""
 
     def __init__(self, folder: Path, signer_type: type[CometbftSigner] = CometbftSigner) -> None:
         self.folder = folder
@@ -93,7 +93,7 @@ class Asker:
         self.file.close()
 
     def asks(self, wanted: Vote | Proposal, chain_id: str = CHAIN_ID) -> Vote | Proposal | str:
-        """What is signed, or why it is not; over the encoded form, as on the wire."""
+        """Send an encoded request and return the signed message or the error."""
         if isinstance(wanted, Vote):
             request = PrivvalMessage(sign_vote_request=SignVoteRequest(wanted, chain_id))
         else:
@@ -113,7 +113,7 @@ class Asker:
         return signed
 
     def gets(self, wanted: Vote | Proposal) -> Vote | Proposal:
-        """A signature that holds, over what was asked for except for the time."""
+        """Assert a valid signature over the requested message, apart from its timestamp."""
         signed = self.asks(wanted)
         assert not isinstance(signed, str), signed
         covers = vote_bytes if isinstance(signed, Vote) else proposal_bytes
@@ -129,7 +129,7 @@ class Asker:
         return signed
 
     def refused(self, wanted: Vote | Proposal, words: str, chain_id: str = CHAIN_ID) -> None:
-        """Nothing is signed and the position stays."""
+        """Assert that nothing is signed and the sign state is unchanged."""
         before = read_position(self.folder / POSITION, CometbftPosition)
         told = self.asks(wanted, chain_id)
         assert isinstance(told, str)
@@ -143,10 +143,10 @@ def asker(folder: Path) -> Iterator[Asker]:
         yield asker
 
 
-# What is signed
+# Signing
 
 
-def test_votes_are_covered_as_cometbft_does() -> None:
+def test_vote_sign_bytes_match_cometbft() -> None:
     of = Vote(PRECOMMIT_TYPE, 7, 3, BLOCK, TIME, extension=b"more")
     assert vote_bytes(CHAIN_ID, of).hex() == (
         "75080211070000000000000019030000000000000022490a20" + "ab" * 32 + "122508ac021220"
@@ -160,7 +160,7 @@ def test_votes_are_covered_as_cometbft_does() -> None:
     )
 
 
-def test_proposals_are_covered_as_cometbft_does() -> None:
+def test_proposal_sign_bytes_match_cometbft() -> None:
     assert (
         proposal_bytes(CHAIN_ID, proposal(7, 3)).hex()
         == (
@@ -186,7 +186,7 @@ def test_a_height_is_signed_step_by_step(asker: Asker) -> None:
     assert asker.signer.position.place == (6, 0, 2)
 
 
-def test_an_extension_is_signed_beside(asker: Asker) -> None:
+def test_vote_extension_is_signed_separately(asker: Asker) -> None:
     extended = replace(vote(5, 0, PRECOMMIT_TYPE), extension=b"more")
     signed = asker.gets(extended)
     assert isinstance(signed, Vote)
@@ -199,7 +199,7 @@ def test_an_extension_is_signed_beside(asker: Asker) -> None:
         asker.refused(replace(plain, height=7, extension=b"x"), "extension without")
 
 
-# What is refused
+# Rejections
 
 
 @pytest.mark.parametrize(
@@ -212,14 +212,14 @@ def test_an_extension_is_signed_beside(asker: Asker) -> None:
         proposal(4, 9),
     ],
 )
-def test_no_step_back(asker: Asker, back: Vote | Proposal) -> None:
+def test_regression_is_rejected(asker: Asker, back: Vote | Proposal) -> None:
     asker.gets(vote(5, 1, PRECOMMIT_TYPE))
     asker.refused(back, "comes before")
     asker.gets(vote(5, 2))
 
 
 @pytest.mark.parametrize("first", [vote(5, 1), vote(5, 1, PRECOMMIT_TYPE), proposal(5, 1)])
-def test_the_same_place_gets_the_same(asker: Asker, first: Vote | Proposal) -> None:
+def test_repeated_request_gets_the_same_signature(asker: Asker, first: Vote | Proposal) -> None:
     signed = asker.gets(first)
     before = asker.signer.position
     assert asker.gets(first) == signed
@@ -231,7 +231,7 @@ def test_the_same_place_gets_the_same(asker: Asker, first: Vote | Proposal) -> N
     assert asker.signer.position == before
 
 
-def test_what_was_signed_outlives_the_process(folder: Path) -> None:
+def test_sign_state_survives_a_restart(folder: Path) -> None:
     with Asker(folder) as asker:
         signed = asker.gets(vote(5))
     with Asker(folder) as asker:
@@ -253,7 +253,7 @@ def test_what_was_signed_outlives_the_process(folder: Path) -> None:
         (proposal(5, block=BlockId(HASHES[0], PartSetHeader(1, b"x"))), "neither absent nor 32"),
     ],
 )
-def test_what_nobody_may_ask_is_refused(asker: Asker, wanted: Vote | Proposal, words: str) -> None:
+def test_invalid_request_is_rejected(asker: Asker, wanted: Vote | Proposal, words: str) -> None:
     asker.refused(wanted, words)
 
 
@@ -308,7 +308,7 @@ def test_a_restored_validator_is_silent_until_allowed(folder: Path) -> None:
         allow(folder)
 
 
-def test_an_even_older_one_is_not_what_was_allowed(folder: Path) -> None:
+def test_permission_does_not_cover_an_older_restore(folder: Path) -> None:
     with Asker(folder) as asker:
         asker.gets(vote(9))
     with Asker(folder) as asker:
@@ -321,7 +321,7 @@ def test_an_even_older_one_is_not_what_was_allowed(folder: Path) -> None:
         asker.refused(vote(99), "an operator must allow it")
 
 
-def test_a_new_connection_is_looked_at_again(asker: Asker) -> None:
+def test_restore_check_is_repeated_on_a_new_connection(asker: Asker) -> None:
     asker.gets(vote(9))
     asker.refused(vote(2), "comes before")
     asker.signer.end()
@@ -333,7 +333,7 @@ def test_a_new_connection_is_looked_at_again(asker: Asker) -> None:
 
 
 class Listener:
-    """Where CometBFT would wait."""
+    """The listening socket that CometBFT would provide."""
 
     def __init__(self, path: Path) -> None:
         self.socket = socket.socket(socket.AF_UNIX)
@@ -349,11 +349,11 @@ class Listener:
 
 def told(connection: socket.socket) -> PrivvalMessage:
     data = b""
-    while (found := read_varint(data, 0)) is None or len(data) < sum(found):
+    while (prefix := read_varint(data, 0)) is None or len(data) < sum(prefix):
         got = connection.recv(4096)
         assert got
         data += got
-    return decode(PrivvalMessage, data[found[1] :])
+    return decode(PrivvalMessage, data[prefix[1] :])
 
 
 def test_it_dials_answers_and_dials_again(folder: Path, tmp_path: Path) -> None:
@@ -394,17 +394,17 @@ def test_it_dials_answers_and_dials_again(folder: Path, tmp_path: Path) -> None:
     file.close()
 
 
-# Broken twin
+# Mutant
 
 
 class Forgetful(CometbftSigner):
-    """Signs for whoever asks."""
+    """A mutant that signs every request."""
 
     def sign(self, wanted: SignRequest) -> tuple[bytes, tuple[int, int]]:
         return self._key.sign(wanted.covered(wanted.time)), wanted.time
 
 
-def test_broken_twin_signs_twice(folder: Path) -> None:
+def test_mutant_signs_twice(folder: Path) -> None:
     with Asker(folder, Forgetful) as asker:
         first, second = asker.gets(vote(5)), asker.gets(vote(5, block=OTHER_BLOCK))
         assert first.signature != second.signature

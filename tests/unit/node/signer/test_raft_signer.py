@@ -1,6 +1,6 @@
-"""What a signer signs for a Raft replica. Goal: no promise is ever made against an earlier one.
+"""Double-sign protection for a Raft replica: no signature conflicts with an earlier one.
 
-Method: each refusal also asserts that the position on the disk and what is remembered stay.
+Each rejection also asserts that the durable and the in-memory sign state are unchanged.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from tests.unit.node.signer.rig import (
     NAME,
     NOW_MS,
     PROMISES,
-    Opened,
+    LocalSigner,
     advance,
     begin,
     candidacy,
@@ -66,7 +66,7 @@ def stored(folder: Path) -> RaftPosition:
 
 
 def refuses(signer: ReplicaSigner, call: Callable[[], object], words: str) -> None:
-    """A refusal that names its reason and changes nothing."""
+    """Assert a rejection that names its reason and changes nothing."""
     before = (signer.position, signer._signed, signer._status)
     files = sorted(signer._recovery._folder.iterdir())
     with pytest.raises(SignerRefusedError, match=words):
@@ -75,7 +75,7 @@ def refuses(signer: ReplicaSigner, call: Callable[[], object], words: str) -> No
     assert sorted(signer._recovery._folder.iterdir()) == files
 
 
-# What is signed
+# Signing
 
 
 def test_the_tag_is_that_of_frames() -> None:
@@ -86,8 +86,8 @@ def test_the_tag_is_that_of_frames() -> None:
     "message",
     [vote(5), candidacy(5), confirmation(5, 9), REFUSAL, TRIAL, VoteReply(5, False, False)],
 )
-def test_what_a_replica_seals_others_open(folder: Path, message: RaftMessage) -> None:
-    with (opened := Opened(folder)) as signer:
+def test_peers_verify_the_signed_frames(folder: Path, message: RaftMessage) -> None:
+    with (opened := LocalSigner(folder)) as signer:
         begin(signer, 4, "", 0)
         verifier = Ed25519Verifier({NAME: opened.public})
         frame = Framing[RaftMessage](CHAIN, NAME, RaftMessage, signer, verifier).seal(message, "b")
@@ -99,7 +99,7 @@ def test_what_a_replica_seals_others_open(folder: Path, message: RaftMessage) ->
 
 
 def test_nothing_is_signed_before_begin(folder: Path) -> None:
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         refuses(signer, lambda: signer.sign(signed(vote(1))), "before begin")
         refuses(signer, lambda: advance(signer, 1, "", 0), "before begin")
         begin(signer, 0, "", 0)
@@ -119,8 +119,8 @@ def test_nothing_is_signed_before_begin(folder: Path) -> None:
         (signed(vote(5)).partition(b"a\x00b")[0] + b"a\x00\xff\x00" + b"\x94", "no message"),
     ],
 )
-def test_what_is_not_its_own_is_refused(folder: Path, data: bytes, words: str) -> None:
-    with Opened(folder) as signer:
+def test_foreign_frame_is_rejected(folder: Path, data: bytes, words: str) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         refuses(signer, lambda: signer.sign(data), words)
 
@@ -129,7 +129,7 @@ def test_what_is_not_its_own_is_refused(folder: Path, data: bytes, words: str) -
 
 
 def test_one_vote_a_term(folder: Path) -> None:
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         first = signer.sign(signed(vote(5), "b"))
         assert signer.sign(signed(vote(5), "b")) == first
@@ -139,8 +139,8 @@ def test_one_vote_a_term(folder: Path) -> None:
         signer.sign(signed(vote(6), "c"))
 
 
-def test_standing_is_a_vote_for_oneself(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_candidacy_is_a_vote_for_oneself(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         for peer in ("b", "c"):
             signer.sign(signed(candidacy(5), peer))
@@ -148,8 +148,8 @@ def test_standing_is_a_vote_for_oneself(folder: Path) -> None:
         signer.sign(signed(vote(5), NAME))
 
 
-def test_only_who_stood_leads(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_only_a_candidate_may_lead(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         for message in (heartbeat(5), SNAPSHOT, TimeoutNow(5)):
             data = signed(message)
@@ -159,8 +159,8 @@ def test_only_who_stood_leads(folder: Path) -> None:
             signer.sign(signed(message))
 
 
-def test_trials_and_refusals_bind_nobody(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_pre_votes_and_rejections_do_not_change_the_sign_state(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 5, "", 0)
         for message in (TRIAL, VoteReply(6, True, True), VoteReply(5, False, False)):
             signer.sign(signed(message, "b"))
@@ -168,7 +168,7 @@ def test_trials_and_refusals_bind_nobody(folder: Path) -> None:
 
 
 def test_no_message_of_an_earlier_term(folder: Path) -> None:
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         signer.sign(signed(confirmation(5, 1)))
         for message in (vote(4), candidacy(4), confirmation(4, 9), heartbeat(4)):
@@ -176,20 +176,20 @@ def test_no_message_of_an_earlier_term(folder: Path) -> None:
             refuses(signer, lambda data=data: signer.sign(data), "term 4 after term 5")
 
 
-def test_a_lower_index_is_signed_and_moves_nothing(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_lower_index_is_signed_without_changing_the_sign_state(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 9)
         advance(signer, 5, "", 9)
         signer.sign(signed(confirmation(5, 3)))
         assert signer.position == RaftPosition(5, "", 9, 9)
 
 
-# What becomes durable
+# Durability
 
 
-def test_signing_moves_nothing_on_the_disk(folder: Path) -> None:
+def test_signing_does_not_write_to_disk(folder: Path) -> None:
     """The replica's own records are not durable yet."""
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 0)
         signer.sign(signed(vote(5), "b"))
         signer.sign(signed(confirmation(5, 7)))
@@ -198,9 +198,9 @@ def test_signing_moves_nothing_on_the_disk(folder: Path) -> None:
         assert stored(folder) == RaftPosition(5, "b", 7, 7)
 
 
-def test_a_crash_before_the_records_were_durable_is_no_step_back(folder: Path) -> None:
-    """The host has lost a vote that it never sent; the signer's memory makes it keep to it."""
-    with Opened(folder) as signer:
+def test_crash_before_the_records_were_durable_is_no_regression(folder: Path) -> None:
+    """The host lost a vote that it never sent; the in-memory sign state binds it to that vote."""
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 3)
         signer.sign(signed(vote(5), "b"))
         signer.end()
@@ -211,7 +211,7 @@ def test_a_crash_before_the_records_were_durable_is_no_step_back(folder: Path) -
             "b",
         )
         refuses(signer, lambda: signer.sign(signed(vote(5), "c")), "already voted for b")
-    with Opened(folder) as signer:  # both have crashed: nothing of it had been sent
+    with LocalSigner(folder) as signer:  # both crashed, and none of it had been sent
         begun = begin(signer, 4, "", 3)
         assert (begun.status, begun.position.term, begun.position.voted_for) == (
             Status.READY,
@@ -220,16 +220,16 @@ def test_a_crash_before_the_records_were_durable_is_no_step_back(folder: Path) -
         )
 
 
-def test_a_log_that_is_ahead_moves_the_signer(folder: Path) -> None:
-    """The log was durable, and the host ended before it told the signer."""
-    with Opened(folder) as signer:
+def test_log_that_is_ahead_advances_the_signer(folder: Path) -> None:
+    """The log was durable, but the host crashed before advancing the signer."""
+    with LocalSigner(folder) as signer:
         begin(signer, 6, "c", 9, 8)
         assert stored(folder) == RaftPosition(6, "c", 8, 8)
         refuses(signer, lambda: signer.sign(signed(vote(6), "b")), "already voted for c")
 
 
-def test_the_index_begins_again_with_a_term_and_the_highest_stays(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_index_resets_with_the_term_and_the_highest_is_kept(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 9)
         advance(signer, 4, "b", 9)
         advance(signer, 5, "", 0)
@@ -238,20 +238,20 @@ def test_the_index_begins_again_with_a_term_and_the_highest_stays(folder: Path) 
         assert stored(folder) == RaftPosition(5, "c", 6, 9)
 
 
-def test_no_step_back_on_the_disk(folder: Path) -> None:
-    with Opened(folder) as signer:
+def test_durable_sign_state_never_regresses(folder: Path) -> None:
+    with LocalSigner(folder) as signer:
         begin(signer, 5, "b", 9, 9)
         refuses(signer, lambda: advance(signer, 4, "", 9), "term 4 after term 5")
         refuses(signer, lambda: advance(signer, 5, "c", 9), "conflicts with the recorded vote")
         refuses(signer, lambda: advance(signer, 5, "", 9), "conflicts with the recorded vote")
         signer.sign(signed(vote(7), "b"))
         refuses(signer, lambda: advance(signer, 7, "c", 9), "conflicts with the recorded vote")
-        advance(signer, 6, "", 0)  # an earlier record than the vote's is durable now
+        advance(signer, 6, "", 0)  # a record from before the vote is durable now
         advance(signer, 7, "", 0)
         advance(signer, 7, "b", 0)
 
 
-def test_where_records_lead() -> None:
+def test_records_determine_the_position() -> None:
     def entries(first: int, count: int) -> bytes:
         return record_bytes(Entries(first, [Entry(1, configuration=False, payload=b"x")] * count))
 
@@ -271,7 +271,7 @@ def test_where_records_lead() -> None:
 
 def held(folder: Path) -> Path:
     """A signer at term 5 with a vote for b, index 7, and 9 in an earlier term."""
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         begin(signer, 4, "", 9, 9)
         advance(signer, 5, "b", 7)
     return folder
@@ -280,8 +280,8 @@ def held(folder: Path) -> Path:
 @pytest.mark.parametrize(
     ("term", "voted_for", "last_index"), [(4, "b", 9), (5, "", 9), (5, "c", 9), (5, "b", 6)]
 )
-def test_an_older_log_lies_behind(folder: Path, term: int, voted_for: str, last_index: int) -> None:
-    with Opened(held(folder)) as signer:
+def test_older_log_is_behind(folder: Path, term: int, voted_for: str, last_index: int) -> None:
+    with LocalSigner(held(folder)) as signer:
         before = stored(folder)
         begun = begin(signer, term, voted_for, last_index)
         assert (begun.status, begun.position.term, begun.position.voted_for) == (
@@ -305,13 +305,13 @@ def test_an_older_log_lies_behind(folder: Path, term: int, voted_for: str, last_
 def test_the_same_log_or_a_later_one_is_ready(
     folder: Path, term: int, voted_for: str, last_index: int
 ) -> None:
-    with Opened(held(folder)) as signer:
+    with LocalSigner(held(folder)) as signer:
         assert begin(signer, term, voted_for, last_index).status is Status.READY
 
 
 def allowed(folder: Path) -> Path:
     """The same signer, after an operator has allowed a log of term 3 with 4 entries."""
-    with Opened(held(folder)) as signer:
+    with LocalSigner(held(folder)) as signer:
         begin(signer, 3, "", 4)
     before = stored(folder)
     word = allow(folder)
@@ -321,14 +321,14 @@ def allowed(folder: Path) -> Path:
     return folder
 
 
-def test_nothing_to_allow_is_told(folder: Path) -> None:
+def test_allow_without_a_rejected_start_is_an_error(folder: Path) -> None:
     with pytest.raises(InputError, match="no start was refused"):
         allow(folder)
     assert show(folder).allowed is None
 
 
-def test_who_was_allowed_catches_up_without_a_vote(folder: Path) -> None:
-    with Opened(allowed(folder)) as signer:
+def test_allowed_host_catches_up_without_voting(folder: Path) -> None:
+    with LocalSigner(allowed(folder)) as signer:
         begun = begin(signer, 3, "", 4)
         assert (begun.status, begun.reach) == (Status.CATCHING_UP, 9)
         assert (begun.position.term, begun.position.voted_for) == (5, "b")
@@ -343,8 +343,8 @@ def test_who_was_allowed_catches_up_without_a_vote(folder: Path) -> None:
         assert show(folder).allowed is not None
 
 
-def test_who_has_caught_up_votes_again(folder: Path) -> None:
-    with Opened(allowed(folder)) as signer:
+def test_caught_up_host_votes_again(folder: Path) -> None:
+    with LocalSigner(allowed(folder)) as signer:
         begin(signer, 3, "", 4)
         signer.sign(signed(confirmation(6, 9)))
         assert len(signer.sign(signed(vote(7), "c"))) == 64
@@ -352,37 +352,37 @@ def test_who_has_caught_up_votes_again(folder: Path) -> None:
         advance(signer, 6, "", 9)
         assert show(folder).allowed is None
         advance(signer, 7, "c", 9)
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         assert begin(signer, 7, "c", 9, 0).status is Status.READY
 
 
-def test_a_crash_while_catching_up_goes_on_catching_up(folder: Path) -> None:
-    """Also with a long log: that its entries are the right ones is for a leader to confirm."""
-    with Opened(allowed(folder)) as signer:
+def test_catch_up_continues_after_a_crash(folder: Path) -> None:
+    """This holds even with a long log, because only a leader can confirm its entries."""
+    with LocalSigner(allowed(folder)) as signer:
         begin(signer, 3, "", 4)
         signer.sign(signed(confirmation(6, 9)))
         advance(signer, 6, "", 5)
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         assert begin(signer, 6, "", 99).status is Status.CATCHING_UP
         assert signer.sign(signed(vote(7), "c")) == WITHHELD
         advance(signer, 6, "", 9)
         assert len(signer.sign(signed(vote(7), "c"))) == 64
 
 
-def test_an_even_older_log_is_not_what_was_allowed(folder: Path) -> None:
-    with Opened(allowed(folder)) as signer:
+def test_permission_does_not_cover_an_older_log(folder: Path) -> None:
+    with LocalSigner(allowed(folder)) as signer:
         assert begin(signer, 3, "", 3).status is Status.BEHIND
         refuses(signer, lambda: signer.sign(signed(confirmation(9, 99))), "lies behind")
     assert allow(folder).reach == (5, 9)
-    with Opened(folder) as signer:
+    with LocalSigner(folder) as signer:
         assert begin(signer, 3, "", 3).status is Status.CATCHING_UP
 
 
-# Broken twin
+# Mutant
 
 
 class Forgetful(RaftPromises):
-    """Signs for whoever asks."""
+    """A mutant that signs every request."""
 
     def breaks(self, held: RaftPosition, signed: RaftPosition, to: RaftPosition) -> str:
         return ""
@@ -393,11 +393,11 @@ class Forgetful(RaftPromises):
         return signed
 
 
-def test_broken_twin_signs_twice(folder: Path) -> None:
+def test_mutant_signs_twice(folder: Path) -> None:
     """Without the two checks one key gives two votes in one term, and after a restore too."""
-    with Opened(folder, Forgetful()) as signer:
+    with LocalSigner(folder, Forgetful()) as signer:
         begin(signer, 4, "", 0)
         assert len(signer.sign(signed(vote(5), "b"))) == len(signer.sign(signed(vote(5), "c")))
-    with Opened(held(folder), Forgetful()) as signer:
+    with LocalSigner(held(folder), Forgetful()) as signer:
         assert begin(signer, 4, "", 0).status is Status.READY
         assert len(signer.sign(signed(vote(5), "c"))) == 64

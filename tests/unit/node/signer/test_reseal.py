@@ -1,4 +1,4 @@
-"""Sealing a signer's key with another passphrase."""
+"""Re-encrypting a signer's key with another passphrase."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_key_is_sealed_and_sealed_anew(folder: Path) -> None:
         (("first", "", ""), "passphrase"),
     ],
 )
-def test_a_slip_of_the_tongue_changes_nothing(
+def test_mistyped_passphrase_changes_nothing(
     folder: Path, answers: tuple[str, ...], words: str
 ) -> None:
     path = key_path(folder, 1)

@@ -1,4 +1,4 @@
-"""The signer as a process: its socket, its end, two of them, and how it is unlocked."""
+"""The signer process: its socket, shutdown, locking and key unlocking."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def test_one_host_at_a_time(folder: Path, client: SignerClient) -> None:
 
 
 @pytest.mark.parametrize(("chain", "name"), [(bytes(32), NAME), (CHAIN, "b")])
-def test_a_stranger_is_refused(
+def test_other_chain_or_name_is_rejected(
     folder: Path, process: SignerProcess, chain: bytes, name: str
 ) -> None:
     with pytest.raises(SignerRefusedError, match="for nobody else"):
@@ -127,7 +127,7 @@ def test_hello_comes_first(folder: Path, client: SignerClient) -> None:
     again.close()
 
 
-def test_rubbish_closes_the_connection_only(folder: Path, process: SignerProcess) -> None:
+def test_garbage_closes_only_its_connection(folder: Path, process: SignerProcess) -> None:
     for rubbish in (b"\xff\xff\xff\xff", b"\x00\x00\x00\x01\xc1", b"\x00\x00"):
         with socket.socket(socket.AF_UNIX) as connection:
             connection.settimeout(HANG_S)
@@ -139,13 +139,13 @@ def test_rubbish_closes_the_connection_only(folder: Path, process: SignerProcess
     SignerClient(folder, CHAIN, NAME).close()
 
 
-def test_a_position_that_cannot_be_ends_the_connection(folder: Path, client: SignerClient) -> None:
+def test_invalid_position_closes_the_connection(folder: Path, client: SignerClient) -> None:
     with pytest.raises(SignerGoneError, match="the signer is gone"):
         begin(client, -1, "", 0)
     assert show(folder).position == RaftPosition()
 
 
-def test_a_dead_signer_is_told(folder: Path, process: SignerProcess, client: SignerClient) -> None:
+def test_dead_signer_raises(folder: Path, process: SignerProcess, client: SignerClient) -> None:
     begin(client, 4, "", 0)
     os.kill(process.pid, signal.SIGKILL)
     process.stop()
@@ -157,7 +157,7 @@ def test_a_dead_signer_is_told(folder: Path, process: SignerProcess, client: Sig
         SignerClient(folder, CHAIN, NAME)
 
 
-def test_what_was_advanced_outlives_a_kill(folder: Path) -> None:
+def test_advanced_sign_state_survives_a_kill(folder: Path) -> None:
     for term in range(1, 4):
         process = SignerProcess(folder)
         client = SignerClient(folder, CHAIN, NAME)
@@ -205,7 +205,8 @@ def test_a_restored_host_waits_for_the_operator(folder: Path) -> None:
 def test_it_ends_with_its_parent(folder: Path) -> None:
     """The pipe closes however the parent ends."""
     process = SignerProcess(folder)
-    os.kill(process.pid, signal.SIGTERM)  # sent to a whole group: the node must go first
+    # sent to the whole process group, but the node must exit first
+    os.kill(process.pid, signal.SIGTERM)
     client = SignerClient(folder, CHAIN, NAME)
     begin(client, 1, "", 0)
     pipe = process._process.stdin
@@ -249,7 +250,7 @@ def test_a_sealed_key_is_unlocked_by_file_or_environment(
     assert b"Sesame-7" not in (folder / "signer.log").read_bytes()
 
 
-def test_another_key_is_taken_into_use(folder: Path) -> None:
+def test_rotated_key_is_activated(folder: Path) -> None:
     known = show(folder).public
     rotation = add_key(folder, None)
     assert check_rotation(rotation, chain=CHAIN, name=NAME, known=known)
@@ -282,7 +283,7 @@ def test_a_killed_signer_leaves_its_socket_in_its_own_folder(
     assert list(shared.iterdir()) == []
 
 
-def test_a_folder_begins_empty(folder: Path) -> None:
+def test_non_empty_folder_is_rejected(folder: Path) -> None:
     before = sorted(folder.iterdir())
     with pytest.raises(InputError, match="is not empty"):
         make(folder)

@@ -1,4 +1,4 @@
-"""The watermark on the disk. Goal: whatever a crash leaves, it is one position or the next."""
+"""The sign state file holds either the old or the new position after any crash."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ OLDER, NEWER, NEXT = (RaftPosition(term, "a", 7, 7) for term in (4, 5, 6))
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """Its slots hold OLDER and NEWER."""
+    """A file whose slots hold OLDER and NEWER."""
     path = tmp_path / "position"
     create_position(path, RaftPosition())
     with_file(path, OLDER, NEWER)
@@ -38,11 +38,11 @@ def with_file(path: Path, *positions: RaftPosition) -> RaftPosition:
 
 
 def newer_slot(path: Path) -> int:
-    """Where NEWER stands."""
+    """Return the location of the slot that holds NEWER."""
     return path.read_bytes().index(b"\x05\xa1a") // SLOT_BYTES * SLOT_BYTES
 
 
-def test_what_was_written_is_there_again(path: Path) -> None:
+def test_written_position_is_read_back(path: Path) -> None:
     assert with_file(path) == NEWER
     assert with_file(path, NEXT) == NEXT
     assert read_position(path, RaftPosition) == NEXT
@@ -59,7 +59,7 @@ def test_every_torn_write_leaves_the_older_or_the_newer(path: Path) -> None:
         assert with_file(path) == (NEXT if cut > changed[-1] else NEWER)
 
 
-def test_every_flipped_bit_of_a_write_is_seen(path: Path) -> None:
+def test_every_flipped_bit_of_a_write_is_detected(path: Path) -> None:
     whole = path.read_bytes()
     at = newer_slot(path)
     used = len(whole[at : at + SLOT_BYTES].rstrip(b"\x00"))
@@ -83,7 +83,7 @@ def test_damage_of_both_slots_is_refused(path: Path) -> None:
     for data in (bytes(broken), b"", path.read_bytes()[SLOT_BYTES:] * 2):
         path.write_bytes(data)
         if data and data != bytes(broken):
-            # one slot copied over the other: only the one in its own place counts
+            # one slot copied over the other counts only at its own offset
             assert with_file(path) in (OLDER, NEWER)
             continue
         with pytest.raises(StoreError, match="both slots are damaged"):
@@ -110,7 +110,7 @@ def test_another_kind_of_position_is_refused(path: Path) -> None:
         PositionFile(path, CometbftPosition)
 
 
-def test_two_on_one_file_are_refused(path: Path) -> None:
+def test_second_signer_on_one_file_is_rejected(path: Path) -> None:
     first = PositionFile(path, RaftPosition)
     with pytest.raises(StoreError, match="another signer has it"):
         PositionFile(path, RaftPosition, wait_s=0.05)

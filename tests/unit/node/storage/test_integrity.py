@@ -1,4 +1,4 @@
-"""A ledger that a disk has damaged is refused at the start, with the place and what to do."""
+"""A corrupt ledger is rejected at startup, with the location and the remedy."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ def ledger(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return bench.store.folder
 
 
-def checked(folder: Path) -> str:
-    """What a start says; empty when it goes on."""
+def startup_error(folder: Path) -> str:
+    """Return the startup error; empty if the ledger is accepted."""
     store = LedgerStore.open(folder)
     try:
         check_soundness(store)
@@ -35,14 +35,14 @@ def checked(folder: Path) -> str:
     return ""
 
 
-def test_sound_ledgers_of_every_history_are_taken(ledger: Path, tmp_path: Path) -> None:
-    assert checked(ledger) == ""
+def test_intact_ledgers_of_every_history_are_accepted(ledger: Path, tmp_path: Path) -> None:
+    assert startup_error(ledger) == ""
     data, _ = snapshot_ledger(ledger)
     restore_ledger(data, tmp_path / "restored", where="s")
-    assert checked(tmp_path / "restored") == ""
+    assert startup_error(tmp_path / "restored") == ""
     shutil.copytree(ledger, tmp_path / "forgot")
     forget_participant(tmp_path / "forgot", "ann", SEED)
-    assert checked(tmp_path / "forgot") == ""
+    assert startup_error(tmp_path / "forgot") == ""
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_a_flipped_bit_in_a_row_is_named(
     words: str,
     pages_bytes_max: int,
 ) -> None:
-    """Also where the database is too large to look at all of its pages."""
+    """This holds even if the database is too large for a page check."""
     monkeypatch.setattr(soundness_module, "PAGES_BYTES_MAX", pages_bytes_max)
     folder = tmp_path / "ledger"
     shutil.copytree(ledger, folder)
@@ -75,7 +75,7 @@ def test_a_flipped_bit_in_a_row_is_named(
         changed = value[:-1] + bytes([value[-1] ^ 1])
         update = f"UPDATE {table} SET {column} = ? WHERE {key} = ?"  # noqa: S608
         db.execute(update, (changed, number))
-    told = checked(folder)
+    told = startup_error(folder)
     assert words.format(number) in told
     assert f"gridpact audit {folder}" in told
     assert f"move {folder} away" in told
@@ -91,4 +91,4 @@ def test_a_damaged_page_is_named(ledger: Path, tmp_path: Path) -> None:
     data = bytearray((folder / "ledger.sqlite").read_bytes())
     data[page * size - 1] ^= 1  # cells of an index begin at the end of its page
     (folder / "ledger.sqlite").write_bytes(data)
-    assert "transactions_by_id" in checked(folder)
+    assert "transactions_by_id" in startup_error(folder)

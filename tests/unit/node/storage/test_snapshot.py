@@ -1,4 +1,4 @@
-"""Goal: a ledger that begins with a snapshot is as good as the first one; bad files are named."""
+"""A ledger restored from a snapshot behaves like the original, and bad files are reported."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ Change = Callable[[Snapshot], Snapshot]
 
 @pytest.fixture(scope="module")
 def day(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A day with claims that wait: a new member and a new key."""
+    """A day with two deferred transactions: a new member and a new key."""
     folder = tmp_path_factory.mktemp("day") / "ledger"
     bench = written_day(folder)
     bench.accept(bench.register("dan"), bench.meter("dan"), bench.rotate("bob", "bob-2"))
@@ -70,8 +70,8 @@ def test_a_restored_ledger_has_the_same_root_proves_and_audits(day: Path, tmp_pa
     assert open_claim(proved.state).lines
 
 
-def test_both_go_on_alike(day: Path, tmp_path: Path) -> None:
-    """Claims that waited are decided as on the old ledger; a key rotates, a member joins."""
+def test_original_and_restored_ledger_continue_identically(day: Path, tmp_path: Path) -> None:
+    """Deferred transactions resolve as on the original ledger: a key rotates, a member joins."""
     roots = []
     for folder in (shutil.copytree(day, tmp_path / "old"), restored(day, tmp_path / "new")):
         bench = WrittenBench.going_on(folder)
@@ -86,8 +86,8 @@ def test_both_go_on_alike(day: Path, tmp_path: Path) -> None:
     assert roots[0] == roots[1]
 
 
-def test_a_restored_ledger_can_forget(day: Path, tmp_path: Path) -> None:
-    """Then the blocks after the snapshot are checked from what it left: keys, meters, claims."""
+def test_restored_ledger_supports_erasure(day: Path, tmp_path: Path) -> None:
+    """Later blocks are then checked from the snapshot's keys, meters and deferred transactions."""
     folder = restored(day, tmp_path / "again")
     bench = WrittenBench.going_on(folder)
     bench.barrier()
@@ -192,10 +192,10 @@ def _other_record(snapshot: Snapshot) -> Snapshot:
         ),
     ],
 )
-def test_what_does_not_fit_together_is_named(
+def test_inconsistent_snapshot_is_reported(
     day: Path, tmp_path: Path, change: Change, text: str
 ) -> None:
-    """Written by somebody who knows the format: lengths and checksum are right."""
+    """The forger knows the format, so the lengths and the checksum are valid."""
     data = snapshot_bytes(change(read_snapshot(snapshot_ledger(day)[0])))
     with pytest.raises(InputError, match=text):
         restore_ledger(data, tmp_path / "x", where="s")
@@ -223,7 +223,7 @@ def test_first_line_names_the_format(day: Path) -> None:
 
 @pytest.fixture
 def month_later(day: Path, tmp_path: Path) -> tuple[Path, bytes]:
-    """The day, a snapshot of it, and a ledger that went on from there."""
+    """The day, a snapshot of it, and a ledger that continued from there."""
     folder = tmp_path / "ledger"
     shutil.copytree(day, folder)
     data, _ = snapshot_ledger(folder)
@@ -235,7 +235,7 @@ def month_later(day: Path, tmp_path: Path) -> tuple[Path, bytes]:
     return folder, data
 
 
-def test_an_audit_goes_on_from_an_earlier_one(month_later: tuple[Path, bytes]) -> None:
+def test_audit_resumes_from_an_earlier_one(month_later: tuple[Path, bytes]) -> None:
     folder, data = month_later
     known = open_snapshot(data, "june.snapshot")
     whole, later = audit_ledger(folder), audit_ledger(folder, since=known)
@@ -245,17 +245,17 @@ def test_an_audit_goes_on_from_an_earlier_one(month_later: tuple[Path, bytes]) -
     assert 0 < later.transactions < whole.transactions
 
 
-def test_an_audit_since_a_snapshot_finds_what_changed_later(
+def test_audit_since_a_snapshot_detects_later_changes(
     month_later: tuple[Path, bytes],
 ) -> None:
     folder, data = month_later
     with sqlite3.connect(folder / "ledger.sqlite") as database:
         database.execute("DELETE FROM state WHERE key = 'party/eve'")
-    found = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
-    assert found == ["state row 'party/eve' is missing"]
+    violations = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
+    assert violations == ["state row 'party/eve' is missing"]
 
 
-def test_an_audit_refuses_a_snapshot_that_the_ledger_does_not_go_on_from(
+def test_audit_rejects_a_snapshot_that_the_ledger_does_not_extend(
     day: Path, month_later: tuple[Path, bytes]
 ) -> None:
     folder, data = month_later
@@ -264,5 +264,5 @@ def test_an_audit_refuses_a_snapshot_that_the_ledger_does_not_go_on_from(
         f"block {audit_ledger(folder).height} is not the one that the snapshot was taken of"
     ]
     forget_participant(folder, "eve", SEED)
-    (found,) = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
-    assert "were removed since the snapshot; audit without it" in found
+    (violation,) = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
+    assert "were removed since the snapshot; audit without it" in violation

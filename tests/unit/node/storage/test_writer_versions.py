@@ -1,4 +1,4 @@
-"""Goal: a ledger knows which gridpact wrote it, and one that is too new says which can read it."""
+"""A ledger records the versions that wrote it, and one that is too new names its reader."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ Install = Callable[[str], None]
 
 @pytest.fixture
 def install(monkeypatch: pytest.MonkeyPatch) -> Install:
-    """Go on as another version of gridpact."""
+    """Continue as another version of gridpact."""
     return lambda version: monkeypatch.setattr("gridpact.node.storage.store.__version__", version)
 
 
@@ -56,7 +56,7 @@ def ledger(day: Path, tmp_path: Path) -> Path:
 
 @pytest.fixture
 def released(tmp_path: Path) -> Path:
-    """A copy of a ledger from before the table was kept."""
+    """A copy of a ledger that predates the table."""
     return shutil.copytree(RELEASED, tmp_path / "released")
 
 
@@ -145,7 +145,7 @@ def test_a_released_ledger_gets_the_table_and_keeps_its_roots(released: Path) ->
 
 
 def newer_record(folder: Path) -> None:
-    """The last block as a later version may write it, with one more field."""
+    """Rewrite the last block as a later version might, with one more field."""
     with closing(sqlite3.connect(folder / "ledger.sqlite")) as db:
         height, data = db.execute("SELECT max(height), record FROM blocks").fetchone()
     fields = msgspec.msgpack.decode(data)
@@ -171,7 +171,7 @@ def newer_table(folder: Path) -> None:
 
 
 def complaint(folder: Path) -> str:
-    """What an auditor is told, whether the ledger opens or not."""
+    """Return the audit's error text, whether or not the ledger opens."""
     try:
         return "; ".join(audit_ledger(folder).violations)
     except InputError as error:
@@ -188,7 +188,7 @@ def complaint(folder: Path) -> str:
         (newer_table, "its tables are not those of this release"),
     ],
 )
-def test_a_ledger_that_is_too_new_names_who_can_read_it(
+def test_ledger_that_is_too_new_names_the_required_version(
     ledger: Path, make_newer: Callable[[Path], None], said: str
 ) -> None:
     change(ledger, "INSERT INTO written_by VALUES (2, ?)", LATER)
@@ -209,7 +209,7 @@ def test_a_ledger_that_is_too_new_names_who_can_read_it(
         "ALTER TABLE written_by RENAME COLUMN version TO gridpact",
     ],
 )
-def test_who_can_read_it_may_be_unknown(
+def test_required_version_may_be_unknown(
     ledger: Path, make_newer: Callable[[Path], None], unknown: str
 ) -> None:
     change(ledger, unknown)

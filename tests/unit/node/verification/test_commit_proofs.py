@@ -1,4 +1,4 @@
-"""Proofs of decisions: what delegates have signed proves a record, anything else does not."""
+"""Commit proofs: the delegates' signatures prove a record, and nothing else does."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ KEYS = {name: SigningKey(name.encode() * 32) for name in (*DELEGATES, "x")}
 
 
 def certified(chain: bytes, block: Block, view: int, signers: str) -> bytes:
-    """The proof that these delegates give for a block, as `b` has collected it."""
+    """Return these delegates' commit proof for a block, as collected by `b`."""
     digest, subject = sha256(encode(block)).digest(), header_hash(header_of(proposal_of(block)))
     body = msgspec.msgpack.encode(Commit(view, block.height, digest, subject))
     signatures = [
@@ -62,7 +62,7 @@ def chain(bench: Bench) -> bytes:
 
 @pytest.fixture
 def folder(tmp_path: Path, bench: Bench, chain: bytes) -> Path:
-    """A ledger of three blocks, each decided by two of three."""
+    """A ledger of three blocks, each committed by two of three delegates."""
     ledger = ReplicatedLedger(LedgerStore.create(tmp_path / "ledger", bench.genesis), "sdbft")
     for turn, name in enumerate(("ann", "bob", "eve")):
         block = block_of(ledger, bench.register(name))
@@ -86,7 +86,7 @@ def proof_of(folder: Path, height: int) -> DecisionFile:
         store.close()
 
 
-def test_a_decision_proves_the_record_before_it(folder: Path, trusted: TrustAnchor) -> None:
+def test_commit_proves_the_previous_record(folder: Path, trusted: TrustAnchor) -> None:
     store = LedgerStore.open(folder, writable=False)
     for height in (1, 2):
         data = decision_bytes(prove_decision(store, height))
@@ -94,7 +94,7 @@ def test_a_decision_proves_the_record_before_it(folder: Path, trusted: TrustAnch
     store.close()
 
 
-def test_the_last_block_with_transactions_is_what_proofs_and_audits_name(
+def test_proofs_and_audits_use_the_last_block_with_transactions(
     folder: Path, trusted: TrustAnchor, chain: bytes
 ) -> None:
     ledger = ReplicatedLedger(LedgerStore.open(folder), "sdbft")
@@ -117,7 +117,7 @@ def test_the_last_block_with_transactions_is_what_proofs_and_audits_name(
     assert not audit_ledger(folder, expected_root=closing.parent.hex()[::-1]).ok
 
 
-def test_what_cannot_be_proved_is_refused(folder: Path, tmp_path: Path, bench: Bench) -> None:
+def test_unprovable_block_is_rejected(folder: Path, tmp_path: Path, bench: Bench) -> None:
     for height in (-1, 0, 3, 9):
         with pytest.raises(InputError, match=r"not in 1\.\.2"):
             proof_of(folder, height)
@@ -147,7 +147,7 @@ def _no_proof(file: DecisionFile, _later: DecisionFile) -> DecisionFile:
 
 
 def _signed_by(signers: list[int]) -> Callable[[DecisionFile, DecisionFile], DecisionFile]:
-    """The signatures at these places, under the names a, b and c."""
+    """Return the signatures at these indices, under the names a, b and c."""
 
     def forged(file: DecisionFile, _later: DecisionFile) -> DecisionFile:
         held = read_proof(file.proof).certificate

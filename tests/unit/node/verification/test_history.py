@@ -1,7 +1,7 @@
-"""Goal: blocks that cannot be executed are still checked as far as their public parts go.
+"""Blocks that cannot be executed are still checked by their public data.
 
-Method: a faulty proposer makes blocks whose roots and links are all right, so that only the rule
-in question can find what is wrong with them; then a member is forgotten and the ledger is audited.
+A faulty proposer builds blocks with valid roots and parent hashes, so that only the rule under test
+can detect the fault. A member is then erased and the ledger is audited.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from gridpact.node import audit_ledger, forget_participant
 
 
 class FaultyBench(WrittenBench):
-    """Takes every signature for good."""
+    """A bench that accepts every signature."""
 
     def checked(self, transaction: Transaction, sealed: bytes) -> Candidate:
         good = super().checked(transaction, sealed)
@@ -33,8 +33,8 @@ def faulty(folder: Path) -> FaultyBench:
     return bench
 
 
-def forged(bench: WrittenBench) -> Signed:
-    """A withdrawal of bob's that bob never signed."""
+def forge_withdrawal(bench: WrittenBench) -> Signed:
+    """Return a withdrawal in Bob's name that Bob never signed."""
     transaction = bench.withdraw("bob", 1)
     envelope = bytearray(transaction[0])
     envelope[-1] ^= 1
@@ -42,7 +42,7 @@ def forged(bench: WrittenBench) -> Signed:
 
 
 def complaints(folder: Path) -> list[str]:
-    """Of the audit after a member was forgotten; before it, the replay finds the same."""
+    """Return the violations after an erasure; the replay before it finds the same fault."""
     assert not audit_ledger(folder).ok
     forget_participant(folder, "ann", SEED)
     report = audit_ledger(folder)
@@ -52,7 +52,7 @@ def complaints(folder: Path) -> list[str]:
 
 def test_a_forged_signature_is_found(tmp_path: Path) -> None:
     bench = faulty(tmp_path / "ledger")
-    result = bench.decide(forged(bench))
+    result = bench.decide(forge_withdrawal(bench))
     assert [receipt.verdict for receipt in result.receipts] == [Verdict.ACCEPTED]
     bench.store.close()
     assert any("is not signed" in text for text in complaints(bench.folder))
@@ -61,7 +61,7 @@ def test_a_forged_signature_is_found(tmp_path: Path) -> None:
 def test_a_refused_signature_in_a_block_is_found(tmp_path: Path) -> None:
     written_day(tmp_path / "ledger").store.close()
     bench = WrittenBench.going_on(tmp_path / "ledger")
-    result = bench.decide(forged(bench))
+    result = bench.decide(forge_withdrawal(bench))
     assert [receipt.verdict for receipt in result.receipts] == [Verdict.BAD_SIGNATURE]
     bench.store.close()
     assert any("is not signed" in text for text in complaints(bench.folder))
@@ -79,7 +79,7 @@ def test_a_nonce_out_of_turn_is_found(tmp_path: Path, monkeypatch: pytest.Monkey
 
 def test_bytes_that_are_no_transaction_are_found(tmp_path: Path) -> None:
     class Careless(WrittenBench):
-        """Stores what it cannot read."""
+        """A bench that stores undecodable transactions."""
 
         def _execute(self, proposal, candidates):  # type: ignore[no-untyped-def]
             result = super(WrittenBench, self)._execute(proposal, candidates)
