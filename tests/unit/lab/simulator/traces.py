@@ -40,10 +40,10 @@ class Alone:
 
     def give(self, event: Event | None) -> list[Effect]:
         """Run one step, complete its writes and return all resulting effects."""
-        self.recorder.given(self.now_ms, event)
+        self.recorder.record_event(self.now_ms, event)
         replica, now_ms = self.replica, self.now_ms
         effects = replica.start(now_ms) if event is None else replica.step(event, now_ms)
-        self.recorder.did(effects)
+        self.recorder.record_effects(effects)
         for effect in tuple(effects):
             if isinstance(effect, Persist):
                 effects += self.give(Persisted(effect.token))

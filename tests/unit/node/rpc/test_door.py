@@ -277,7 +277,7 @@ def test_several_requests_are_under_way_at_once(run: Run) -> None:
 
 
 @pytest.mark.parametrize(
-    ("others", "found"),
+    ("others", "expected"),
     [
         ({"val-2": (3, ["val-1", "val-3"])}, ("val-2", ["val-1", "val-3"])),
         ({"val-2": (3, [])}, None),
