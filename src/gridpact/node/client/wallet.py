@@ -54,9 +54,9 @@ class Wallet:
         unsigned = unsigned_envelope(
             sender=sender, nonce=nonce, kind=int(kind), expiry_s=expiry_s, body=body, sealed=sealed
         )
-        return self.sign_envelope(sender, unsigned), sealed
+        return self.signed(sender, unsigned), sealed
 
-    def sign_envelope(self, sender: str, unsigned: bytes) -> bytes:
+    def signed(self, sender: str, unsigned: bytes) -> bytes:
         """Sign an envelope that has zeros in place of its signature."""
         digest = signing_digest(self.genesis_hash, unsigned)
         signature = crypto_sign(digest, self.keys.pair(sender)[1])[:crypto_sign_BYTES]

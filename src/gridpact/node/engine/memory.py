@@ -31,7 +31,7 @@ class UnsignedWallet(Wallet):
 
     write = partialmethod(Wallet.write, salt=bytes(SALT_BYTES))
 
-    def sign_envelope(self, sender: str, unsigned: bytes) -> bytes:
+    def signed(self, sender: str, unsigned: bytes) -> bytes:
         """Return the envelope with its zero signature."""
         return unsigned
 
