@@ -1,6 +1,7 @@
-"""The roots of every error, sorted by who can mend it.
+"""Base exception classes, and helpers for error messages.
 
-A refusal of a valid call by the rules is no exception: it is a `Verdict` in a receipt.
+When the ledger rules reject a well-formed transaction, they return a `Verdict` in a receipt and
+raise no exception.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Protocol
 
 
 class GridpactError(Exception):
-    """Root of all expected errors; anything else that escapes is a bug."""
+    """Base class of all expected errors; any other exception that escapes is a bug."""
 
 
 class Translatable(Protocol):
@@ -26,7 +27,7 @@ class Translatable(Protocol):
 
 @dataclass(frozen=True, slots=True, init=False)
 class Problem:
-    """One thing that is wrong with an input, in words a person can act on."""
+    """One validation error in an input, with a message that the user can act on."""
 
     where: str
     """File and line, table and key, or field; in English."""
@@ -35,7 +36,7 @@ class Problem:
     where_source: str | Translatable = field(compare=False, repr=False)
     """`where` as it was given."""
     message_source: str | Translatable = field(compare=False, repr=False)
-    """`message` as it was given. Pass this one on to a new problem, to keep it translatable."""
+    """`message` as it was given. Pass this to a new problem to keep it translatable."""
 
     def __init__(self, where: str | Translatable, message: str | Translatable) -> None:
         object.__setattr__(self, "where", str(where))
@@ -48,7 +49,7 @@ class Problem:
 
 
 class InputError(GridpactError):
-    """A file or request is wrong: all its problems at once."""
+    """Invalid file or request, with a list of all its problems."""
 
     def __init__(self, problems: list[Problem]) -> None:
         if not problems:
@@ -58,27 +59,27 @@ class InputError(GridpactError):
 
 
 SHOWN_MAX = 60
-"""Longest value that a message shows."""
+"""Maximum length of a value in a message."""
 
 
 def shown(value: object) -> str:
     """Format a value for messages: its text, at most 60 characters."""
     try:
         text = repr(value) if isinstance(value, (str, list, dict)) else str(value).lower()
-    except ValueError:  # Python prints whole numbers of up to 4300 digits
+    except ValueError:  # Python converts integers of at most 4300 digits
         return "a number too long to show"
     return text if len(text) <= SHOWN_MAX else text[: SHOWN_MAX - 3] + "..."
 
 
 def closest(word: str, words: Iterable[str]) -> str:
-    """`; did you mean 'x'?` with the known word nearest to `word`, or nothing."""
+    """Return `; did you mean 'x'?` for the known word closest to `word`, or an empty string."""
     near = get_close_matches(word, list(words), n=1, cutoff=0.5)
     return f"; did you mean {near[0]!r}?" if near else ""
 
 
 def install(extra: str) -> str:
-    """Say how to add what an extra such as `agents` brings to the Python that runs us."""
-    # Without the option pip would replace an editable installation by a copy of today's source.
+    """Return instructions for installing an extra, such as `agents`, into this interpreter."""
+    # Without --editable, pip would replace an editable installation with a copy of the source.
     editable = (Path(__file__).parents[3] / "pyproject.toml").is_file()
     command = f"{sys.executable} -m pip install {'--editable ' * editable}'.[{extra}]'"
     return f"install it: {command} in the folder of gridpact's source"
@@ -94,11 +95,11 @@ EXTRAS = {
     **dict.fromkeys(("aiomqtt", "httpx", "serial"), "meter"),
     **dict.fromkeys(("litestar", "uvicorn"), "web"),
 }
-"""The extra that brings each package that may be missing."""
+"""The extra that provides each optional package."""
 
 
 def needed(error: ModuleNotFoundError) -> str:
-    """Name the missing package and how to add it; nothing when no extra brings it."""
+    """Return the missing package and how to install it; empty if no extra provides it."""
     package = (error.name or "").partition(".")[0]
     return f"{package}; {install(EXTRAS[package])}" if package in EXTRAS else ""
 
@@ -108,11 +109,11 @@ class StoreError(GridpactError):
 
 
 class InvariantError(Exception):
-    """Our own bug. A replica that meets one stops before it writes anything."""
+    """Internal bug. A replica that encounters one stops before it writes anything."""
 
 
 def invariant(condition: bool, message: str) -> None:
-    """Stop when `condition` is false. Not `assert`, which `python -O` removes.
+    """Raise if `condition` is false. Unlike `assert`, this also runs under `python -O`.
 
     Raises:
         InvariantError: the condition does not hold.
@@ -122,7 +123,7 @@ def invariant(condition: bool, message: str) -> None:
 
 
 def hash_from(text: str, where: str) -> bytes:
-    """Read a hash that was typed; InputError says where when it is none."""
+    """Parse a hexadecimal SHA-256 hash, or raise an InputError located at `where`."""
     try:
         data = bytes.fromhex(text)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Files and folders that are there whole or not at all, and locks that end with their process."""
+"""Atomic writes of files and folders, and file locks that are released when a process ends."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ if TYPE_CHECKING:
 
 OWNER_ONLY = 0o600
 PARTIAL, OLD, LOCK = ".partial", ".old", ".lock"
-"""Endings of hidden names beside a target: the new version while it is written, the earlier one
-while it is replaced, and the file that the writing process keeps locked."""
+"""Suffixes of hidden names beside a target: the new version while it is written, the old version
+while it is replaced, and the lock file of the writing process."""
 
 
 def read_text(path: Path | Traversable) -> str:
-    """Read a file in UTF-8.
+    """Read a UTF-8 text file.
 
     Raises:
-        InputError: it cannot be opened, or is written otherwise.
+        InputError: the file cannot be opened or is not UTF-8.
     """
     try:
         return path.read_bytes().decode("utf-8-sig")
@@ -44,10 +44,10 @@ def read_text(path: Path | Traversable) -> str:
 
 
 def make_folder(path: Path) -> None:
-    """Make a folder where there is none.
+    """Create a folder and its parents unless they exist.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the folder cannot be created.
     """
     try:
         path.mkdir(parents=True, exist_ok=True)
@@ -57,25 +57,26 @@ def make_folder(path: Path) -> None:
 
 
 def write_atomically(path: Path, data: bytes, mode: int = 0o666) -> None:
-    """Write bytes beside their place, make them durable, then rename them there.
+    """Write a temporary file, sync it to disk, and rename it to `path`.
 
     Args:
-        path: new, or replaced.
-        data: all of it.
-        mode: who may read it, before the process's mask.
+        path: file to create or replace.
+        data: complete content.
+        mode: permission bits, before the umask is applied.
+
     Raises:
-        StoreError: the disk refused; what was at `path` before is still there.
+        StoreError: the write failed; the previous content of `path` is intact.
     """
     if path.exists() and not path.is_file() and not path.is_dir():
-        path.write_bytes(data)  # a device or a pipe, such as /dev/null, which has to stay one
+        path.write_bytes(data)  # a device or pipe, such as /dev/null, must not be replaced
         return
-    aside = beside(path, PARTIAL)
+    temporary = beside(path, PARTIAL)
     try:
         try:
-            write_durably(aside, data, mode)
-            aside.replace(path)
+            write_durably(temporary, data, mode)
+            temporary.replace(path)
         except BaseException:
-            aside.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
             raise
         sync_folder(path.parent)
     except OSError as error:
@@ -87,54 +88,55 @@ def write_atomically(path: Path, data: bytes, mode: int = 0o666) -> None:
 
 @contextmanager
 def written_aside(target: Path) -> Iterator[Path]:
-    """Give a new folder beside `target`, which takes its place when the block ends well.
+    """Yield a temporary folder that replaces `target` if the block succeeds.
 
-    What killed processes left beside the target is removed; what they were replacing comes back.
+    Leftovers of killed processes are removed first, and a folder that they were replacing is
+    restored.
 
     Raises:
-        StoreError: the disk refused; nothing was written.
+        StoreError: the write failed, and `target` is unchanged.
     """
-    with ExitStack() as ends:
+    with ExitStack() as cleanup:
         try:
             target.parent.mkdir(parents=True, exist_ok=True)
             _remove_leftovers(target)
-            lock, descriptor = _new_lock(target)
-            aside = lock.with_suffix(PARTIAL)
-            ends.callback(lock.unlink, missing_ok=True)
-            ends.callback(os.close, descriptor)
-            ends.callback(shutil.rmtree, aside, ignore_errors=True)
-            aside.mkdir()
+            lock, descriptor = _create_lock(target)
+            temporary = lock.with_suffix(PARTIAL)
+            cleanup.callback(lock.unlink, missing_ok=True)
+            cleanup.callback(os.close, descriptor)
+            cleanup.callback(shutil.rmtree, temporary, ignore_errors=True)
+            temporary.mkdir()
         except OSError as error:
             raise StoreError(f"{target.parent}: {error.strerror}; nothing was written") from error
         try:
-            yield aside
-            _move_into_place(aside, target, lock.with_suffix(OLD))
+            yield temporary
+            _move_into_place(temporary, target, lock.with_suffix(OLD))
         except StoreError as error:
-            text = str(error).replace(str(aside), str(target))
+            text = str(error).replace(str(temporary), str(target))
             raise StoreError(f"{text}; nothing was written to {target}") from error
 
 
 def beside(path: Path, end: str) -> Path:
-    """Return a hidden name next to a path that no other process has.
+    """Return a unique hidden path in the same folder as `path`.
 
-    Process ids would not do: in a container each run has the same.
+    The name is random because process ids repeat between container runs.
     """
     return path.with_name(f".{path.name}.{secrets.token_hex(4)}{end}")
 
 
 def free_name(name: str, taken: Collection[str]) -> str:
-    """Return the name of a file, with a number where others have it.
+    """Return `name`, with a number appended to its stem if it is already taken.
 
     >>> free_name("a.pdf", {"a.pdf", "a-2.pdf"})
     'a-3.pdf'
     """
-    stem, _, end = name.rpartition(".")
-    names = chain([name], (f"{stem}-{number}.{end}" for number in count(2)))
-    return next(each for each in names if each not in taken)
+    stem, _, extension = name.rpartition(".")
+    names = chain([name], (f"{stem}-{number}.{extension}" for number in count(2)))
+    return next(candidate for candidate in names if candidate not in taken)
 
 
 def take_lock(descriptor: int) -> bool:
-    """Lock an open file until it is closed or the process ends; False when another one has it."""
+    """Lock an open file until it is closed or the process ends; return False if it is locked."""
     if sys.platform == "win32":
         import msvcrt
 
@@ -153,12 +155,12 @@ def take_lock(descriptor: int) -> bool:
 
 
 def write_durably(path: Path, data: bytes, mode: int = 0o666) -> None:
-    """Write a new file and wait until it is on the disk; OSError when the disk refuses.
+    """Write a new file and sync it to disk; raise OSError on failure.
 
     Args:
-        path: where nothing is yet.
-        data: all of it.
-        mode: who may read it, before the process's mask.
+        path: file to create, which must not exist.
+        data: complete content.
+        mode: permission bits, before the umask is applied.
     """
     with open(path, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
         file.write(data)
@@ -167,7 +169,7 @@ def write_durably(path: Path, data: bytes, mode: int = 0o666) -> None:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make the names in a folder durable, where folders can be opened (not on Windows)."""
+    """Sync a folder's entries to disk, except on Windows, where folders cannot be opened."""
     if os.name == "nt":
         return
     descriptor = os.open(folder, os.O_RDONLY)
@@ -177,18 +179,18 @@ def sync_folder(folder: Path) -> None:
         os.close(descriptor)
 
 
-def _new_lock(target: Path) -> tuple[Path, int]:
-    """Return name and descriptor of a file that says that somebody writes `target`."""
+def _create_lock(target: Path) -> tuple[Path, int]:
+    """Create and lock a file that marks `target` as being written; return path and descriptor."""
     while True:
         lock = beside(target, LOCK)
         descriptor = os.open(lock, os.O_RDWR | os.O_CREAT | os.O_EXCL, OWNER_ONLY)
         if take_lock(descriptor):
             return lock, descriptor
-        os.close(descriptor)  # taken for a leftover before it was locked
+        os.close(descriptor)  # another process mistook it for a leftover and locked it first
 
 
 def _move_into_place(aside: Path, target: Path, old: Path) -> None:
-    """Rename a finished folder; an earlier one goes only when the new one is whole."""
+    """Rename a finished folder to `target`, and only then delete the previous version."""
     if not target.exists():
         aside.rename(target)
         return
@@ -198,9 +200,9 @@ def _move_into_place(aside: Path, target: Path, old: Path) -> None:
 
 
 def _remove_leftovers(target: Path) -> None:
-    """Tidy up after processes that were killed while they wrote `target`."""
+    """Clean up after processes that were killed while writing `target`."""
     for lock in target.parent.glob(f".{escape(target.name)}.????????{LOCK}"):
-        with suppress(OSError):  # its writer ended just now and tidied up itself
+        with suppress(OSError):  # the writer may have just finished and cleaned up
             descriptor = os.open(lock, os.O_RDWR)
             try:
                 if not take_lock(descriptor):

@@ -1,6 +1,6 @@
-"""What other installed packages add: functions that they name as entry points.
+"""Discovery of plugins, which other installed packages declare as entry points.
 
-`docs/extending.md` says which groups there are and what their functions take.
+`docs/extending.md` lists the entry point groups and the signatures of their functions.
 """
 
 from __future__ import annotations
@@ -19,22 +19,29 @@ GROUPS = "markets", "quoting", "protocols", "meter_formats"
 
 
 def added(group: str, known: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
-    """Return places, `module:name`, by the names that people type; nothing is loaded.
+    """Return the import paths (`module:name`) of a group's plugins by name, without loading them.
 
     Args:
-        group: the entry point's, after `gridpact.`.
-        known: names that keep their meaning whatever is installed.
+        group: entry point group, without the prefix `gridpact.`.
+        known: built-in names, which plugins cannot override.
     """
-    return {one.name: one.value for one in _installed(group) if one.name not in known}
+    return {
+        entry.name: entry.value for entry in _find_entry_points(group) if entry.name not in known
+    }
 
 
-@cache  # each run of a sweep asks, and every package's file would be read again
+@cache  # every run of a sweep calls this, and it reads each package's metadata
 def versions() -> tuple[str, ...]:
-    """Return names and versions of the packages that add something: results follow from them."""
-    found = {one.dist for group in GROUPS for one in _installed(group) if one.dist is not None}
-    return tuple(sorted({f"{dist.name} {dist.version}" for dist in found}))
+    """Return the names and versions of the installed plugin packages, which can affect results."""
+    distributions = {
+        entry.dist
+        for group in GROUPS
+        for entry in _find_entry_points(group)
+        if entry.dist is not None
+    }
+    return tuple(sorted({f"{dist.name} {dist.version}" for dist in distributions}))
 
 
-@cache  # the folders of all packages are searched, and each meter file that is opened asks
-def _installed(group: str) -> list[EntryPoint]:
-    return sorted(entry_points(group=f"gridpact.{group}"), key=lambda one: one.name)
+@cache  # this scans all installed packages, and is called for every meter file
+def _find_entry_points(group: str) -> list[EntryPoint]:
+    return sorted(entry_points(group=f"gridpact.{group}"), key=lambda entry: entry.name)

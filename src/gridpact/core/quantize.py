@@ -1,7 +1,7 @@
-"""The only door from floats, and from decimal text, to the integers of the ledger.
+"""Conversion of floats and decimal text to ledger integers, which happens only here.
 
-Everything rounds half to even and nothing wraps: NaN, infinities and values outside the stated
-range are refused with the place and the value.
+All functions round half to even and never overflow. NaN, infinities and out-of-range values are
+rejected with their index and value.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ SECONDS_PER_HOUR = 3600
 PPM = 10**6
 """Relative values are integers in millionths of the nominal value."""
 FLOAT_EXACT_MAX = 2**53
-"""Above it a float64 no longer tells neighbouring integers apart."""
+"""Above this, a float64 cannot distinguish neighbouring integers."""
 
 
 class QuantizeError(GridpactError):
-    """A float has no integer: not finite, or out of range."""
+    """A float cannot be converted to an integer because it is not finite or out of range."""
 
     def __init__(self, name: str, index: int, value: float, low: int, high: int) -> None:
         self.name, self.index, self.value, self.low, self.high = name, index, value, low, high
@@ -38,7 +38,7 @@ class QuantizeError(GridpactError):
 
 
 def round_half_even(values: FloatArray, *, name: str, low: int, high: int) -> IntArray:
-    """Whole numbers nearest to `values`; a half goes to the even neighbour.
+    """Round `values` to the nearest integers, with ties to even.
 
     Args:
         values: any shape, already in the target unit.
@@ -54,7 +54,7 @@ def round_half_even(values: FloatArray, *, name: str, low: int, high: int) -> In
     """
     invariant(-FLOAT_EXACT_MAX <= low <= high <= FLOAT_EXACT_MAX, f"range {low}..{high}")
     rounded = np.rint(values)
-    # NaN compares false with everything, so it is among the bad ones.
+    # NaN compares false with everything, so the negation flags it too.
     bad = ~((rounded >= low) & (rounded <= high))
     if bad.any():
         index = int(np.flatnonzero(bad)[0])
@@ -63,7 +63,7 @@ def round_half_even(values: FloatArray, *, name: str, low: int, high: int) -> In
 
 
 def wh_from_kwh(energy_kwh: FloatArray) -> IntArray:
-    """Energy in Wh, 0..2^31-1, from kWh.
+    """Convert kWh to integer Wh in the range 0..2^31-1.
 
     Raises:
         QuantizeError: NaN, infinite, negative or too large.
@@ -76,7 +76,7 @@ def wh_from_kwh(energy_kwh: FloatArray) -> IntArray:
 
 
 def wh_from_mean_kw(power_kw: FloatArray, interval_s: int) -> IntArray:
-    """Energy in Wh, 0..2^31-1, of an interval with this mean power.
+    """Convert an interval's mean power in kW to integer Wh in the range 0..2^31-1.
 
     Raises:
         QuantizeError: NaN, infinite, negative or too large.
@@ -89,7 +89,7 @@ def wh_from_mean_kw(power_kw: FloatArray, interval_s: int) -> IntArray:
 
 
 def ppm_from_relative(shares: FloatArray) -> IntArray:
-    """Shares of a nominal value in millionths; between -2^31 and 2^31-1, so they fit 32 bits.
+    """Convert shares of a nominal value to millionths that fit signed 32 bits.
 
     Raises:
         QuantizeError: NaN, infinite or beyond 32 bits.
@@ -102,7 +102,7 @@ def ppm_from_relative(shares: FloatArray) -> IntArray:
 
 
 def divide_half_even(numerator: int, denominator: int) -> int:
-    """Divide to the nearest whole number; a half goes to the even one; `denominator` > 0.
+    """Divide and round to the nearest integer, with ties to even; `denominator` > 0.
 
     >>> [divide_half_even(n, 2) for n in (1, 3, 5, -1, -3)]
     [0, 2, 2, 0, -2]
@@ -116,15 +116,15 @@ def divide_half_even(numerator: int, denominator: int) -> int:
 
 
 def whole_from_decimal(value: Decimal, numerator: int, denominator: int) -> int:
-    """`value` x numerator / denominator, exact until the one rounding half to even.
+    """Return `value` x numerator / denominator, computed exactly and rounded half to even.
 
-    Text goes through here rather than through a float: 0.5015 kWh is exactly 501.5 Wh and
-    becomes 502, while the float product is 501.49999999999994 and would become 501.
+    Decimal text must not pass through a float: 0.5015 kWh is exactly 501.5 Wh and becomes 502,
+    while the float product is 501.49999999999994 and would become 501.
 
     Args:
-        value: finite, with an exponent that the caller has bounded.
-        numerator: of the unit's factor.
-        denominator: of the unit's factor, > 0.
+        value: finite number whose exponent the caller has bounded.
+        numerator: numerator of the unit conversion factor.
+        denominator: denominator of that factor, > 0.
 
     >>> whole_from_decimal(Decimal("0.5015"), 1000, 1)
     502

@@ -16,34 +16,34 @@ __all__ = ["MARKETS", "Listing", "load", "order_books"]
 
 
 class Listing(NamedTuple):
-    """What there is to say of a market before it is loaded, and where it has what others need.
+    """Description of a market design and the import paths of its components.
 
-    Places are `module:name`.
+    Import paths have the form `module:name`.
     """
 
     summary: str
-    """By what rule it clears: one line for `--help` and for reports."""
+    """One-line description of the clearing rule, for `--help` and reports."""
     source: str
-    """What defines it, as docs/sources.md lists it."""
+    """Reference that defines the design, as listed in docs/sources.md."""
     ledger: str
-    """Its rules for every replica: a `gridpact.ledger.rules.interfaces.Mechanism`."""
+    """Ledger rules that every replica runs: a `gridpact.ledger.rules.interfaces.Mechanism`."""
     playing: str
-    """Its members in simulated runs: a `gridpact.simulation.runner.market_agents.Players`."""
+    """Agents for simulated runs: a `gridpact.simulation.runner.market_agents.Players`."""
     report: str
-    """Its part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
+    """Market-specific part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
     match: str = ""
-    """Where it matches an order book: `(bids, offers, tie) -> Matching`."""
+    """Matching function, if the market has an order book: `(bids, offers, tie) -> Matching`."""
     settings: str = ""
-    """Its keys of scenario files: a `SettingsReader` of `simulation.scenario.market_settings`."""
+    """Reader of its scenario keys: a `SettingsReader` of `simulation.scenario.market_settings`."""
     scenarios: str = ""
-    """Its scenarios that are no TOML: (source or None for the usual one, days) -> `Scenario`."""
+    """Builder of non-TOML scenarios: (source or None for the default, days) -> `Scenario`."""
     history: bool = True
     """Whether its members forecast from the days before a run."""
     gates: int = 1
-    """Of a slot in simulated runs, unless a scenario says otherwise."""
+    """Default number of gates per slot in simulated runs."""
     timed: bool = False
-    """Whether what members trade depends on when their orders came. On a ledger their gates say
-    that, then a lot: a time is its sender's word, and a false one would pay."""
+    """Whether matching depends on the arrival order. On a ledger, that order is set by gate and
+    then by lottery, because senders could profit from a false timestamp."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
@@ -145,7 +145,7 @@ MARKETS = {
         scenarios="gridpact.markets.blocks.io.village:village_scenario",
     ),
 }
-"""By name, as genesis files, scenarios and the command line have it."""
+"""Market designs by the name used in genesis files, scenarios and on the command line."""
 MARKETS |= {
     name: Listing(
         f"{place}, a function of another package",
@@ -165,6 +165,6 @@ def order_books() -> dict[str, Listing]:
 
 
 def load(place: str) -> Any:
-    """Import what a `module:name` names."""
+    """Import and return the object at an import path of the form `module:name`."""
     module, _, name = place.partition(":")
     return getattr(import_module(module), name)

@@ -1,15 +1,15 @@
-"""Text in tables that a spreadsheet opens: it would compute what looks like a formula."""
+"""Protection against formula injection in tables that are opened in a spreadsheet."""
 
 from __future__ import annotations
 
 import re
 
 FORMULA, NUMBER = r"^[=+\-@\t\r]", r"^-?\d+(\.\d+)?$"
-"""A text that matches the first is computed, unless it matches the second."""
+"""A spreadsheet evaluates text that matches `FORMULA`, unless it also matches `NUMBER`."""
 
 
 def cell_text(text: str) -> str:
-    """Return a text for a CSV file as one that no spreadsheet computes, by an apostrophe.
+    """Prefix a CSV cell with an apostrophe if a spreadsheet would evaluate it as a formula.
 
     >>> cell_text("ann"), cell_text("-12.5"), cell_text("=1+1")
     ('ann', '-12.5', "'=1+1")

@@ -1,4 +1,4 @@
-"""Integer quantities whose products are exact, and divisions that say what they do.
+"""Integer units whose products are exact, and divisions with explicit rounding.
 
 | quantity | unit | name ends in |
 |---|---|---|
@@ -9,7 +9,7 @@
 | time of market | seconds since 1970-01-01 UTC | `_s` |
 
 price x energy is money without a remainder: micro/kWh x Wh = micro/1000 = nano.
-Numbers are Python ints here; the wire takes signed 64 bits, and what leaves that range is refused.
+Numbers are Python ints here. The encoding takes signed 64 bits and rejects values beyond that.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ SECONDS_PER_DAY = 86_400
 
 
 def fits_int64(value: int) -> bool:
-    """Whether `value` can be written on the wire.
+    """Return whether `value` fits a signed 64-bit integer.
 
     >>> fits_int64(2**63 - 1), fits_int64(2**63)
     (True, False)
@@ -47,7 +47,7 @@ def fits_int64(value: int) -> bool:
 
 
 def money_nano(price_micro_per_kwh: int, energy_wh: int) -> int:
-    """Price times energy, exactly.
+    """Return price times energy, exactly, in nano-currency.
 
     >>> money_nano(250_000, 1_000)  # 0.25 per kWh x 1 kWh = 0.25
     250000000
@@ -80,11 +80,10 @@ def ceil_divide(numerator: int, denominator: int) -> int:
 
 
 def split_by_largest_remainder(total: int, weights: Sequence[int]) -> list[int]:
-    """Whole parts of `total` in proportion to `weights`, which sum to `total` to the unit.
+    """Split `total` into integer parts in proportion to `weights`, so that they sum to `total`.
 
-    Everybody gets the floor of the exact share; the units left over go to the largest
-    remainders, equal remainders in the order given. With all weights zero there is nobody to
-    give to, so `total` must be zero too.
+    Each part is the floor of its exact share. The remaining units go to the largest remainders,
+    with ties in input order. If all weights are zero, `total` must be zero too.
 
     >>> split_by_largest_remainder(10, [1, 1, 1])
     [4, 3, 3]
@@ -94,22 +93,24 @@ def split_by_largest_remainder(total: int, weights: Sequence[int]) -> list[int]:
     """
     invariant(total >= 0, f"split of the negative total {total}")
     invariant(all(weight >= 0 for weight in weights), "split by a negative weight")
-    whole = sum(weights)
-    if whole == 0:
+    weight_sum = sum(weights)
+    if weight_sum == 0:
         invariant(total == 0, f"{total} to split, but all weights are zero")
         return [0] * len(weights)
-    parts = [total * weight // whole for weight in weights]
-    left = total - sum(parts)
-    if left == 0:
+    parts = [total * weight // weight_sum for weight in weights]
+    leftover = total - sum(parts)
+    if leftover == 0:
         return parts
-    by_remainder = sorted(range(len(weights)), key=lambda i: (-(total * weights[i] % whole), i))
-    for i in by_remainder[:left]:
+    by_remainder = sorted(
+        range(len(weights)), key=lambda i: (-(total * weights[i] % weight_sum), i)
+    )
+    for i in by_remainder[:leftover]:
         parts[i] += 1
     return parts
 
 
 def split_half_unit(price_sum_micro_per_kwh: int, energy_wh: int) -> tuple[int, int, int]:
-    """Payment at the midpoint of two prices, given as their sum so that nothing is lost.
+    """Return the payment at the midpoint of two prices, which are passed as their exact sum.
 
     Returns:
         (buyer pays, seller gets, market fund gets) in nano; the buyer pays the ceiling of a

@@ -1,7 +1,7 @@
-"""Goal: one value, one encoding; whatever else a MessagePack reader would accept is refused.
+"""Each value has one encoding, and all other forms that MessagePack allows are rejected.
 
-Method: a table of single faults, then every struct that is written on a ledger, with values that
-hypothesis makes from the struct's own field types, and the same values in longer forms.
+A table covers single faults. Property tests then generate values for every ledger struct from its
+field types, and encode them in canonical and in longer forms.
 """
 
 from __future__ import annotations
@@ -138,7 +138,7 @@ def test_a_struct_is_an_array_of_its_fields() -> None:
         ("92" * 5000 + "05", "an array in an array in an array"),
     ],
 )
-def test_bytes_that_are_not_the_canonical_form_are_refused(data: str, why: str) -> None:
+def test_non_canonical_bytes_are_rejected(data: str, why: str) -> None:
     with pytest.raises(CodecError, match="Pair"):
         decode(Pair, bytes.fromhex(data))
 
@@ -152,7 +152,7 @@ def test_bytes_that_are_not_the_canonical_form_are_refused(data: str, why: str) 
         (Size, 1, QUANTITY_MAX),
     ],
 )
-def test_numbers_end_at_their_bounds(
+def test_numbers_outside_their_bounds_are_rejected(
     wire_type: Callable[[int], Wire], lowest: int, highest: int
 ) -> None:
     for number in (lowest, highest):
@@ -163,18 +163,18 @@ def test_numbers_end_at_their_bounds(
 
 
 def array_of_one(number: int) -> bytes:
-    """[number]; beyond what an integer of MessagePack can say, as the float nearest to it."""
+    """Encode [number], as the nearest float if it is below the MessagePack integer range."""
     return msgspec.msgpack.encode([number if number > INT64_MIN else float(number)])
 
 
 @pytest.mark.parametrize("number", [INT64_MAX + 1, 2**64 - 1, 2**64, INT64_MIN - 1, -(2**70)])
 def test_a_number_beyond_64_bits_is_not_written(number: int) -> None:
-    """What could not be read again must not be written, or a stored state is lost."""
+    """Writing a value that cannot be decoded again would lose stored state."""
     with pytest.raises(CodecError, match="Amount has a number beyond 64 bits"):
         encode(Amount(number))
 
 
-def test_numbers_are_looked_at_wherever_they_stand_and_bytes_that_look_like_one_are_not() -> None:
+def test_the_range_check_finds_nested_numbers_and_ignores_similar_bytes() -> None:
     with pytest.raises(CodecError, match="Many has a number beyond 64 bits"):
         encode(Many([1, INT64_MAX, INT64_MAX + 1, 1]))
     assert decode(Many, encode(Many([INT64_MAX] * 3))) == Many([INT64_MAX] * 3)
@@ -183,7 +183,7 @@ def test_numbers_are_looked_at_wherever_they_stand_and_bytes_that_look_like_one_
 
 
 @pytest.mark.parametrize("name", ["a", "0", "ann.meter", "lv-1_2", "9" * 48])
-def test_names(name: str) -> None:
+def test_valid_names_round_trip(name: str) -> None:
     assert decode(Label, encode(Label(name))) == Label(name)
 
 
@@ -207,7 +207,7 @@ def test_names(name: str) -> None:
         "a\x00",
     ],
 )
-def test_no_names(name: str) -> None:
+def test_invalid_names_are_rejected(name: str) -> None:
     with pytest.raises(CodecError):
         decode(Label, msgspec.msgpack.encode([name]))
 
@@ -230,23 +230,23 @@ def test_a_digest_and_a_key_have_32_bytes(wire_type: Callable[[bytes], Wire]) ->
         decode(wire_type, msgspec.msgpack.encode(["x" * 32]))
 
 
-def test_bytes_with_a_longer_header_are_refused() -> None:
+def test_bytes_with_a_longer_header_are_rejected() -> None:
     for header in (b"\xc5\x00\x20", b"\xc6\x00\x00\x00\x20"):
         with pytest.raises(CodecError):
             decode(Digest, b"\x91" + header + bytes(32))
 
 
-def test_a_number_that_no_name_stands_for_is_refused() -> None:
+def test_an_unknown_enum_value_is_rejected() -> None:
     assert decode(Step, b"\x91\x01") == Step(Phase.OPEN)
     for number in (0, 9, 128):
         with pytest.raises(CodecError):
             decode(Step, bytes([0x91, number]))
 
 
-def test_a_struct_of_another_type_is_refused_by_its_bounds() -> None:
+def test_a_struct_of_another_type_is_rejected_by_its_bounds() -> None:
     with pytest.raises(CodecError):
         decode(Size, encode(Amount(0)))
-    assert decode(Amount, encode(Size(1))) == Amount(1)  # bytes name no type: tags and keys do
+    assert decode(Amount, encode(Size(1))) == Amount(1)  # the bytes carry no type; tags and keys do
 
 
 def test_no_struct_of_the_ledger_has_a_default_value() -> None:
@@ -281,13 +281,13 @@ ROOMS = (ledger, markets, model)
 
 
 def wire_types() -> list[type[Wire]]:
-    """Every struct that the rooms of the ledger encode, by module and name."""
-    for room in ROOMS:
-        for module in pkgutil.walk_packages(room.__path__, room.__name__ + "."):
+    """Return every struct that the ledger packages encode, sorted by module and name."""
+    for package in ROOMS:
+        for module in pkgutil.walk_packages(package.__path__, package.__name__ + "."):
             importlib.import_module(module.name)
-    inside = tuple(room.__name__ + "." for room in ROOMS)
-    found = [kind for kind in Wire.__subclasses__() if kind.__module__.startswith(inside)]
-    return sorted(found, key=lambda kind: (kind.__module__, kind.__name__))
+    prefixes = tuple(package.__name__ + "." for package in ROOMS)
+    structs = [kind for kind in Wire.__subclasses__() if kind.__module__.startswith(prefixes)]
+    return sorted(structs, key=lambda kind: (kind.__module__, kind.__name__))
 
 
 def fields_of(wire_type: type[Wire]) -> tuple[msgspec.structs.FieldInfo, ...]:
@@ -300,20 +300,20 @@ def values(wire_type: type[Wire]) -> st.SearchStrategy[Wire]:
 
 
 LETTERS = "az09 .-_~/A"
-"""Enough to meet and to break every pattern of the package."""
+"""Characters that suffice to match and to violate every pattern in the package."""
 
 
 def values_of(info: inspect.Type) -> st.SearchStrategy:
-    """Values of one field type, its bounds included."""
+    """Return a strategy for one field type that includes its bounds."""
     match info:
         case inspect.IntType(ge=low, le=high):
-            least = INT64_MIN if low is None else low
-            most = INT64_MAX if high is None else high
-            return st.one_of(st.sampled_from([least, most]), st.integers(least, most))
+            minimum = INT64_MIN if low is None else low
+            maximum = INT64_MAX if high is None else high
+            return st.one_of(st.sampled_from([minimum, maximum]), st.integers(minimum, maximum))
         case inspect.StrType(pattern=str() as pattern, min_length=low):
             fits = re.compile(pattern).fullmatch
-            made = st.text(LETTERS, min_size=low or 0, max_size=40)
-            texts = made.map(lambda text: text if fits(text) else "a")
+            candidates = st.text(LETTERS, min_size=low or 0, max_size=40)
+            texts = candidates.map(lambda text: text if fits(text) else "a")
             return texts if fits("a") else st.from_regex(pattern)
         case inspect.StrType():
             return st.text(max_size=40)
@@ -324,8 +324,8 @@ def values_of(info: inspect.Type) -> st.SearchStrategy:
         case inspect.LiteralType(values=allowed):
             return st.sampled_from(allowed)
         case inspect.ListType(item_type=item, min_length=low, max_length=high):
-            most = 3 if high is None else high
-            return st.lists(values_of(item), min_size=low or 0, max_size=most)
+            maximum = 3 if high is None else high
+            return st.lists(values_of(item), min_size=low or 0, max_size=maximum)
         case inspect.VarTupleType(item_type=item):
             return st.lists(values_of(item), max_size=3).map(tuple)
         case inspect.TupleType(item_types=items):
@@ -340,7 +340,7 @@ def values_of(info: inspect.Type) -> st.SearchStrategy:
 
 
 def unless_refused(kind: type[Wire]) -> Callable[..., Wire]:
-    """Makes a struct, and drops the example where its fields do not go together."""
+    """Return a struct builder that discards examples with inconsistent fields."""
 
     def make(*fields: object) -> Wire:
         try:
@@ -352,7 +352,7 @@ def unless_refused(kind: type[Wire]) -> Callable[..., Wire]:
 
 
 def long_forms(value: object, longer: Callable[[], bool]) -> bytes:
-    """A MessagePack encoding of plain data that takes the longest header where asked to."""
+    """Encode plain data as MessagePack, with the longest header wherever `longer()` is true."""
     match value:
         case int() if longer():
             return b"\xd3" + struct.pack(">q", value)
@@ -375,7 +375,7 @@ def test_the_list_of_structs_is_complete() -> None:
 @pytest.mark.parametrize("wire_type", wire_types(), ids=lambda kind: kind.__name__)
 @settings(max_examples=10)
 @given(data=st.data(), choices=st.randoms(use_true_random=True))  # seeded too, and quicker
-def test_every_struct_has_one_encoding_and_comes_back_as_it_was(
+def test_every_struct_has_one_encoding_and_round_trips(
     wire_type: type[Wire], data: st.DataObject, choices: Random
 ) -> None:
     value = data.draw(values(wire_type))
@@ -391,28 +391,28 @@ def test_every_struct_has_one_encoding_and_comes_back_as_it_was(
 
 
 @given(data=st.data())
-def test_changed_bytes_are_another_value_or_none(data: st.DataObject) -> None:
-    """Whatever is done to the bytes, no two strings stand for one value."""
+def test_mutated_bytes_decode_to_another_value_or_fail(data: st.DataObject) -> None:
+    """No mutation of the bytes yields a second encoding of the same value."""
     value = data.draw(values(SlotTariff))
     raw = bytearray(encode(value))
-    place = data.draw(st.integers(0, len(raw) - 1))
+    index = data.draw(st.integers(0, len(raw) - 1))
     match data.draw(st.sampled_from(["set", "insert", "remove"])):
         case "set":
-            raw[place] = data.draw(st.integers(0, 255))
+            raw[index] = data.draw(st.integers(0, 255))
         case "insert":
-            raw.insert(place, data.draw(st.integers(0, 255)))
+            raw.insert(index, data.draw(st.integers(0, 255)))
         case _:
-            del raw[place]
+            del raw[index]
     try:
-        read = decode(SlotTariff, bytes(raw))
+        decoded = decode(SlotTariff, bytes(raw))
     except CodecError:
         return
-    assert encode(read) == bytes(raw)
-    assert (read == value) == (bytes(raw) == encode(value))
+    assert encode(decoded) == bytes(raw)
+    assert (decoded == value) == (bytes(raw) == encode(value))
 
 
 @given(st.binary(max_size=60))
-def test_arbitrary_bytes_are_a_value_or_a_named_error(data: bytes) -> None:
+def test_arbitrary_bytes_decode_or_raise_codec_error(data: bytes) -> None:
     for wire_type in (Pair, Many, SlotTariff):
         try:
             value = decode(wire_type, data)

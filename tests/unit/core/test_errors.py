@@ -1,4 +1,4 @@
-"""Errors that people read."""
+"""Construction of user-facing errors."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ import pytest
 from gridpact.core.errors import InputError, InvariantError
 
 
-def test_an_input_error_names_something() -> None:
+def test_an_input_error_requires_at_least_one_problem() -> None:
     with pytest.raises(InvariantError):
         InputError([])

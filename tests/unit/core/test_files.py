@@ -1,4 +1,4 @@
-"""Files and folders that are there whole or not at all, also when their writer is killed."""
+"""Atomic writes of files and folders, including recovery after the writer is killed."""
 
 import os
 import subprocess
@@ -35,7 +35,7 @@ def _write(target, text):
         (aside / "text").write_text(text)
 
 
-def test_what_a_killed_writer_left_is_removed_by_the_next(tmp_path):
+def test_the_next_writer_removes_leftovers_of_a_killed_one(tmp_path):
     target = tmp_path / "day [1]"
     subprocess.run([sys.executable, "-c", KILLED, str(target)], check=False)
     assert len(_names(tmp_path)) == 2
@@ -44,7 +44,7 @@ def test_what_a_killed_writer_left_is_removed_by_the_next(tmp_path):
     assert _names(target) == ["text"]
 
 
-def test_a_folder_that_somebody_still_writes_is_left_alone(tmp_path):
+def test_the_folder_of_an_active_writer_is_not_removed(tmp_path):
     target = tmp_path / "day"
     with written_aside(target) as first:
         (first / "text").write_text("first")
@@ -54,7 +54,7 @@ def test_a_folder_that_somebody_still_writes_is_left_alone(tmp_path):
     assert _names(tmp_path) == ["day"]
 
 
-def test_what_a_killed_writer_was_replacing_comes_back(tmp_path):
+def test_the_old_version_is_restored_after_a_kill_between_renames(tmp_path):
     target = tmp_path / "day"
     _write(target, "earlier")
     (tmp_path / ".day.01234567.lock").touch()
@@ -66,7 +66,7 @@ def test_what_a_killed_writer_was_replacing_comes_back(tmp_path):
     assert _names(tmp_path) == ["day"]
 
 
-def test_what_a_killed_writer_had_replaced_is_removed(tmp_path):
+def test_the_old_version_is_removed_after_a_kill_following_both_renames(tmp_path):
     target = tmp_path / "day"
     _write(target, "later")
     (tmp_path / ".day.01234567.lock").touch()
@@ -77,7 +77,7 @@ def test_what_a_killed_writer_had_replaced_is_removed(tmp_path):
         assert (target / "text").read_text() == "later"
 
 
-def test_an_interrupted_writer_leaves_what_was_there(tmp_path):
+def test_an_interrupted_writer_leaves_the_target_unchanged(tmp_path):
     target = tmp_path / "day"
     _write(target, "earlier")
     with pytest.raises(KeyboardInterrupt), written_aside(target):
@@ -86,47 +86,47 @@ def test_an_interrupted_writer_leaves_what_was_there(tmp_path):
     assert _names(tmp_path) == ["day"]
 
 
-def test_a_file_that_cannot_be_put_in_its_place_leaves_nothing(tmp_path):
+def test_a_failed_rename_leaves_no_temporary_file(tmp_path):
     (tmp_path / "folder").mkdir()
     with pytest.raises(StoreError, match="folder: cannot be written: Is a directory"):
         write_atomically(tmp_path / "folder", b"data")
     assert _names(tmp_path) == ["folder"]
 
 
-def test_two_processes_with_the_same_id_do_not_meet(tmp_path, monkeypatch):
+def test_writers_with_the_same_process_id_use_different_folders(tmp_path, monkeypatch):
     monkeypatch.setattr(os, "getpid", lambda: 7)
     target = tmp_path / "day"
-    with written_aside(target) as one, written_aside(target) as other:
-        assert one != other
+    with written_aside(target) as first, written_aside(target) as second:
+        assert first != second
 
 
-def test_a_lock_has_one_holder_and_ends_with_it(tmp_path):
+def test_a_lock_is_exclusive_and_released_on_close(tmp_path):
     path = tmp_path / "lock"
     path.touch()
-    one, other = (os.open(path, os.O_RDWR) for _ in range(2))
-    assert take_lock(one)
-    assert not take_lock(other)
-    os.close(one)
-    assert take_lock(other)
-    os.close(other)
+    first, second = (os.open(path, os.O_RDWR) for _ in range(2))
+    assert take_lock(first)
+    assert not take_lock(second)
+    os.close(first)
+    assert take_lock(second)
+    os.close(second)
 
 
-def test_a_private_file_is_its_owners(tmp_path):
+def test_a_private_file_has_owner_only_permissions(tmp_path):
     write_durably(tmp_path / "private", b"", OWNER_ONLY)
     assert (tmp_path / "private").stat().st_mode & 0o777 == OWNER_ONLY
 
 
-def test_a_disk_that_is_full_is_said_of_the_target(tmp_path):
+def test_a_disk_full_error_names_the_target(tmp_path):
     target = tmp_path / "day"
-    with pytest.raises(StoreError) as refused, written_aside(target) as aside:
+    with pytest.raises(StoreError) as raised, written_aside(target) as aside:
         raise StoreError(f"{aside}/ledger: disk is full; free some space")
     text = f"{target}/ledger: disk is full; free some space; nothing was written to {target}"
-    assert str(refused.value) == text
+    assert str(raised.value) == text
     assert _names(tmp_path) == []
 
 
 def test_a_pipe_stays_a_pipe(tmp_path: Path) -> None:
-    """So does /dev/null, which would be an ordinary file otherwise."""
+    """The same code keeps /dev/null from being replaced by a regular file."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)

@@ -1,4 +1,4 @@
-"""Goal: floats and decimal text become integers in one stated way, and nothing slips through."""
+"""Floats and decimal text are rounded half to even, and invalid values are rejected."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_units_are_scaled() -> None:
 
 
 @pytest.mark.parametrize("bad", [np.nan, np.inf, -np.inf, -0.001, 2147483.648, 1e300])
-def test_no_integer_no_result(bad: float) -> None:
+def test_unconvertible_floats_are_rejected(bad: float) -> None:
     with pytest.raises(QuantizeError) as caught:
         wh_from_kwh(np.array([[1.0, 2.0], [3.0, bad]]))
     error = caught.value
@@ -51,7 +51,7 @@ def test_range_ends_are_allowed() -> None:
     assert ppm_from_relative(np.array([-2147.483648])).tolist() == [-(2**31)]
 
 
-def test_ranges_that_a_float_cannot_tell_apart_are_a_bug() -> None:
+def test_a_range_beyond_float_precision_violates_an_invariant() -> None:
     with pytest.raises(InvariantError):
         round_half_even(np.array([0.0]), name="x", low=0, high=2**53 + 1)
 
@@ -69,6 +69,6 @@ def test_text_is_rounded_once(value: Decimal, factor: tuple[int, int]) -> None:
     assert whole_from_decimal(value, *factor) == round(Fraction(value) * Fraction(*factor))
 
 
-def test_text_does_not_take_the_way_through_a_float() -> None:
+def test_decimal_text_is_not_converted_through_a_float() -> None:
     assert whole_from_decimal(Decimal("0.5015"), 1000, 1) == 502
     assert wh_from_kwh(np.array([0.5015])).tolist() == [501]

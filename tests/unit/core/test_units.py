@@ -1,4 +1,4 @@
-"""Goal: integer quantities whose products are exact, and divisions that do what they are named."""
+"""Integer units have exact products, and divisions round as their names state."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_divisions_round_the_way_their_name_says(
 
 
 @pytest.mark.parametrize("denominator", [0, -1])
-def test_rounding_towards_a_side_needs_a_positive_denominator(denominator: int) -> None:
+def test_floor_and_ceiling_division_need_a_positive_denominator(denominator: int) -> None:
     for divide in (floor_divide, ceil_divide):
         with pytest.raises(InvariantError, match=f"by {denominator}"):
             divide(1, denominator)
@@ -125,7 +125,9 @@ def test_the_parts_of_a_split(total: int, weights: list[int], parts: list[int]) 
         (1, [], "all weights are zero"),
     ],
 )
-def test_what_cannot_be_split(total: int, weights: list[int], why: str) -> None:
+def test_an_invalid_total_or_weight_cannot_be_split(
+    total: int, weights: list[int], why: str
+) -> None:
     with pytest.raises(InvariantError, match=why):
         split_by_largest_remainder(total, weights)
 

@@ -1,4 +1,4 @@
-"""Carbon allowances in a run: what a scenario asks for, and what its cycles came to."""
+"""Carbon allowance policy of a scenario and the results of its compliance cycles."""
 
 from __future__ import annotations
 
@@ -6,26 +6,26 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 ALLOWANCE_AUTHORITY = "allowance-authority"
-"""Party id of who allocates allowances in simulated runs."""
+"""Party id of the authority that allocates allowances in simulated runs."""
 
 
 class AllowanceRule(IntEnum):
-    """What becomes of too many and too few."""
+    """Treatment of surplus and missing allowances at the end of a cycle."""
 
     TRADING = 1
-    """members trade, surrender, keep what is left, and owe what is missing besides a fine."""
+    """Members trade, surrender and bank allowances; a shortfall is fined and remains owed."""
     PERSONAL = 2
-    """personal carbon accounts: the registry surrenders, fines go to those with allowances left."""
+    """Personal carbon accounts: the registry surrenders, and fines go to members with a surplus."""
 
 
 class LaterAllocation(IntEnum):
-    """How allowances are allocated from the second cycle on; in the first all get as much."""
+    """Allocation method from the second cycle on. The first cycle allocates equally."""
 
     EQUAL = 1
     BENCHMARK = 2
-    """by the energy that a member used in the cycle before."""
+    """In proportion to the member's energy consumption in the previous cycle."""
     HISTORY = 3
-    """by what it emitted in the cycle before."""
+    """In proportion to the member's emissions in the previous cycle (grandfathering)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,22 +34,22 @@ class AllowancePolicy:
 
     rule: AllowanceRule
     unit_g: int
-    """What one allowance permits."""
+    """Emissions that one allowance permits, in grams."""
     per_member_day: int
-    """Allowances for each member and day; later the mean, and so the most of all together."""
+    """Allowances per member and day. In later cycles this is the mean, and so caps the total."""
     cycle_days: int
     later: LaterAllocation
     rate: int
-    """Benchmark in mg/kWh, or thousandths of the emissions before; 0 when equal."""
+    """Benchmark in mg/kWh, or permille of the previous emissions; 0 for equal allocation."""
     fine_micro: int
-    """For each missing allowance."""
+    """Fine per missing allowance, in micro-currency."""
     contractual: bool = False
-    """Whether contractual carbon counts, and not what the power flow says."""
+    """Whether market-based emissions count instead of location-based (flow-traced) ones."""
 
 
 @dataclass(frozen=True, slots=True)
 class AllowanceCycleResult:
-    """Sums of a closed carbon cycle over all members, as they stand on the ledger.
+    """Totals of a closed compliance cycle over all members, as recorded on the ledger.
 
     allocated + carried = surrendered + cancelled + lapsed + banked.
     """
@@ -68,16 +68,16 @@ class AllowanceCycleResult:
     turnover_nano: int
     due: int
     owed: int
-    """Part of what was due that had been missing in the cycle before."""
+    """Part of `due` that is the shortfall of the previous cycle."""
     missing: int
     fines_nano: int
     shared_nano: int
-    """Part of the fines that went to members."""
+    """Part of the fines that was distributed to members."""
 
 
 @dataclass(frozen=True, slots=True)
 class AllowanceStatementResult:
-    """What a closed cycle came to for one member, as it stands on the ledger."""
+    """One member's result of a closed compliance cycle, as recorded on the ledger."""
 
     participant_id: str
     cycle: int
@@ -93,13 +93,13 @@ class AllowanceStatementResult:
     due: int
     missing: int
     paid_nano: int
-    """For allowances bought, less what was got for those sold."""
+    """Cost of allowances bought minus the proceeds of those sold."""
     fine_nano: int
     share_nano: int
-    """Of the fines of others."""
+    """The member's share of the fines that others paid."""
     score_micro: int | None
 
     @property
     def cost_nano(self) -> int:
-        """What the cycle cost the member, + = paid."""
+        """Net cost of the cycle to the member; positive means paid."""
         return self.paid_nano + self.fine_nano - self.share_nano

@@ -1,4 +1,4 @@
-"""What can be wrong with a home's assets: all of it at once, each with what to do about it."""
+"""Validation of a household's assets, which reports all problems at once with their remedies."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ if TYPE_CHECKING:
 
 
 def home_problems(home: Home, slots: Slot | SlotRow) -> list[Problem]:
-    """Return everything that is wrong with a home's assets; empty when it can be planned.
+    """Return all problems of a household's assets; an empty list means that it can be scheduled.
 
     Args:
-        slots: those of the run, or any one of them where all are as long.
+        slots: the slots of the run, or any one slot if all have the same length.
     """
     row = row_of(slots)
     where = home.participant_id
-    problems = _Problems()
+    problems = _ProblemCollector()
     if home.export_max_w is not None:
         problems.between(where, "export_max_w", home.export_max_w, 0, QUANTITY_MAX, "W")
     if home.battery is not None:
@@ -59,7 +59,7 @@ def home_problems(home: Home, slots: Slot | SlotRow) -> list[Problem]:
 
 
 def plant_problems(plant: PvPlant) -> list[Problem]:
-    """Everything that is wrong with a photovoltaic plant."""
+    """Return all problems of a photovoltaic plant."""
     problems = []
     for field, low, high, unit in (
         ("latitude_deg", -90.0, 90.0, "degrees, + north"),
@@ -74,14 +74,14 @@ def plant_problems(plant: PvPlant) -> list[Problem]:
 
 
 def real_problems(field: str, value: float, low: float, high: float, unit: str) -> list[Problem]:
-    """One problem when a real number is NaN or out of range."""
+    """Return one problem if a float is NaN or out of range, otherwise none."""
     if low <= value <= high:
         return []
     return [Problem(field, f"{value:g} is out of range; allowed: {low:g} to {high:g} {unit}")]
 
 
-class _Problems:
-    """Collects what is wrong."""
+class _ProblemCollector:
+    """Collector of validation problems."""
 
     def __init__(self) -> None:
         self.found: list[Problem] = []
@@ -90,7 +90,7 @@ class _Problems:
         self.found.append(Problem(where, message))
 
     def between(self, where: str, field: str, value: int, low: int, high: int, unit: str) -> bool:
-        """Note a value outside low..high; whether it is inside."""
+        """Return whether a value is within low..high, and record a problem if it is not."""
         if low <= value <= high:
             return True
         self.add(
@@ -100,11 +100,11 @@ class _Problems:
         return False
 
 
-def _check_battery(problems: _Problems, where: str, battery: Battery) -> None:
+def _check_battery(problems: _ProblemCollector, where: str, battery: Battery) -> None:
     def check(field: str, low: int, high: int, unit: str) -> bool:
         return problems.between(where, field, getattr(battery, field), low, high, unit)
 
-    sized = check("capacity_wh", 0, QUANTITY_MAX, "Wh")
+    capacity_valid = check("capacity_wh", 0, QUANTITY_MAX, "Wh")
     for field in ("charge_w", "discharge_w"):
         check(field, 0, QUANTITY_MAX, "W")
     for field in ("charge_permille", "discharge_permille"):
@@ -112,7 +112,7 @@ def _check_battery(problems: _Problems, where: str, battery: Battery) -> None:
     check("self_discharge_ppm_per_hour", 0, PPM, "ppm per hour")
     check("wear_micro_per_kwh", 0, QUANTITY_MAX, "micro-currency per kWh")
     if (
-        sized
+        capacity_valid
         and check("stored_max_wh", 0, battery.capacity_wh, "Wh")
         and check("stored_min_wh", 0, battery.stored_max_wh, "Wh")
     ):
@@ -121,14 +121,16 @@ def _check_battery(problems: _Problems, where: str, battery: Battery) -> None:
             check(field, low, battery.stored_max_wh, "Wh")
 
 
-def _check_deferrable(problems: _Problems, where: str, load: DeferrableLoad, row: SlotRow) -> None:
-    sized = problems.between(where, "energy_wh", load.energy_wh, 1, QUANTITY_MAX, "Wh")
-    sized &= problems.between(where, "power_w", load.power_w, 1, QUANTITY_MAX, "W")
+def _check_deferrable(
+    problems: _ProblemCollector, where: str, load: DeferrableLoad, row: SlotRow
+) -> None:
+    valid = problems.between(where, "energy_wh", load.energy_wh, 1, QUANTITY_MAX, "Wh")
+    valid &= problems.between(where, "power_w", load.power_w, 1, QUANTITY_MAX, "W")
     _check_order(problems, f"{where}.windows", load.windows)
-    if not sized:
+    if not valid:
         return
-    each_wh = load.power_w * row.length_s // SECONDS_PER_HOUR
-    needed = ceil_divide(load.energy_wh, each_wh) if each_wh else 0
+    slot_wh = load.power_w * row.length_s // SECONDS_PER_HOUR
+    slots_needed = ceil_divide(load.energy_wh, slot_wh) if slot_wh else 0
     short = [
         window
         for window in load.windows
@@ -139,7 +141,9 @@ def _check_deferrable(problems: _Problems, where: str, load: DeferrableLoad, row
         )
     ]
     if short:
-        run = "" if load.interruptible else f", in {max(1, needed)} whole slots without a break"
+        run = (
+            "" if load.interruptible else f", in {max(1, slots_needed)} whole slots without a break"
+        )
         problems.add(
             f"{where}.windows",
             f"{short[0]} is too short for {load.energy_wh} Wh at {load.power_w} W{run}"
@@ -147,12 +151,12 @@ def _check_deferrable(problems: _Problems, where: str, load: DeferrableLoad, row
         )
 
 
-def _check_flexible(problems: _Problems, where: str, load: FlexibleLoad) -> None:
+def _check_flexible(problems: _ProblemCollector, where: str, load: FlexibleLoad) -> None:
     if problems.between(where, "power_max_w", load.power_max_w, 0, QUANTITY_MAX, "W"):
-        most = load.power_max_w
-        if problems.between(where, "power_min_w", load.power_min_w, 0, most, "W"):
-            low = load.power_min_w
-            problems.between(where, "power_nominal_w", load.power_nominal_w, low, most, "W")
+        max_w = load.power_max_w
+        if problems.between(where, "power_min_w", load.power_min_w, 0, max_w, "W"):
+            min_w = load.power_min_w
+            problems.between(where, "power_nominal_w", load.power_nominal_w, min_w, max_w, "W")
     problems.between(
         where,
         "disutility_micro_per_kw2h",
@@ -163,21 +167,25 @@ def _check_flexible(problems: _Problems, where: str, load: FlexibleLoad) -> None
     )
 
 
-def _check_vehicle(problems: _Problems, where: str, vehicle: ElectricVehicle, row: SlotRow) -> None:
-    sized = problems.between(where, "capacity_wh", vehicle.capacity_wh, 1, QUANTITY_MAX, "Wh")
-    able = problems.between(where, "charge_w", vehicle.charge_w, 1, QUANTITY_MAX, "W")
+def _check_vehicle(
+    problems: _ProblemCollector, where: str, vehicle: ElectricVehicle, row: SlotRow
+) -> None:
+    capacity_valid = problems.between(
+        where, "capacity_wh", vehicle.capacity_wh, 1, QUANTITY_MAX, "Wh"
+    )
+    valid = problems.between(where, "charge_w", vehicle.charge_w, 1, QUANTITY_MAX, "W")
     problems.between(where, "discharge_w", vehicle.discharge_w, 0, QUANTITY_MAX, "W")
     for field in ("charge_permille", "discharge_permille"):
         value = getattr(vehicle, field)
-        able &= problems.between(where, field, value, 1, PERMILLE, "permille")
+        valid &= problems.between(where, field, value, 1, PERMILLE, "permille")
     _check_order(problems, f"{where}.stays", [stay.window for stay in vehicle.stays])
     short = []
     for number, stay in enumerate(vehicle.stays):
-        at = f"{where}.stays[{number}]"
-        for field in ("arrival_wh", "needed_wh") if sized else ():
+        stay_field = f"{where}.stays[{number}]"
+        for field in ("arrival_wh", "needed_wh") if capacity_valid else ():
             value = getattr(stay, field)
-            able &= problems.between(at, field, value, 0, vehicle.capacity_wh, "Wh")
-        if able and stay.arrival_s < stay.departure_s:
+            valid &= problems.between(stay_field, field, value, 0, vehicle.capacity_wh, "Wh")
+        if valid and stay.arrival_s < stay.departure_s:
             needed_wh = charge_needed_wh(vehicle, stay)
             if room_wh(stay.window, vehicle.charge_w, row) < needed_wh:
                 short.append(stay)
@@ -192,9 +200,9 @@ def _check_vehicle(problems: _Problems, where: str, vehicle: ElectricVehicle, ro
         )
 
 
-def _check_order(problems: _Problems, where: str, windows: Iterable[Window]) -> None:
-    """Windows that end before they begin, or that do not follow each other."""
-    before: Window | None = None
+def _check_order(problems: _ProblemCollector, where: str, windows: Iterable[Window]) -> None:
+    """Record windows that are empty, overlap or are out of order."""
+    previous: Window | None = None
     for number, window in enumerate(windows):
         if window.end_s <= window.start_s:
             problems.add(
@@ -202,12 +210,12 @@ def _check_order(problems: _Problems, where: str, windows: Iterable[Window]) -> 
                 f"ends at {utc_text(window.end_s)}, which is not after its start at "
                 f"{utc_text(window.start_s)}; a departure comes after the arrival",
             )
-        elif before is not None and window.start_s < before.end_s:
+        elif previous is not None and window.start_s < previous.end_s:
             problems.add(
                 f"{where}[{number}]",
-                f"{window} begins before {before} has ended; put them in order, without overlap",
+                f"{window} begins before {previous} has ended; put them in order, without overlap",
             )
-        before = window
+        previous = window
 
 
 def _and_more(short: list[Window] | list[Stay]) -> str:

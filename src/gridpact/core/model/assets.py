@@ -1,9 +1,9 @@
-"""What stands in a home: batteries, loads that can wait or bend, vehicles, and what they did.
+"""Household assets (batteries, deferrable and flexible loads, vehicles) and their schedules.
 
-Times are UTC, energies whole Wh, and what a battery holds is kept in whole micro-Wh *as it comes
-out again*: energy that can be drawn, discharging losses already taken off. So one Wh in adds
-efficiency x efficiency micro-Wh, one Wh out takes 10^6, and nothing is ever rounded. Nothing here
-plans anything, and what can be wrong with an asset is in `asset_checks`.
+Times are UTC and energies are integer Wh. Stored energy is counted in integer micro-Wh of *usable*
+energy, that is, net of discharge losses. Charging one Wh therefore adds the product of both
+efficiencies in micro-Wh, discharging one Wh removes 10^6, and nothing is rounded. This module does
+no scheduling; validation is in `asset_checks`.
 """
 
 from __future__ import annotations
@@ -31,14 +31,14 @@ MINUTES_PER_DAY = 1440
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """A half-open interval of UTC time in which something may run."""
+    """Half-open interval of UTC time in which a load may run."""
 
     start_s: int
     end_s: int
-    """First second after it."""
+    """Exclusive end, in Unix seconds."""
 
     def overlap_s(self, start_s: int, end_s: int) -> int:
-        """Seconds that it shares with [start_s, end_s), 0 when none.
+        """Return the seconds of overlap with [start_s, end_s), or 0 if there is none.
 
         >>> Window(600, 2400).overlap_s(0, 900)
         300
@@ -51,14 +51,14 @@ class Window:
 
 @dataclass(frozen=True, slots=True)
 class DailyWindow:
-    """A time of day by the wall clock that comes again."""
+    """Recurring time window in local wall-clock time."""
 
     weekdays: frozenset[int]
-    """Days on which it begins, Monday 0 to Sunday 6."""
+    """Weekdays on which the window starts, Monday 0 to Sunday 6."""
     from_minute: int
     """First minute of the day, 0..1439."""
     to_minute: int
-    """First minute after it, 0..1440; not above from_minute: it ends on the day after."""
+    """Exclusive end minute, 0..1440; if not above from_minute, the window ends the next day."""
 
     def windows(self, first_day: date, days: int, zone: tzinfo) -> tuple[Window, ...]:
         """Return the windows that begin on `days` local days from `first_day` on, in UTC.
@@ -71,90 +71,90 @@ class DailyWindow:
         >>> [str(w) for w in night.windows(date(2024, 5, 1), 1, timezone.utc)]
         ['2024-05-01 22:00Z to 2024-05-02 06:00Z']
         """
-        found = []
+        occurrences = []
         for number in range(days):
             day = first_day + timedelta(days=number)
             if day.weekday() in self.weekdays:
                 overnight = 0 if self.to_minute > self.from_minute else MINUTES_PER_DAY
-                start_s = _instant_s(day, self.from_minute, zone)
-                end_s = _instant_s(day, self.to_minute + overnight, zone)
+                start_s = _local_time_to_unix_s(day, self.from_minute, zone)
+                end_s = _local_time_to_unix_s(day, self.to_minute + overnight, zone)
                 if start_s < end_s:
-                    found.append(Window(start_s, end_s))
-        return tuple(found)
+                    occurrences.append(Window(start_s, end_s))
+        return tuple(occurrences)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Battery:
-    """A stationary battery behind a member's meter.
+    """Stationary battery behind a member's meter.
 
-    Source: [CESDT23], eq. (7)-(11). Ours: self-discharge takes from what is above
-    `stored_min_wh`, so that (10) can always be kept.
+    Source: [CESDT23], eq. (7)-(11). Ours: self-discharge applies only to the energy above
+    `stored_min_wh`, so that (10) is always feasible.
     """
 
     capacity_wh: int
-    """Energy that its cells can hold."""
+    """Energy capacity of the cells."""
     charge_w: int
-    """Largest power from the home's wiring, 0 or more."""
+    """Maximum charging power at the AC side, >= 0."""
     discharge_w: int
-    """Largest power into the home's wiring, 0 or more."""
+    """Maximum discharging power at the AC side, >= 0."""
     charge_permille: int
-    """Share of the charged energy that reaches the cells, 1..1000."""
+    """Charging efficiency, 1..1000."""
     discharge_permille: int
-    """Share of the energy taken from the cells that reaches the wiring, 1..1000."""
+    """Discharging efficiency, 1..1000."""
     stored_initial_wh: int
-    """In the cells before the first slot."""
+    """Energy in the cells before the first slot."""
     stored_min_wh: int = 0
-    """It is never discharged below this."""
+    """Minimum state of charge."""
     stored_max_wh: int
-    """It is never charged above this; at most the capacity."""
+    """Maximum state of charge; at most the capacity."""
     stored_final_wh: int = 0
-    """What must be in the cells at the end of each day, as far as that can be reached."""
+    """Target state of charge at the end of each day, met as far as it is reachable."""
     self_discharge_ppm_per_hour: int = 0
     """Share of the stored energy that is lost per hour, in millionths."""
     wear_micro_per_kwh: int = 0
-    """What discharging one kWh is worth in lost life."""
+    """Degradation cost per discharged kWh."""
     allow_grid_charging: bool = False
-    """Whether it may take more than the home's own surplus."""
+    """Whether the battery may charge beyond the household's own surplus."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PvPlant:
-    """A photovoltaic plant, as its generation is computed from the weather."""
+    """Photovoltaic plant whose generation is computed from weather data."""
 
     latitude_deg: float
-    """+ north, -90..90."""
+    """Latitude, positive north, -90..90."""
     longitude_deg: float
-    """+ east, -180..180."""
+    """Longitude, positive east, -180..180."""
     tilt_deg: float
-    """Of the panels, 0 flat to 90 upright."""
+    """Tilt of the panels, from 0 (horizontal) to 90 (vertical)."""
     azimuth_deg: float
-    """Where they look: 0 north, 90 east, 180 south, 0..360."""
+    """Orientation of the panels, 0..360: 0 is north, 90 east and 180 south."""
     peak_kw: float
-    """Power under standard conditions, >= 0."""
+    """Rated power under standard test conditions, >= 0."""
     altitude_m: float = 0.0
-    """Above the sea, -500..9000; clear air is clearer high up."""
+    """Altitude above sea level, -500..9000; clear-sky irradiance rises with it."""
 
 
 @dataclass(frozen=True, slots=True)
 class DeferrableLoad:
-    """Energy that must be used once in each window, such as a run of a dishwasher.
+    """Load that needs a fixed energy once in each window, such as a dishwasher cycle.
 
     Source: [CESDT23], section 3.1, energy "that must be completed in a specific time range".
     """
 
     name: str
     energy_wh: int
-    """Used in each window, > 0."""
+    """Energy required in each window, > 0."""
     power_w: int
-    """Most that it draws; one that cannot be interrupted draws just this until it is done."""
+    """Maximum power; an uninterruptible load draws exactly this until it finishes."""
     interruptible: bool
     windows: tuple[Window, ...]
-    """In time order, without overlap."""
+    """Windows in chronological order, without overlap."""
 
 
 @dataclass(frozen=True, slots=True)
 class FlexibleLoad:
-    """A load that runs all day and bends with the price, at a discomfort.
+    """Continuous load that responds to the price at the cost of discomfort.
 
     Source: [CESDT23], section 3.1, power within limits and a disutility for leaving the nominal
     operating point. Ours: the disutility is a (P - P_nominal)^2 per hour; the paper gives none.
@@ -163,62 +163,62 @@ class FlexibleLoad:
     name: str
     power_min_w: int
     power_nominal_w: int
-    """What it draws when energy costs nothing."""
+    """Power drawn at a price of zero."""
     power_max_w: int
     disutility_micro_per_kw2h: int
-    """a, > 0: discomfort of being one kW off for one hour, in micro-currency."""
+    """Coefficient a > 0: disutility of a deviation of 1 kW for one hour, in micro-currency."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stay:
-    """A vehicle at its charging point."""
+    """Period that a vehicle spends at its charging point."""
 
     arrival_s: int
     departure_s: int
-    """First second at which it is gone."""
+    """Exclusive end of the stay, in Unix seconds."""
     arrival_wh: int
-    """In its battery when it arrives."""
+    """Energy in the vehicle's battery on arrival."""
     needed_wh: int
-    """At least in its battery when it leaves."""
+    """Minimum energy in the vehicle's battery on departure."""
 
     @property
     def window(self) -> Window:
-        """When it can charge."""
+        """The interval in which the vehicle can charge."""
         return Window(self.arrival_s, self.departure_s)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ElectricVehicle:
-    """A vehicle that charges at home, from any source."""
+    """Vehicle that charges at home, from any source."""
 
     name: str
     capacity_wh: int
     charge_w: int
-    """Largest power of the charging point, > 0."""
+    """Maximum power of the charging point, > 0."""
     charge_permille: int
-    """Share of the charged energy that reaches its battery, 1..1000."""
+    """Charging efficiency, 1..1000."""
     discharge_w: int = 0
-    """Largest power back into the home; 0: there is no vehicle-to-home. Never into the grid."""
+    """Maximum vehicle-to-home power; 0 disables it. Vehicles never export to the grid."""
     discharge_permille: int = PERMILLE
-    """Share of the energy taken from its battery that reaches the home, 1..1000."""
+    """Discharging efficiency, 1..1000."""
     stays: tuple[Stay, ...]
-    """In time order, without overlap."""
+    """Stays in chronological order, without overlap."""
 
 
 class Planning(IntEnum):
-    """How a home decides what its battery and its loads do."""
+    """Strategy by which a household schedules its battery and loads."""
 
     SELF_CONSUMPTION = 1
-    """the rule: store what is left over, use it as soon as it is needed, sell neither."""
+    """Store any surplus, discharge as soon as there is demand, and never sell stored energy."""
     ARBITRAGE = 2
-    """stored energy has one value per horizon, and every slot's prices are held against it."""
+    """Give stored energy one value per horizon and compare each slot's prices with it."""
     OPTIMISED = 3
-    """a linear programme over the horizon."""
+    """Solve a linear program over the horizon."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Home:
-    """What one member can move."""
+    """Controllable assets of one household."""
 
     participant_id: str
     planning: Planning = Planning.SELF_CONSUMPTION
@@ -227,66 +227,66 @@ class Home:
     flexible: tuple[FlexibleLoad, ...] = ()
     vehicles: tuple[ElectricVehicle, ...] = ()
     export_max_w: int | None = None
-    """Surplus above it is spilled; 0 spills all of it, None exports all of it."""
+    """Export limit, above which surplus is spilled; 0 spills all of it, None means no limit."""
 
 
 class PlanOutcome(IntEnum):
-    """Where a plan comes from."""
+    """Strategy that produced a schedule."""
 
     AS_ASKED = 1
-    """the home's own way of planning."""
+    """The household's configured strategy."""
     RULE_CHEAPER = 2
-    """self-consumption: in whole Wh it costs less on the same forecast."""
+    """Self-consumption, because in integer Wh it costs less on the same forecast."""
     SOLVER_FAILED = 3
-    """self-consumption: the linear programme was not solved; `HomePlan.reason` says why."""
+    """Self-consumption, because the LP solver failed; `HomePlan.reason` says why."""
 
 
 @dataclass(frozen=True, slots=True)
 class HomePlan:
-    """What a home means to do in T slots, as it would come out if its forecast were right."""
+    """A household's schedule for T slots, evaluated on its own forecast."""
 
     start_s: int
     slot_length_s: int
-    """Of most slots; the last of a day may be shorter or longer."""
+    """Regular slot length; the last slot of a day may be shorter or longer."""
     outcome: PlanOutcome
     reason: str
     """Why the solver failed; empty otherwise."""
     cost_pico: int
-    """Of the plan on its own forecast: purchases - sales + wear + disutility - what is stored or
-    done early."""
+    """Forecast cost: purchases - sales + wear + disutility - value of the energy that is stored or
+    served early."""
     rule_cost_pico: int
-    """What self-consumption would cost on the same forecast."""
+    """Cost of the self-consumption strategy on the same forecast."""
     surplus_wh: tuple[int, ...]
-    """What all loads and vehicles leave for the battery, + = surplus, on this forecast."""
+    """Forecast energy left for the battery after all loads and vehicles, + = surplus."""
     net_wh: tuple[int, ...]
     """Expected exchange with market and grid, + = export."""
     wanted_wh: tuple[int, ...]
-    """What the battery should do, + charge, as far as its limits allow when the time comes."""
+    """Battery setpoint, + = charge; followed as far as the limits allow at delivery."""
     battery_wh: tuple[int, ...]
-    """What that comes to on this forecast: + charged, - discharged, at the wiring."""
+    """Forecast battery energy at the AC side, + = charged, - = discharged."""
     stored_uwh: tuple[int, ...]
-    """Drawable energy at the end of each slot."""
+    """Usable stored energy at the end of each slot."""
     floor_uwh: tuple[int, ...]
-    """Least of it from which the day's final level can still be reached on this forecast."""
+    """Minimum usable energy from which the day's final target is reachable on this forecast."""
     flexible_wh: tuple[int, ...]
-    """All flexible loads together."""
+    """Total energy of all flexible loads."""
     deferrable_wh: dict[tuple[str, int], tuple[int, ...]]
-    """By load and start of its window."""
+    """Energy per slot, keyed by load name and window start."""
     vehicle_wh: dict[tuple[str, int], tuple[int, ...]]
-    """By vehicle and arrival: + charged, - discharged, at the wiring."""
+    """Energy per slot at the AC side, keyed by vehicle and arrival; + = charged, - = discharged."""
 
 
 @dataclass(frozen=True, slots=True)
 class Shortfall:
-    """Energy that was due and is not there: named, never silently dropped."""
+    """Required energy that was not delivered by its deadline."""
 
     participant_id: str
     asset: str
-    """The load's or the vehicle's name, or `battery` for the day's final level."""
+    """Name of the load or vehicle, or `battery` for the day's final state of charge."""
     due_s: int
     """End of the window, departure, or end of the day."""
     missing_wh: int
-    """> 0; of a battery and a vehicle what is missing in the cells."""
+    """Missing energy, > 0; measured in the cells for batteries and vehicles."""
 
     def __str__(self) -> str:
         return (
@@ -297,7 +297,7 @@ class Shortfall:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HomeSlot:
-    """What flowed in a home in one slot. Three balances hold to the unit.
+    """Energy flows of a household in one slot. Three balances hold exactly.
 
     pv = self_used + stored + exported_pv + spilled;
     pv + discharged + imported (vehicles' discharging included) = all loads + charged (vehicles'
@@ -309,54 +309,54 @@ class HomeSlot:
     start_s: int
     pv_wh: int
     load_wh: int
-    """Of the profile, without what follows."""
+    """Base load from the profile, without the controllable loads below."""
     flexible_wh: int
     deferrable_wh: int
     vehicle_charged_wh: int
     vehicle_discharged_wh: int
-    """All of it used in the home."""
+    """Vehicle-to-home energy, all of which is consumed in the household."""
     self_used_wh: int
-    """PV that loads and vehicles took at once."""
+    """PV energy consumed directly by loads and vehicles."""
     stored_wh: int
-    """PV that went into the battery."""
+    """PV energy charged into the battery."""
     exported_pv_wh: int
     spilled_wh: int
-    """PV that nobody took: export was limited."""
+    """PV energy curtailed because of the export limit."""
     charged_wh: int
-    """Into the battery, from PV and, where that is allowed, from outside."""
+    """Energy charged into the battery, from PV and, where allowed, from imports."""
     discharged_wh: int
-    """Out of the battery."""
+    """Energy discharged from the battery."""
     exported_battery_wh: int
-    """The part of it that left the home."""
+    """Part of `discharged_wh` that was exported."""
     imported_wh: int
-    """From market and grid."""
+    """Energy imported from the market and the grid."""
     conversion_loss_uwh: int
-    """Of the battery, both ways, booked when charging."""
+    """Round-trip loss of the battery, booked when charging."""
     self_discharge_uwh: int
-    """Of the battery."""
+    """Self-discharge loss of the battery."""
     stored_uwh: int
-    """Drawable energy of the battery at the end of the slot."""
+    """Usable energy in the battery at the end of the slot."""
     vehicle_loss_uwh: int
-    """Of the vehicles, both ways, booked when charging."""
+    """Round-trip loss of the vehicles, booked when charging."""
     vehicle_change_uwh: int
-    """Drawable energy at the end less at the start, over the vehicles that are there."""
+    """Change in usable energy during the slot, summed over the connected vehicles."""
     shortfalls: tuple[Shortfall, ...]
-    """What fell due in this slot and is not there."""
+    """Requirements that fell due in this slot and were not met."""
 
     @property
     def net_wh(self) -> int:
-        """What the meter sees, + = export."""
+        """Net energy at the meter, + = export."""
         return self.exported_pv_wh + self.exported_battery_wh - self.imported_wh
 
 
 @dataclass(frozen=True, slots=True)
 class PlanPrices:
-    """What a home expects energy to cost in T slots, fees included."""
+    """Prices that a household expects in T slots, including fees."""
 
     buy_micro_per_kwh: tuple[int, ...]
-    """Paid for what it takes, >= 0."""
+    """Import price, >= 0."""
     sell_micro_per_kwh: tuple[int, ...]
-    """Got for what it gives, 0..buy."""
+    """Export price, between 0 and the import price."""
     leftover_micro_per_kwh: int
     """Value of energy that is stored, or of load that is served early, when the horizon ends."""
 
@@ -380,7 +380,7 @@ def room_wh(window: Window, power_w: int, slots: Slot | SlotRow) -> int:
 
 
 def whole_slots(window: Window, slots: Slot | SlotRow) -> Window:
-    """Cut a window down to the slots that lie wholly inside it; it may be left without length."""
+    """Shrink a window to the slots that lie entirely inside it; the result may be empty."""
     row = row_of(slots)
     first = row.at(window.start_s)
     start_s = window.start_s if first.start_s == window.start_s else first.end_s
@@ -388,13 +388,16 @@ def whole_slots(window: Window, slots: Slot | SlotRow) -> Window:
 
 
 def charge_needed_wh(vehicle: ElectricVehicle, stay: Stay) -> int:
-    """Energy at the wiring that lifts a vehicle to what it needs, rounded up to a whole Wh."""
+    """Return the AC energy that charges a vehicle to its departure target, rounded up."""
     missing_wh = max(0, stay.needed_wh - stay.arrival_wh)
     return ceil_divide(missing_wh * PERMILLE, vehicle.charge_permille)
 
 
-def _instant_s(day: date, minute: int, zone: tzinfo) -> int:
-    """Return an instant by the wall clock: the first of two, or the jump that skipped it."""
+def _local_time_to_unix_s(day: date, minute: int, zone: tzinfo) -> int:
+    """Convert a local time to Unix seconds.
+
+    An ambiguous time maps to its first occurrence, and a skipped one to the clock change.
+    """
     skipped = 0
     while True:
         wall = datetime(day.year, day.month, day.day) + timedelta(  # noqa: DTZ001
@@ -402,11 +405,11 @@ def _instant_s(day: date, minute: int, zone: tzinfo) -> int:
         )
         instant_s = int(wall.replace(tzinfo=zone).timestamp())
         if datetime.fromtimestamp(instant_s, zone).replace(tzinfo=None) == wall:
-            # the minute before a jump ends at the jump
+            # A skipped time maps to the clock change, which ends the last valid minute.
             return instant_s + (SECONDS_PER_MINUTE if skipped else 0)
         skipped += 1
 
 
 def utc_text(instant_s: int) -> str:
-    """Write an instant for people, `2016-06-09 22:00Z`."""
+    """Format an instant in UTC, such as `2016-06-09 22:00Z`."""
     return datetime.fromtimestamp(instant_s, UTC).strftime("%Y-%m-%d %H:%MZ")

@@ -1,7 +1,8 @@
-"""Carbon: solved flows that can be traced, and what tracing them comes to.
+"""Inputs and results of carbon flow tracing.
 
-Nouns only: `carbon` traces. Power is active power in MW, intensities are t/MWh (the same as
-kg/kWh), carbon flows t/h. Arrays of T snapshots have the shape (T, elements).
+This module holds data types only; the `carbon` package does the tracing. Power is active power in
+MW, intensities are in t/MWh (equal to kg/kWh) and carbon flows in t/h. Arrays of T snapshots have
+the shape (T, elements).
 """
 
 from __future__ import annotations
@@ -19,36 +20,36 @@ if TYPE_CHECKING:
 
 
 class SourceKind(IntEnum):
-    """Where a source's carbon is from."""
+    """Origin of a source's emissions."""
 
     GENERATION = 1
-    """emitted at the source."""
+    """Emitted at the source."""
     IMPORT = 2
-    """emitted beyond an external grid."""
+    """Emitted upstream of an external grid connection."""
     STORE = 3
-    """emitted earlier: a store that discharges."""
+    """Emitted earlier and released by a discharging storage unit."""
 
 
 class LoadKind(IntEnum):
-    """Where a load's carbon goes."""
+    """Destination of the carbon that a load withdraws."""
 
     CONSUMPTION = 1
     EXPORT = 2
-    """beyond an external grid."""
+    """Exported to an external grid."""
     CHARGING = 3
-    """into a store."""
+    """Charged into a storage unit."""
     SHUNT = 4
-    """lost at the bus: shunts and iron."""
+    """Lost at the bus, in shunts and as iron losses."""
 
 
 @dataclass(frozen=True, slots=True)
 class FlowNetwork:
-    """What snapshots of a flow have in common: B buses, L branches, G sources, K loads."""
+    """Topology shared by all snapshots: B buses, L branches, G sources and K loads."""
 
     bus_ids: tuple[str, ...]
     branch_ids: tuple[str, ...]
     from_bus: IntArray
-    """Shape (L,), positions in `bus_ids`; says nothing about the direction of the flow."""
+    """Shape (L,), indices into `bus_ids`; independent of the direction of the flow."""
     to_bus: IntArray
     """Shape (L,)."""
     source_ids: tuple[str, ...]
@@ -67,8 +68,8 @@ class FlowNetwork:
 class SolvedFlow:
     """T solved snapshots of active power.
 
-    Power into a branch is + at each end, so both ends sum to its loss; what is out of service
-    carries 0.
+    Power into a branch is positive at each end, so the two ends sum to its loss. Elements that are
+    out of service carry 0.
     """
 
     network: FlowNetwork
@@ -84,63 +85,66 @@ class SolvedFlow:
 
 @dataclass(frozen=True, slots=True)
 class FlowToTrace:
-    """One or more snapshots with what their sources emit."""
+    """One or more snapshots with the emission intensities of their sources."""
 
     flow: SolvedFlow
     low_t_per_mwh: FloatArray
-    """Shape (T, G); NaN only for what is off, and for stores, whose intensity is their own."""
+    """Shape (T, G), lower bound; NaN only for units that are off and for storage units, which track
+    their own intensity."""
     high_t_per_mwh: FloatArray
-    """Shape (T, G); above the lower one where a source is known by an interval alone."""
+    """Shape (T, G), upper bound; above the lower one where only an interval is known."""
     start_s: IntArray | None = None
-    """Shape (T,), when each snapshot starts, in seconds since 1970 UTC; None when not known."""
+    """Shape (T,), start of each snapshot in Unix seconds; None if unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """The carbon of T solved snapshots."""
+    """Carbon intensities and flows of T solved snapshots."""
 
     flow: SolvedFlow
     source_t_per_mwh: FloatArray
     """Shape (T, G), as given."""
     bus_t_per_mwh: FloatArray
-    """Shape (T, B), intensity of all that leaves a bus; NaN where nothing flows."""
+    """Shape (T, B), intensity of the power that leaves each bus; NaN where nothing flows."""
     branch_t_per_mwh: FloatArray
     """Shape (T, L), intensity in the branch; NaN where nothing flows."""
 
     @property
     def source_t_per_h(self) -> FloatArray:
-        """Shape (T, G), carbon that each source feeds in."""
-        return _product(self.flow.p_source_mw, self.source_t_per_mwh)
+        """Shape (T, G), carbon that each source injects."""
+        return _compute_carbon_flow(self.flow.p_source_mw, self.source_t_per_mwh)
 
     @property
     def load_t_per_h(self) -> FloatArray:
-        """Shape (T, K), carbon that each load takes out."""
-        return _product(self.flow.p_load_mw, self.bus_t_per_mwh[:, self.flow.network.load_bus])
+        """Shape (T, K), carbon that each load withdraws."""
+        return _compute_carbon_flow(
+            self.flow.p_load_mw, self.bus_t_per_mwh[:, self.flow.network.load_bus]
+        )
 
     @property
     def branch_t_per_h(self) -> FloatArray:
         """Shape (T, L), carbon that enters each branch."""
         entering = self.flow.p_from_mw.clip(min=0.0) + self.flow.p_to_mw.clip(min=0.0)
-        return _product(entering, self.branch_t_per_mwh)
+        return _compute_carbon_flow(entering, self.branch_t_per_mwh)
 
     @property
     def loss_t_per_h(self) -> FloatArray:
         """Shape (T, L), carbon of each branch's loss, with the sign of the loss."""
-        return _product(self.flow.p_from_mw + self.flow.p_to_mw, self.branch_t_per_mwh)
+        return _compute_carbon_flow(self.flow.p_from_mw + self.flow.p_to_mw, self.branch_t_per_mwh)
 
     @property
     def residual_t_per_h(self) -> FloatArray:
-        """Shape (T,): carbon of sources less that of loads and losses.
+        """Shape (T,): carbon of the sources minus that of loads and losses.
 
-        It is what the power flow left at each bus, times the intensity there: almost nothing.
+        It equals the power mismatch at each bus times the intensity there, so it is close to zero.
         """
         out = self.load_t_per_h.sum(axis=1) + self.loss_t_per_h.sum(axis=1)
         residual: FloatArray = self.source_t_per_h.sum(axis=1) - out
         return residual
 
 
-def _product(p_mw: FloatArray, t_per_mwh: FloatArray) -> FloatArray:
-    """Carbon of a flow; where nothing flows the intensity is NaN and the carbon 0."""
+def _compute_carbon_flow(p_mw: FloatArray, t_per_mwh: FloatArray) -> FloatArray:
+    """Multiply power by intensity; the NaN intensity of a zero flow gives zero carbon."""
     carbon: FloatArray = p_mw * t_per_mwh
     carbon[t_per_mwh != t_per_mwh] = 0.0  # noqa: PLR0124 - NaN, without numpy
     return carbon
@@ -148,42 +152,42 @@ def _product(p_mw: FloatArray, t_per_mwh: FloatArray) -> FloatArray:
 
 @dataclass(frozen=True, slots=True)
 class SourceShares:
-    """Where the power of some sources goes in one snapshot, sparse by column.
+    """Distribution of selected sources' power in one snapshot, as sparse columns.
 
     Column i holds the power of source `sources[i]` through each bus that it reaches: entries
     `start[i]` to `start[i + 1]` of `bus` and `p_mw`.
     """
 
     sources: IntArray
-    """Positions in the network's sources."""
+    """Indices into the network's sources."""
     start: IntArray
-    """One more than sources."""
+    """Column offsets; one more than there are sources."""
     bus: IntArray
     p_mw: FloatArray
-    """> 0, part of the power through the bus that is from the source."""
+    """Part of the power through the bus that comes from the source, > 0."""
 
 
 @dataclass(frozen=True, slots=True)
 class Allocation:
-    """The carbon of one delivery slot in whole micrograms, to the unit."""
+    """Exactly balanced carbon allocation of one delivery slot, in integer micrograms."""
 
     emitted_ug: tuple[int, ...]
-    """Of each source, also imports and stores, in the order of the network."""
+    """Carbon per source, including imports and storage, in network order."""
     load_ug: tuple[int, ...]
-    """Of each load, also exports, charging and shunts."""
+    """Carbon per load, including exports, charging and shunts."""
     loss_ug: tuple[int, ...]
-    """Of each branch; negative where a branch of an equivalent circuit gains power."""
+    """Carbon per branch loss; negative where a branch of an equivalent circuit gains power."""
     generated_ug: int
     imported_ug: int
     consumed_ug: int
     lost_ug: int
-    """In branches and shunts."""
+    """Carbon of the losses in branches and shunts."""
     stored_ug: int
-    """Charged less discharged."""
+    """Carbon charged minus carbon discharged."""
     exported_ug: int
 
     @property
     def residual_ug(self) -> int:
         """Generated + imported - consumed - lost - stored - exported: always 0."""
-        gone = self.consumed_ug + self.lost_ug + self.stored_ug + self.exported_ug
-        return self.generated_ug + self.imported_ug - gone
+        outflow_ug = self.consumed_ug + self.lost_ug + self.stored_ug + self.exported_ug
+        return self.generated_ug + self.imported_ug - outflow_ug

@@ -1,7 +1,8 @@
-"""Carbon as it stands on the ledger: whole micrograms for each slot and member.
+"""Carbon records on the ledger, in integer micrograms per slot and member.
 
-Micrograms are exact: mg/kWh times Wh. Physical carbon follows the power flow; contractual carbon
-follows the contracts. They answer different questions and are never added up.
+Micrograms are exact, because they are mg/kWh times Wh. Physical (location-based) carbon follows the
+power flow, and contractual (market-based) carbon follows the contracts. They answer different
+questions and are never added together.
 """
 
 from __future__ import annotations
@@ -13,35 +14,35 @@ from msgspec import Meta
 from gridpact.core.codec import Hash, Int64, Natural, Quantity, Wire
 
 Micrograms = Annotated[int, Meta(ge=0, le=2**62)]
-"""Up to 4.6 million tonnes; a sum may leave 64 bits and is refused then."""
+"""Up to 4.6 million tonnes; a sum that exceeds 64 bits is rejected."""
 
 
 class CarbonRules(Wire, frozen=True):
-    """What a market's energy emits by agreement, mg/kWh; fixed for the life of the chain."""
+    """Agreed emission factors of a market in mg/kWh, fixed for the life of the chain."""
 
     generation_mg_per_kwh: Quantity
-    """Of what members generate."""
+    """Emission factor of members' generation."""
     supplier_mg_per_kwh: Quantity
-    """Of what is bought outside the market, as its supplier states it: contractual carbon only."""
+    """Supplier's declared factor for energy bought outside the market; market-based only."""
 
 
 class SlotCarbon(Wire, frozen=True):
-    """Carbon of one slot over all members, public; what goes in comes out.
+    """Public carbon balance of one slot over all members.
 
     imported + generated + discharged = load + charged + lost + exported, both in Wh and in
     micrograms.
     """
 
     import_mg_per_kwh: Quantity
-    """What the external grids emitted in this slot."""
+    """Emission factor of the external grids in this slot."""
     imported_wh: Natural
     generated_wh: Natural
-    """By members, less what was spilled."""
+    """Members' generation, net of spilled energy."""
     discharged_wh: Natural
     load_wh: Natural
     charged_wh: Natural
     lost_wh: Int64
-    """In lines, transformers and shunts; the rounding of the power flow to whole Wh is in it."""
+    """Losses in lines, transformers and shunts, including the rounding of the power flow to Wh."""
     exported_wh: Natural
     imported_ug: Natural
     generated_ug: Natural
@@ -53,15 +54,15 @@ class SlotCarbon(Wire, frozen=True):
 
     @property
     def residual_wh(self) -> int:
-        """What went in less what came out: 0."""
-        gone = self.load_wh + self.charged_wh + self.lost_wh + self.exported_wh
-        return self.imported_wh + self.generated_wh + self.discharged_wh - gone
+        """Energy inflow minus outflow, which must be 0."""
+        outflow_wh = self.load_wh + self.charged_wh + self.lost_wh + self.exported_wh
+        return self.imported_wh + self.generated_wh + self.discharged_wh - outflow_wh
 
     @property
     def residual_ug(self) -> int:
-        """Emitted + imported less loads, losses, stored change and exported: 0."""
-        gone = self.load_ug + self.charged_ug + self.lost_ug + self.exported_ug
-        return self.imported_ug + self.generated_ug + self.discharged_ug - gone
+        """Carbon inflow minus outflow, which must be 0."""
+        outflow_ug = self.load_ug + self.charged_ug + self.lost_ug + self.exported_ug
+        return self.imported_ug + self.generated_ug + self.discharged_ug - outflow_ug
 
 
 class MemberCarbon(Wire, frozen=True):
@@ -73,13 +74,13 @@ class MemberCarbon(Wire, frozen=True):
     discharged_wh: Natural
     load_ug: Micrograms
     charged_ug: Micrograms
-    """That the storage took in."""
+    """Carbon charged into the member's storage."""
     discharged_ug: Micrograms
-    """That it gave back."""
+    """Carbon released from the member's storage."""
 
     @property
     def net_wh(self) -> int:
-        """What the member's meters see, + = export."""
+        """Net energy at the member's meters, + = export."""
         return self.generated_wh + self.discharged_wh - self.load_wh - self.charged_wh
 
 
@@ -89,44 +90,44 @@ class CarbonLine(Wire, frozen=True):
     slot_start_s: Natural
     physical: MemberCarbon
     bought_wh: Natural
-    """By contract, of other members, as far as the lines could carry it and it was used."""
+    """Energy contracted from other members, as far as it was deliverable and consumed."""
     bought_ug: Natural
-    """Contractual: at the market's factor of generation."""
+    """Market-based carbon of `bought_wh`, at the market's generation factor."""
     supplied_wh: Natural
-    """Metered beyond contracts: from outside."""
+    """Metered energy beyond the contracts, which came from the supplier."""
     supplied_ug: Natural
-    """Contractual: at the supplier's factor."""
+    """Market-based carbon of `supplied_wh`, at the supplier's factor."""
 
 
 class CarbonStatement(Wire, frozen=True):
-    """A participant's carbon of one day; its lines are kept beside it under `frontier`."""
+    """A participant's daily carbon totals; the lines are stored separately under `frontier`."""
 
     load_wh: Int64
     generated_wh: Int64
     charged_wh: Int64
     discharged_wh: Int64
     load_ug: Int64
-    """Physical: of what was used."""
+    """Location-based carbon of the consumption."""
     charged_ug: Int64
     discharged_ug: Int64
     bought_wh: Int64
     bought_ug: Int64
-    """Contractual, of energy bought of members."""
+    """Market-based carbon of the energy bought from members."""
     supplied_wh: Int64
     supplied_ug: Int64
-    """Contractual, of energy from outside."""
+    """Market-based carbon of the energy from the supplier."""
     lines: Natural
     frontier: list[Hash]
     """Subtree hashes of the RFC 6962 tree over the salted lines."""
 
 
 class CarbonStore(Wire, frozen=True):
-    """Carbon that a member's storage holds in one market; what was in it at first is 0."""
+    """Carbon held in a member's storage in one market; the initial charge counts as 0."""
 
     held_ug: Natural
 
 
 class MemberParts(Wire, frozen=True):
-    """A member's part of consecutive slots, waiting for the sums of these slots."""
+    """A member's carbon records for consecutive slots, pending until the slot totals arrive."""
 
     slots: list[MemberCarbon]

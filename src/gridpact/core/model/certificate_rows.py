@@ -1,4 +1,4 @@
-"""Certificates one slot a row, as files for other registers have them."""
+"""Certificates in one row per slot, as exchanged with other registries."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from enum import Enum
 
 
 class Status(Enum):
-    """What has become of certificates."""
+    """Lifecycle status of certificates."""
 
     ACTIVE = "active"
     LOCKED = "locked"
@@ -16,11 +16,11 @@ class Status(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CertificateRow:
-    """Certificates of one device and slot that share one fate."""
+    """Certificates of one device and slot that have the same status and history."""
 
     device: str
     first: int
-    """Number of the first, from 0."""
+    """Serial number of the first certificate, counted from 0."""
     count: int
     certificate_wh: int
     start_s: int
@@ -29,18 +29,18 @@ class CertificateRow:
     technology: str
     capacity_w: int
     commissioned: str
-    """YYYY-MM-DD."""
+    """Commissioning date, YYYY-MM-DD."""
     location: str
     zone: str
     issuer: str
     support: str
     """`none`, `investment`, `production` or `both`."""
     official: bool
-    """False: an internal claim."""
+    """False if the certificates are only an internal claim."""
     expires: str
-    """Last day on which they can be used; empty when not known."""
+    """Last day of validity; empty if unknown."""
     trade: str
-    """With which the energy was sold, as bills name it; `shared` where sales of the market have no
-    numbers; empty where it was not sold to a member."""
+    """Id of the trade that sold the energy, as on bills; `shared` in markets without numbered
+    trades; empty if it was not sold to a member."""
     lineage: str
     """Hash of the bundle, in hexadecimal."""

@@ -1,11 +1,11 @@
-"""Schemes of certificates, as data: a zone names one, or brings its own numbers."""
+"""Built-in certificate schemes. A zone either names one or defines its own."""
 
 from __future__ import annotations
 
 from gridpact.core.model.certificates import Scheme
 
 MWH = 1_000_000
-"""Wh."""
+"""One megawatt-hour, in Wh."""
 RENEWABLE = [
     "biomass",
     "geothermal",
@@ -54,4 +54,4 @@ SCHEMES = {
         ),
     )
 }
-"""By name."""
+"""Built-in schemes by name."""

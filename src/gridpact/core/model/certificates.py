@@ -1,11 +1,12 @@
-"""What the state holds about certificates: zones, devices, readings of final slots, bundles, use.
+"""Certificate records in the ledger state: zones, devices, final readings, bundles and usage.
 
-Everything is kept by day, with one number for each slot: place n of each list belongs to the n-th
-slot of the day that became final, as `FinalSlots` lists them. A member-day is a few entries.
+Records are stored per day with one number per slot. Index n of each list belongs to the n-th slot
+of the day that became final, as listed in `FinalSlots`, so a member needs only a few entries per
+day.
 
-A certificate has no record of its own. Those of a device for one slot are numbered from 0, and a
-bundle is a run of such numbers in each slot of a day. So bundles are split and merged by moving
-borders, and a Wh that is in two bundles is two runs that overlap.
+A certificate has no record of its own. The certificates of a device and slot are numbered from 0,
+and a bundle holds a range of these numbers for each slot of a day. Bundles are split and merged by
+moving range boundaries, and a double-counted Wh shows as two overlapping ranges.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ PartsPerMillion = Annotated[int, Meta(ge=0, le=1_000_000)]
 FREE = 0
 """`locked_by` of a bundle that its owner may use."""
 ON_OFFER = INT64_MAX
-"""`locked_by` of a bundle on the order book: no transaction has such a nonce."""
+"""`locked_by` of a bundle on the order book; no transaction has this nonce."""
 SHARED = -1
-"""In lists of trades: the energy was sold, in a market whose sales have no numbers."""
+"""Trade number for energy that was sold in a market without numbered trades."""
 NO_TRADE = -2
-"""In lists of trades: the energy was not sold to a member, or there are no certificates."""
+"""Trade number for energy that was not sold to a member, or that has no certificates."""
 
 
 class Scheme(Wire, frozen=True):
@@ -37,23 +38,23 @@ class Scheme(Wire, frozen=True):
     certificate_wh: PositiveQuantity
     """Energy of one certificate: 1 for granular ones, 1,000,000 for those of 1 MWh."""
     technologies: list[Name]
-    """That get certificates, sorted."""
+    """Eligible technologies, sorted."""
     valid_days: PositiveQuantity
-    """So long after its day of production a certificate can be transferred and retired."""
+    """Days after production during which a certificate can be transferred and retired."""
     transfers_max: Natural
-    """How often a certificate may change its owner; 0 without a limit."""
+    """Maximum number of transfers of a certificate; 0 means no limit."""
     same_slot: Flag
-    """1: retired only for use in the slot in which the energy was generated."""
+    """1 if a certificate can be retired only against consumption in its own slot."""
     with_trades: Flag
-    """1: issued to the members who bought the energy. 0: to who generated it, to be sold apart."""
+    """1: issued to the buyers of the energy (bundled). 0: issued to the producer (unbundled)."""
     correctable_days: Natural
-    """So long after its slot a reading can be corrected although the slot is final."""
+    """Days after its slot during which a reading can be corrected although the slot is final."""
     official: Flag
     """1: the issuer is an official issuing body. 0: documents call these an internal claim."""
 
 
 class Zone(Wire, frozen=True):
-    """Where one issuer issues certificates by one scheme."""
+    """Area in which one issuer issues certificates under one scheme."""
 
     issuer: Name
     scheme: Scheme
@@ -61,7 +62,7 @@ class Zone(Wire, frozen=True):
 
 
 class Support(IntEnum):
-    """Public money that a plant has received."""
+    """Public subsidy that a plant has received."""
 
     NONE = 0
     INVESTMENT = 1
@@ -70,75 +71,78 @@ class Support(IntEnum):
 
 
 class DeviceTerms(Wire, frozen=True):
-    """A plant, storage or load as its owner and issuer describe it."""
+    """Master data of a plant, storage unit or load, as declared by its owner and the issuer."""
 
     zone: Name
     meter: Name
-    """At the owner's connection."""
+    """Meter at the owner's grid connection."""
     submetered: Flag
-    """1: registers of its own behind that meter count. 0: the meter's registers do."""
+    """1 if the device has its own registers behind that meter; 0 if the meter's registers count."""
     technology: Name
-    """As in the table of `docs/carbon.md`; `storage` or `load` for what generates nothing."""
+    """Technology name from the table in `docs/carbon.md`; `storage` or `load` for
+    non-generators."""
     location: Name
     capacity_w: Quantity
     p_min_w: Annotated[int, Meta(ge=-(2**31) + 1, le=0)]
-    """Most active power that it draws, below 0."""
+    """Maximum active power drawn, as a negative number."""
     p_max_w: Quantity
-    """Most active power that it feeds in."""
+    """Maximum active power fed in."""
     q_min_var: Annotated[int, Meta(ge=-(2**31) + 1, le=0)]
     q_max_var: Quantity
     power_factor_permille: Annotated[int, Meta(ge=1, le=1000)]
-    """At which it works; reactive power follows from active power by it, in the same direction."""
+    """Operating power factor, which gives the reactive power; it has the active power's
+    direction."""
     commissioned: Annotated[str, Meta(pattern=r"^(\d{4}-\d\d-\d\d)?\Z")]
-    """Day on which it began to generate; empty when nobody has stated it."""
+    """Commissioning date; empty if not declared."""
     support: Support
     official_go: Flag
-    """1: its output gets official certificates elsewhere, so none are issued here."""
+    """1 if the output gets official guarantees of origin elsewhere, so that none are issued
+    here."""
     efficiency_ppm: PartsPerMillion
-    """Of a storage: energy given back by energy taken in; 0 for others."""
+    """Round-trip efficiency of a storage unit; 0 for other devices."""
 
 
 class PowerLimits(Wire, frozen=True):
-    """What all registered devices of a member can do together."""
+    """Combined power limits of all registered devices of a member."""
 
     gives_w: Natural | None
-    """Most active power that plants and storages feed in; None without any."""
+    """Maximum active power that plants and storage units feed in; None if there are none."""
     takes_w: Natural | None
-    """Most active power that loads and storages draw; None without a load."""
+    """Maximum active power that loads and storage units draw; None if there is no load."""
 
 
 class ListedDevice(Wire, frozen=True):
-    """The public part of a device: its id is taken for ever."""
+    """Public record of a device, which reserves its id permanently."""
 
     zone: Name
     since_phase: Natural
 
 
 class Device(Wire, frozen=True):
-    """A registered device and what its next certificates start from."""
+    """Registered device with the balances that carry over to its next issuance."""
 
     terms: DeviceTerms
     since_phase: Natural
     carried_wh: Natural
-    """Certified energy that does not make a whole certificate yet."""
+    """Certified energy that does not yet amount to a whole certificate."""
     deficit_wh: Natural
-    """Certified energy that a correction took back when the certificates were gone already; the
-    next issuance is smaller by it."""
+    """Certified energy that a correction revoked after the certificates were gone; it is deducted
+    from the next issuance."""
     stored_uwh: Natural
-    """Of a storage: micro-Wh that it may still give back with certificates, since some were retired
-    for its charging."""
+    """Micro-Wh that a storage unit may still discharge with certificates, because certificates were
+    retired for its charging."""
     stored_until: Text
-    """Last day on which a storage got certificates; empty before the first."""
+    """Last day on which a storage unit received certificates; empty before the first."""
 
 
 class FinalSlots(Wire, frozen=True):
-    """Slots of a day that are final, in the order in which they became so."""
+    """Final slots of a day, in the order in which they became final."""
 
     starts_s: list[Natural]
 
 
 class Registers(Wire, frozen=True):
-    """What one meter or submetered device saw on a day, and what became of its output."""
+    """One day's readings of a meter or submetered device, and the certification of its output."""
 
     register: Text
     """Id of the meter, or `device/ID`."""
@@ -149,62 +153,62 @@ class Registers(Wire, frozen=True):
     elsewhere_wh: list[Natural]
     """Part of `given_wh` that has official certificates."""
     numbered: list[Natural]
-    """How many certificates were ever numbered in each slot."""
+    """Count of serial numbers assigned so far in each slot."""
     charged_wh: list[Natural]
     """Part of `taken_wh` of a storage for which certificates were retired."""
 
 
 class SoldPart(Wire, frozen=True):
-    """Energy that a member sold in a slot, and whose certificates go to one other member."""
+    """Energy that a member sold in a slot and whose certificates go to one other member."""
 
     place: Natural
-    """Of the slot in the day."""
+    """Index of the slot in the day."""
     part: Natural
-    """Number among all such parts of the slot. The other member has it in `MeasuredDay.bought`, so
-    neither entry names the other side."""
+    """Number among all such parts of the slot. The other member stores it in `MeasuredDay.bought`,
+    so neither entry names the counterparty."""
     trade: Int64
-    """Number that the trade has in its slot, or `SHARED`."""
+    """Number of the trade in its slot, or `SHARED`."""
     energy_wh: PositiveQuantity
 
 
 class BoughtPart(Wire, frozen=True):
-    """Energy that another member sold in a slot, as that has it in `MeasuredDay.sold`."""
+    """Reference to an entry in the seller's `MeasuredDay.sold`."""
 
     place: Natural
     part: Natural
 
 
 class MeasuredDay(Wire, frozen=True):
-    """Final readings of a member, by register, and what it traded with other members."""
+    """A member's final readings of a day, by register, and its trades with other members."""
 
     starts_s: list[Natural]
-    """Of the slots, as in `FinalSlots`: who proves a reading proves its time too."""
+    """Slot starts as in `FinalSlots`, so that the proof of a reading also proves its time."""
     registers: list[Registers]
     bought_wh: list[Natural]
     sold_wh: list[Natural]
     sold: list[SoldPart]
-    """What `sold_wh` consists of: in each slot in the order of trades."""
+    """Breakdown of `sold_wh`, in trade order within each slot."""
     bought: list[BoughtPart]
-    """Whose certificates are for this member."""
+    """Parts whose certificates go to this member."""
     given_up: list[BoughtPart]
-    """That this member bought, and whose certificates are for one who pays a higher premium."""
+    """Parts that this member bought but whose certificates go to a member with a higher premium."""
 
 
 class DatedPremium(Wire, frozen=True):
-    """What a member pays on top for energy that comes with certificates, from a day on."""
+    """Premium that a member pays for certified energy from a given day on."""
 
     day: Name
     premium_micro_per_kwh: Quantity
 
 
 class Premiums(Wire, frozen=True):
-    """All premiums of a member that have been in force, and the next one, by day."""
+    """A member's past, current and next premiums, sorted by day."""
 
     dated: list[DatedPremium]
 
 
 class Origin(Wire, frozen=True):
-    """What every certificate says about the energy behind it."""
+    """Attributes of the energy behind a certificate."""
 
     device: Name
     zone: Name
@@ -228,31 +232,31 @@ class Bundle(Wire, frozen=True):
     counts: list[Natural]
     """Certificates in each slot."""
     trades: list[Int64]
-    """With which trade the energy of each slot was sold: its number there, `SHARED` or `NO_TRADE`.
-    Empty where none was."""
+    """Trade that sold each slot's energy: its number, `SHARED` or `NO_TRADE`. The list is empty if
+    nothing was sold."""
     transfers: Natural
-    """How often they have changed their owner."""
+    """Number of transfers so far."""
     locked_by: Natural
-    """Nonce of the owner's transaction that holds them, `ON_OFFER` or `FREE`."""
+    """Nonce of the owner's transaction that locks the bundle, `ON_OFFER` or `FREE`."""
     lineage: Hash
-    """Of these numbers and of the bundle from which they were taken."""
+    """Hash of these serial numbers and of the parent bundle."""
 
 
 class Holding(Wire, frozen=True):
-    """Certificates that a member holds, of one day of production."""
+    """A member's certificates from one day of production."""
 
     bundles: list[Bundle]
 
 
 class OwnCertificates(Wire, frozen=True):
-    """How many certificates of a zone count for a member: those that it holds or has retired."""
+    """Number of a zone's certificates that a member holds or has retired."""
 
     counts: list[tuple[Name, PositiveQuantity]]
-    """(day of production, certificates)."""
+    """Pairs of production day and certificate count."""
 
 
 class DailyUse(Wire, frozen=True):
-    """What a member used on a day, and the certificates that were retired for it.
+    """A member's consumption on one day and the certificates retired against it.
 
     This is the statement that a member proves to others. It names no meter and no generation.
     """
@@ -260,16 +264,16 @@ class DailyUse(Wire, frozen=True):
     starts_s: list[Natural]
     used_wh: list[Natural]
     retired_wh: list[Natural]
-    """Never above `used_wh`, unless a correction lowered that afterwards."""
+    """At most `used_wh`, unless a later correction lowered the consumption."""
     carbon_ug: Natural
-    """Contractual carbon of what was used; 0 where the market has no carbon rules."""
+    """Market-based carbon of the consumption; 0 if the market has no carbon rules."""
     lines: Natural
     frontier: list[Hash]
     """Subtree hashes of the RFC 6962 tree over the salted `UseLine`s."""
 
 
 class Retired(Wire, frozen=True):
-    """Certificates that were retired, and the use that they stand for."""
+    """Retired certificates and the consumption that they cover."""
 
     produced: Name
     """Day of production."""
@@ -277,16 +281,16 @@ class Retired(Wire, frozen=True):
     firsts: list[Natural]
     counts: list[Natural]
     trades: list[Int64]
-    """As in `Bundle`."""
+    """Trade numbers, as in `Bundle.trades`."""
     lineage: Hash
     storage: Name | None
-    """The storage that was charged; None for what was used at once."""
+    """Storage unit that was charged; None for direct consumption."""
     energy_wh: list[Natural]
-    """In each slot of the day of use."""
+    """Energy covered in each slot of the day of consumption."""
 
 
 class CorrectedUse(Wire, frozen=True):
-    """A compensating entry: what a reading that was corrected after `final` changed."""
+    """Compensating entry for a reading that was corrected after its slot became final."""
 
     slot_start_s: Natural
     before_wh: Natural
@@ -294,20 +298,20 @@ class CorrectedUse(Wire, frozen=True):
 
 
 class UseLine(Wire, frozen=True):
-    """One line of a statement: either of the two."""
+    """Line of a usage statement; exactly one of the two fields is set."""
 
     retired: Retired | None
     corrected: CorrectedUse | None
 
 
 class SourceSums(Wire, frozen=True):
-    """One technology of a zone on one day, over all members."""
+    """Totals of one technology in a zone on one day, over all members."""
 
     technology: Name
     generated_wh: Natural
-    """By registered devices."""
+    """Generation of the registered devices."""
     issued: Natural
-    """Certificates; so are the others."""
+    """Number of certificates, as are `retired`, `expired` and `withdrawn`."""
     retired: Natural
     expired: Natural
     withdrawn: Natural
@@ -316,6 +320,6 @@ class SourceSums(Wire, frozen=True):
 
 
 class ZoneDay(Wire, frozen=True):
-    """Public sums of a zone's day of production, by technology."""
+    """Public totals of a zone for one day of production, by technology."""
 
     sources: list[SourceSums]

@@ -1,6 +1,7 @@
-"""The electrical grid: its parts, what a power flow came to, and what limits did to trades.
+"""Network elements, power flow results, operating limits and curtailment results.
 
-Nouns only: `grid` reads, solves and curtails. All power is of three phases together, balanced.
+This module holds data types only; the `grid` package reads, solves and curtails. All power is the
+total of a balanced three-phase system.
 """
 
 from __future__ import annotations
@@ -26,23 +27,23 @@ class BranchEnd(IntEnum):
 
 
 class EquivalentCircuit(IntEnum):
-    """How a transformer's no-load admittance is placed."""
+    """Position of a transformer's magnetizing admittance in its equivalent circuit."""
 
     T = 1
-    """in the middle, between two halves of the series impedance."""
+    """Between the two halves of the series impedance."""
     PI = 2
-    """one half at either end."""
+    """One half at each end."""
 
 
 class SwitchKind(IntEnum):
-    """What a switch joins its bus with."""
+    """Kind of element that a switch connects to its bus."""
 
     BUS = 1
-    """another bus, without impedance."""
+    """Another bus, without impedance."""
     LINE = 2
-    """the end of a line."""
+    """One end of a line."""
     TRANSFORMER = 3
-    """the end of a transformer."""
+    """One end of a transformer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,47 +52,47 @@ class Bus:
 
     bus_id: str
     name: str
-    """In the source; may be empty or repeated."""
+    """Name in the source file; may be empty or duplicated."""
     nominal_kv: float
-    """Line-to-line, > 0; what one per unit means."""
+    """Nominal line-to-line voltage, > 0; the base of per-unit values."""
     in_service: bool
-    """False: dead, and every branch end and switch at it is open."""
+    """If false, the bus is de-energized and all branch ends and switches at it are open."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A cable or overhead line, or several equal ones in parallel."""
+    """Cable or overhead line, or several identical ones in parallel."""
 
     line_id: str
     from_bus: str
     to_bus: str
     length_km: float
-    """> 0."""
+    """Length, > 0."""
     r_ohm_per_km: float
-    """Series resistance of one, >= 0."""
+    """Series resistance per circuit, >= 0."""
     x_ohm_per_km: float
-    """Series reactance of one."""
+    """Series reactance per circuit."""
     c_nf_per_km: float
-    """Capacitance of one, >= 0."""
+    """Capacitance per circuit, >= 0."""
     g_us_per_km: float
-    """Conductance of the insulation of one, >= 0."""
+    """Insulation conductance per circuit, >= 0."""
     max_i_a: float
-    """Current that one may carry for long, derating included; infinite when it is not known."""
+    """Continuous current rating per circuit, including derating; infinite if unknown."""
     parallel: int
-    """How many, >= 1."""
+    """Number of parallel circuits, >= 1."""
     in_service: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Transformer:
-    """A transformer with two windings, or several equal ones in parallel: the nameplate."""
+    """Nameplate data of a two-winding transformer, or of several identical ones in parallel."""
 
     transformer_id: str
     from_bus: str
     """Usually the high-voltage side."""
     to_bus: str
     sn_mva: float
-    """Rated power of one, > 0."""
+    """Rated power per transformer, > 0."""
     from_kv: float
     """Rated voltage at the from-side, tap in neutral position."""
     to_kv: float
@@ -99,51 +100,51 @@ class Transformer:
     vk_percent: float
     """Short-circuit voltage, > 0."""
     vkr_percent: float
-    """Its real part, 0 .. vk_percent."""
+    """Real part of the short-circuit voltage, 0..vk_percent."""
     pfe_kw: float
-    """No-load losses of one, >= 0."""
+    """No-load losses per transformer, >= 0."""
     i0_percent: float
     """No-load current, >= 0."""
     shift_degree: float
-    """How far the to-side lags behind the from-side: 30 x the clock number of the vector group."""
+    """Phase lag of the to-side behind the from-side: 30 x the clock number of the vector group."""
     tap_end: BranchEnd
     """The winding with the tap changer."""
     tap_position: float
     tap_neutral: float
     """Position at which the rated voltages hold."""
     tap_step_percent: float
-    """Voltage that one position adds, in percent of the rated voltage of the winding; 0 without a
-    tap changer."""
+    """Voltage change per tap position, in percent of the winding's rated voltage; 0 without a tap
+    changer."""
     parallel: int
-    """How many, >= 1."""
+    """Number of parallel transformers, >= 1."""
     derating: float
-    """Share of the rated power that may be used for long, > 0."""
+    """Share of the rated power that may be used continuously, > 0."""
     circuit: EquivalentCircuit
     in_service: bool
     tap_step_degree: float = 0.0
-    """Angle between the voltage of the winding and the voltage that a position adds."""
+    """Angle between the winding voltage and the voltage that one tap step adds."""
 
 
 @dataclass(frozen=True, slots=True)
 class ExternalGrid:
-    """A grid beyond this one, which holds the voltage."""
+    """Upstream grid that acts as the voltage source (slack)."""
 
     external_grid_id: str
     bus: str
     vm_pu: float
-    """Voltage that it holds behind its own impedance, > 0."""
+    """Source voltage behind the internal impedance, > 0."""
     va_degree: float
     short_circuit_mva: float
-    """What its own impedance lets through at nominal voltage, > 0; infinite when the voltage is
-    held at the bus itself."""
+    """Short-circuit power at nominal voltage, > 0; infinite if the voltage is fixed at the bus
+    itself."""
     rx_ratio: float
-    """Resistance over reactance of its own impedance."""
+    """R/X ratio of the internal impedance."""
     in_service: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Switch:
-    """Opens or closes a connection without impedance."""
+    """Ideal switch, without impedance."""
 
     switch_id: str
     bus: str
@@ -168,12 +169,12 @@ class Shunt:
 
 @dataclass(frozen=True, slots=True)
 class VoltageShares:
-    """Which shares of a power follow the voltage of its bus; what is left of 1 is constant."""
+    """Voltage dependence of a load (ZIP model); the remaining share is constant power."""
 
     impedance: float = 0.0
-    """Of a constant impedance: follows the square of the voltage. 0..1."""
+    """Constant-impedance share, 0..1, proportional to the square of the voltage."""
     current: float = 0.0
-    """Of a constant current: follows the voltage. 0..1."""
+    """Constant-current share, 0..1, proportional to the voltage."""
 
 
 CONSTANT_POWER = VoltageShares()
@@ -181,27 +182,27 @@ CONSTANT_POWER = VoltageShares()
 
 @dataclass(frozen=True, slots=True)
 class NominalLoad:
-    """A load or plant of the source with the power that it states there."""
+    """Load or generator with the power that the source file gives it."""
 
     load_id: str
     bus: str
     p_w: float
-    """At nominal voltage, + = consumption, - = generation."""
+    """Active power at nominal voltage, + = consumption, - = generation."""
     q_var: float
-    """At nominal voltage, + = inductive consumption."""
+    """Reactive power at nominal voltage, + = inductive consumption."""
     p_shares: VoltageShares = CONSTANT_POWER
     q_shares: VoltageShares = CONSTANT_POWER
 
 
 @dataclass(frozen=True, slots=True)
 class Network:
-    """A checked network: ids are unique, references lead somewhere, every value is in its range.
+    """Validated network: ids are unique, references resolve and all values are in range.
 
-    Buses may still be without a path to an external grid; `grid.unsupplied` names them.
+    Buses may still lack a path to an external grid; `grid.unsupplied` lists them.
     """
 
     reference: str
-    """How scenarios name it."""
+    """Name by which scenarios refer to the network."""
     frequency_hz: float
     buses: tuple[Bus, ...]
     lines: tuple[Line, ...]
@@ -210,10 +211,10 @@ class Network:
     switches: tuple[Switch, ...]
     shunts: tuple[Shunt, ...]
     loads: tuple[NominalLoad, ...]
-    """Information only: a power flow takes its load as an argument."""
+    """Informational only; a power flow takes its loads as an argument."""
     unsupported: tuple[str, ...]
-    """What the source also holds and this network leaves out. An entry that can move the flow
-    says in which way."""
+    """Elements of the source file that are not modelled. An entry that can affect the power flow
+    says how."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,12 +230,12 @@ class PowerFlow:
     branch_ids: tuple[str, ...]
     external_grid_ids: tuple[str, ...]
     from_bus: IntArray
-    """Shape (L,), positions in `bus_ids`."""
+    """Shape (L,), indices into `bus_ids`."""
     to_bus: IntArray
-    """Shape (L,), positions in `bus_ids`."""
+    """Shape (L,), indices into `bus_ids`."""
     busbar: IntArray
-    """Shape (B,): position of the first bus with which closed switches join this one; its own
-    position when they join it with none before."""
+    """Shape (B,): index of the first bus in the group that closed switches join this bus to, which
+    may be its own."""
     supplied: BoolArray
     """Shape (B,): whether the bus has a path to an external grid."""
     p_load_w: FloatArray
@@ -254,13 +255,13 @@ class PowerFlow:
     q_to_mvar: FloatArray
     """Shape (S, L)."""
     current_a: FloatArray
-    """Shape (S, L), at the end that is loaded more."""
+    """Shape (S, L), current at the more heavily loaded end."""
     loading_percent: FloatArray
-    """Shape (S, L), current over what the branch may carry; NaN when that is not known."""
+    """Shape (S, L), current relative to the branch rating; NaN if the rating is unknown."""
     p_external_mw: FloatArray
     """Shape (S, E), + = into the network."""
     losses_w: FloatArray
-    """Shape (S,), of all branches and shunts."""
+    """Shape (S,), total losses of branches and shunts."""
     converged: BoolArray
     """Shape (S,)."""
 
@@ -274,47 +275,47 @@ _BY_SNAPSHOT = (
     *("p_load_w", "q_load_var", "vm_pu", "va_degree", "p_from_mw", "p_to_mw", "q_from_mvar"),
     *("q_to_mvar", "current_a", "loading_percent", "p_external_mw", "losses_w", "converged"),
 )
-"""What a power flow has a row of for each snapshot."""
+"""Fields of `PowerFlow` that have one row per snapshot."""
 
 
 @dataclass(frozen=True, slots=True)
 class GridLimits:
-    """What voltages and loadings must keep to."""
+    """Operating limits for voltage and branch loading."""
 
     vm_min_pu: float = 0.9
     vm_max_pu: float = 1.1
     """Source: EN 50160:2010, section 4.2.2: 10 % around the nominal voltage in low voltage."""
     loading_max_percent: float = 100.0
-    """Of the current that a branch may carry for long."""
+    """Maximum loading, in percent of the branch's continuous current rating."""
 
 
 class LimitKind(IntEnum):
-    """Which limit is meant."""
+    """Kind of limit violation."""
 
     LOADING = 1
-    """a branch carries more than it may."""
+    """A branch is overloaded."""
     UNDERVOLTAGE = 2
     OVERVOLTAGE = 3
     COLLAPSE = 4
-    """the power flow has no solution: the grid cannot carry the load."""
+    """The power flow has no solution because the grid cannot carry the load."""
 
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A limit that does not hold."""
+    """Violation of an operating limit."""
 
     kind: LimitKind
     snapshot: int
-    """Position in the power flow."""
+    """Index of the snapshot in the power flow."""
     element: str
-    """Id of the branch or bus; empty when a collapse has no known place."""
+    """Id of the branch or bus; empty if a collapse cannot be located."""
     value: float
     """Percent for loading, per unit for voltages; NaN for a collapse."""
     limit: float
-    """In the unit of `value`."""
+    """Violated limit, in the unit of `value`."""
     severity: float
-    """How far beyond: 0.2 is a loading 20 % above its limit, or a voltage that is away from 1 pu
-    20 % further than its limit is; infinite for a collapse."""
+    """Relative excess; infinite for a collapse. 0.2 is a loading 20 % above its limit, or a
+    deviation from 1 pu that is 20 % larger than allowed."""
 
     def __str__(self) -> str:
         if self.kind == LimitKind.COLLAPSE:
@@ -333,53 +334,52 @@ class Violation:
 
 
 class CurtailmentRule(IntEnum):
-    """Whose trades give way when the grid cannot carry all."""
+    """Rule that selects the trades to curtail under congestion."""
 
     PRO_RATA = 1
-    """all that load the binding place, each by the same share."""
+    """Curtail all trades that load the binding constraint by the same share."""
     LAST_IN_FIRST_OUT = 2
-    """of those that load the binding place, the one made last, then the one before."""
+    """Curtail the trades that load the binding constraint from newest to oldest."""
 
 
 @dataclass(frozen=True, slots=True)
 class BusTrade:
-    """A trade as the grid sees it: energy of one slot from one bus to another."""
+    """Trade expressed as one slot's energy from one bus to another."""
 
     trade_id: str
     seller_bus: str
     buyer_bus: str
     energy_wh: int
-    """>= 0."""
+    """Traded energy, >= 0."""
     made: int
-    """Place in the order in which trades were made; equal ones by trade id."""
+    """Position in the order in which trades were made; ties are broken by trade id."""
 
 
 @dataclass(frozen=True, slots=True)
 class DeliverableTrade:
-    """How much of a trade the grid can carry."""
+    """Deliverable and curtailed energy of one trade."""
 
     trade_id: str
     delivered_wh: int
     curtailed_wh: int
-    """>= 0; together with `delivered_wh` the energy traded."""
+    """Curtailed energy, >= 0; with `delivered_wh` it sums to the traded energy."""
     bound_by: tuple[str, ...]
-    """Ids of the branches and buses that took from it, first one first; of the seller's or buyer's
-    bus when that has no supply."""
+    """Ids of the branches and buses that caused curtailment, in order; or of the seller's or
+    buyer's bus if that has no supply."""
 
 
 @dataclass(frozen=True, slots=True)
 class Curtailment:
-    """What the limits of the grid left of one slot's trades."""
+    """Result of curtailing one slot's trades to the grid limits."""
 
     trades: tuple[DeliverableTrade, ...]
-    """In the order given."""
+    """Trades in input order."""
     binding: tuple[Violation, ...]
-    """What would have been violated, in the order in which it was cleared; the values are those
-    before each cut."""
+    """Violations that curtailment resolved, in that order, with their values before each step."""
     pre_existing: tuple[Violation, ...]
-    """What is violated without any trade, worst first; curtailment cannot mend it."""
+    """Violations that exist without any trade, worst first; curtailment cannot resolve them."""
 
     @property
     def curtailed_wh(self) -> int:
-        """Energy of all trades together that is not delivered."""
+        """Total curtailed energy of all trades."""
         return sum(trade.curtailed_wh for trade in self.trades)

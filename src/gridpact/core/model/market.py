@@ -1,4 +1,4 @@
-"""Market nouns as they stand on the ledger: integers only, frozen, no default values."""
+"""Market records on the ledger. They are frozen, contain no floats and have no defaults."""
 
 from __future__ import annotations
 
@@ -19,64 +19,64 @@ from gridpact.core.codec import (
 
 
 class Role(IntFlag):
-    """What a party may do. A party holds any number of roles."""
+    """Permissions of a party, which may hold any number of roles."""
 
     OPERATOR = 1
-    """registers parties, books payments, moves phases."""
+    """Registers parties, books payments and advances phases."""
     ISSUER = 2
     VALIDATOR = 4
-    """moves a phase together with others when the operator is silent."""
+    """Advances a phase jointly with other validators if the operator does not."""
     METERING_OPERATOR = 8
-    """reports for the meters that name it."""
+    """Submits readings for the meters that name it as their reporter."""
     METER = 16
     MEMBER = 32
-    """trades."""
+    """Trades energy."""
     AUDITOR = 64
     SUBSTATION = 128
     CLOUD_PROVIDER = 256
     GRID_COMPANY = 512
     ALLOWANCE_AUTHORITY = 1024
     PRICE_AUTHORITY = 2048
-    """sets tariffs and network fees."""
+    """Sets tariffs and network fees."""
 
 
 class Phase(IntEnum):
-    """Where a delivery slot is in market time.
+    """Stage in the lifecycle of a delivery slot.
 
-    Steps of one, and forward, but where a market gives a slot another gate.
+    A slot advances one phase at a time, except where a market reopens it for another gate.
     """
 
     OPEN = 1
     CLOSED = 2
-    """the gate is closed: no order comes or goes."""
+    """The gate is closed, so orders can be neither submitted nor cancelled."""
     REVEALED = 3
-    """of markets with sealed orders only: what was not opened has lost its deposit."""
+    """Sealed-bid markets only: orders that were not revealed have forfeited their deposit."""
     CLEARED = 4
     DELIVERED = 5
     METERED = 6
-    """every meter has reported."""
+    """Every meter has reported."""
     SETTLED = 7
     FINAL = 8
-    """corrections are over; orders, contracts and readings have left the state."""
+    """The correction period is over; orders, contracts and readings are removed from the state."""
 
 
 OPEN_PHASES = tuple(phase for phase in Phase if phase is not Phase.REVEALED)
-"""The steps of a slot whose orders anybody with the payload can read."""
+"""Phases of a slot whose orders can be read by anyone who has the payload."""
 SEALED_PHASES = tuple(Phase)
-"""The steps of a slot whose orders are sealed until the gate is closed."""
+"""Phases of a slot whose orders are sealed until gate closure."""
 
 
 class Side(IntEnum):
     """An order's direction."""
 
     BID = 1
-    """to buy."""
+    """An order to buy."""
     OFFER = 2
-    """to sell."""
+    """An order to sell."""
 
 
 class Quality(IntEnum):
-    """How a reading came about; a smaller number is better evidence."""
+    """Quality of a reading; a lower number is more reliable."""
 
     MEASURED = 1
     ESTIMATED = 2
@@ -84,24 +84,24 @@ class Quality(IntEnum):
 
 
 class Party(Wire, frozen=True):
-    """Somebody who may send transactions. The id is permanent, the key rotates."""
+    """Identity that may send transactions. The id is permanent, and the key can be rotated."""
 
     public_key: PublicKey
     roles: Natural
     nonce: Natural
-    """The last one used; 0 before the first."""
+    """Last nonce used; 0 before the first transaction."""
     since_phase: Natural
     """Number of the barrier that made the party active."""
 
 
 class Meter(Wire, frozen=True):
-    """A meter and who may report for it."""
+    """Meter and the party that may report for it."""
 
     meter: Name
     reporter: Name
     """The party that may report besides the meter itself; the meter's own id when none."""
     since_phase: Natural
-    """Number of the barrier that made it active; slots opened from then on need its readings."""
+    """Number of the barrier that activated the meter; slots opened later need its readings."""
 
 
 class Metering(Wire, frozen=True):
@@ -120,9 +120,9 @@ class Order(Wire, frozen=True):
     limit_micro_per_kwh: Quantity
     """Private limit: worst price the second stage may use."""
     submitted_ms: Natural
-    """Signed by the sender; breaks ties."""
+    """Submission time as signed by the sender; it breaks ties."""
     escrow_nano: Natural
-    """Worst-case exposure that is held for it."""
+    """Worst-case exposure, held in escrow for the order."""
 
 
 class SlotOrders(Wire, frozen=True):
@@ -132,13 +132,13 @@ class SlotOrders(Wire, frozen=True):
 
 
 class Seal(Wire, frozen=True):
-    """One order that nobody can read yet; its id is (participant, nonce)."""
+    """Sealed order that is not yet revealed; its id is (participant, nonce)."""
 
     nonce: Natural
     commitment: Hash
-    """What the order must hash to when it is revealed."""
+    """Hash that the revealed order must match."""
     deposit_nano: Natural
-    """Held for it; lost when it is not revealed."""
+    """Deposit held for the order, forfeited if it is not revealed."""
 
 
 class SlotSeals(Wire, frozen=True):
@@ -148,7 +148,7 @@ class SlotSeals(Wire, frozen=True):
 
 
 class Contract(Wire, frozen=True):
-    """Agreed delivery in a slot, as one of its two parties holds it."""
+    """Agreed delivery in a slot, as stored by one of its two parties."""
 
     trade: Natural
     """Number in the canonical order of the clearing, from 0; the trade id is
@@ -161,20 +161,20 @@ class Contract(Wire, frozen=True):
     price_sum_micro_per_kwh: Natural
     """Twice the price: the sum of both quotes, so that the midpoint loses nothing."""
     payment_nano: Natural
-    """What this party pays (bid) or gets (offer)."""
+    """Amount that this party pays (bid) or receives (offer)."""
     fee_nano: Natural
     """Network fee, on the buyer's copy."""
     curtailed_wh: Natural
-    """What of the energy the grid could not carry: neither delivered nor paid."""
+    """Energy that the grid could not carry, which is neither delivered nor paid."""
     bound_by: Text
-    """Branch or bus whose limit took it; empty when nothing was curtailed."""
+    """Branch or bus whose limit caused the curtailment; empty if nothing was curtailed."""
 
 
 class SlotContracts(Wire, frozen=True):
     """A participant's contracts in one slot."""
 
     escrow_nano: Natural
-    """Held for all of them until the slot is settled."""
+    """Amount held in escrow for all contracts until the slot is settled."""
     contracts: list[Contract]
 
 
@@ -193,76 +193,76 @@ class SlotReadings(Wire, frozen=True):
     """A participant's readings in one slot."""
 
     readings: list[Reading]
-    """The last version from each sender, by (meter, sender)."""
+    """Latest version from each sender, sorted by (meter, sender)."""
     settled: list[Reading]
-    """Those that the settlement used, by meter, kept when a later version first arrives; empty
-    while the readings are still those of the settlement."""
+    """Readings that the settlement used, sorted by meter. They are saved when the first later
+    version arrives; until then the list is empty."""
 
 
 class LineKind(IntEnum):
-    """What a bill line charges or credits."""
+    """Kind of charge or credit on a bill line."""
 
     PURCHASE = 1
     SALE = 2
     NETWORK_FEE = 3
     GRID_IMPORT = 4
-    """metered need that no contract or other member covers, at the retail tariff."""
+    """Metered demand that no contract or other member covers, at the retail tariff."""
     GRID_EXPORT = 5
-    """metered surplus that no contract or other member takes, at the feed-in tariff."""
+    """Metered surplus that no contract or other member takes, at the feed-in tariff."""
     UNDELIVERABLE = 6
-    """what the grid could not carry of a trade; no money."""
+    """Curtailed part of a trade; the amount is zero."""
     LOST_DEPOSIT = 7
-    """of a sealed order that was not revealed."""
+    """Forfeited deposit of a sealed order that was not revealed."""
     TRANSFER = 8
-    """what a bargain pays, or costs, whatever is delivered."""
+    """Bargaining transfer, paid or received regardless of delivery."""
     COMPENSATION = 9
-    """for energy of a bargain that its seller did not deliver."""
+    """Compensation for bargained energy that the seller did not deliver."""
     HANDLING_FEE = 10
-    """what a contract between two members costs each of them."""
+    """Fee that each party of a bilateral contract pays."""
     DAMAGES = 11
-    """what a side that did not keep a contract pays to make the other whole."""
+    """Damages that the defaulting party of a contract pays to its counterparty."""
     FINE = 12
-    """what a side that did not keep a contract pays to others."""
+    """Fine that the defaulting party of a contract pays to others."""
     FINE_SHARE = 13
-    """part of such fines that a member gets who kept its contracts."""
+    """Share of such fines for a member that fulfilled its contracts."""
     PREMIUM = 14
-    """for certificates of energy that another member bought."""
+    """Premium for the certificates of energy that another member bought."""
 
 
 class BillLine(Wire, frozen=True):
-    """One amount of a bill with what it comes from: a trade or a reading, and a price."""
+    """One amount on a bill, with its price and the trade or reading that it is based on."""
 
     slot_start_s: Natural
     kind: LineKind
     correction: Int64
-    """0 in the first settlement; in the n-th correction -n for an entry that takes an earlier
-    line back and +n for the one that replaces it."""
+    """0 in the first settlement. In the n-th correction, -n for the reversal of an earlier line and
+    +n for its replacement."""
     reference: Text
-    """Trade id, `<market>.<slot start>.shared` of what is shared beyond contracts,
-    `<meter>/v<version>` of each reading used, `<trade id>@<branch or bus>` of what the grid could
-    not carry, or `order/<nonce>`."""
+    """Trade id; `<market>.<slot start>.shared` for energy shared beyond contracts;
+    `<meter>/v<version>` for each reading used; `<trade id>@<branch or bus>` for curtailed energy;
+    or `order/<nonce>`."""
     energy_wh: Natural
     price_sum_micro_per_kwh: Int64
     """Twice the price."""
     amount_nano: Int64
-    """+ the participant gets it, - the participant pays it."""
+    """Amount of the line; + = the participant receives it, - = the participant pays it."""
 
 
 class Bill(Wire, frozen=True):
-    """A participant's bill of one day; its lines are kept beside it under `lines_root`."""
+    """A participant's daily bill totals; the lines are stored separately under `lines_root`."""
 
     total_nano: Int64
     """Sum of all lines, + in the participant's favour."""
     purchases_nano: Int64
-    """With premiums paid. Of a bargain: transfers paid, compensation received."""
+    """Purchases and premiums paid; in bargaining, transfers paid and compensation received."""
     sales_nano: Int64
-    """With premiums received. Of a bargain: transfers received, compensation paid."""
+    """Sales and premiums received; in bargaining, transfers received and compensation paid."""
     fees_nano: Int64
-    """With handling fees."""
+    """Network fees and handling fees."""
     grid_import_nano: Int64
     grid_export_nano: Int64
     lost_deposits_nano: Int64
-    """Of contracts between two members: damages and fines, paid or received."""
+    """Forfeited deposits; for bilateral contracts, damages and fines paid or received."""
     bought_wh: Int64
     sold_wh: Int64
     grid_import_wh: Int64
@@ -273,28 +273,28 @@ class Bill(Wire, frozen=True):
 
 
 class CreditNote(Wire, frozen=True):
-    """What corrections changed after a bill was issued. The bill itself stays as it was."""
+    """Corrections made after a bill was issued. The bill itself is never changed."""
 
     bill: Hash
     """Content of the bill's entry: sha256(salt || bill), as the state map holds it."""
     billed_nano: Int64
-    """Total of that bill; with the change it is what is owed now."""
+    """Total of the original bill; adding `change` gives the corrected total."""
     change: Bill
-    """Lines that take amounts back and lines that replace them, added up."""
+    """Totals of the reversing and replacing lines."""
 
 
 class Clock(Wire, frozen=True):
-    """Market time: there is no other."""
+    """Market time, which is the only clock that the ledger rules use."""
 
     phase: Natural
     """Number of the last phase transaction."""
     closed_s: list[Natural]
-    """Start of the latest slot whose gate has closed, by market in the order of the genesis file;
-    transactions of a market expire against its own, others against the latest of all."""
+    """Start of the latest slot whose gate has closed, per market in genesis order. A market's
+    transactions expire against its own entry, and all others against the maximum."""
 
 
 class SlotTariff(Wire, frozen=True):
-    """Prices that hold in one slot, and the bill that it is part of."""
+    """Prices of one slot, and the billing day to which the slot belongs."""
 
     retail_micro_per_kwh: Quantity
     feed_in_micro_per_kwh: SignedQuantity
@@ -305,7 +305,7 @@ class SlotTariff(Wire, frozen=True):
 
 
 class SlotState(Wire, frozen=True):
-    """Public state of one delivery slot: its phase and totals that name nobody."""
+    """Public state of one delivery slot: its phase and anonymous totals."""
 
     phase: Phase
     opened_phase: Natural
@@ -315,40 +315,40 @@ class SlotState(Wire, frozen=True):
     trades: Natural
     traded_wh: Natural
     curtailed_wh: Natural
-    """Part of it that the grid could not carry."""
+    """Part of `traded_wh` that the grid could not carry."""
     second_stage_wh: Natural
     turnover_nano: Natural
-    """Sum of what buyers pay for traded energy, without fees."""
+    """Total that buyers pay for traded energy, excluding fees."""
     reference_price_micro_per_kwh: Int64
     """Mean trade price of the first stage; -1 when there was none."""
     grid_import_wh: Natural
     """Shortages bought from the grid in settlement."""
     grid_export_wh: Natural
     archive: bytes
-    """At `final`: root over the commitments of what left the state; empty before."""
+    """Merkle root of the commitments of the entries removed at `final`; empty before."""
 
 
 class SharedEnergy(Wire, frozen=True):
-    """What members shared in a slot by their meters, so that each can check its part."""
+    """Metered sharing totals of a slot, from which each member can verify its own share."""
 
     surplus_wh: Natural
     """Sum of all export registers."""
     need_wh: Natural
     """Sum of all import registers."""
     shared_wh: Natural
-    """What came from members and went to members; the rest is with the grid."""
+    """Energy supplied by members to members; the rest is exchanged with the grid."""
     contracted_wh: Natural
-    """Part of it that follows from contracts."""
+    """Part of `shared_wh` that contracts cover."""
     turnover_nano: Natural
-    """Sum of what members pay each other for it, without fees."""
+    """Total that members pay each other for shared energy, excluding fees."""
     price_micro_per_kwh: Int64 | None
-    """Of what follows from no contract; None where members have no room for a price."""
+    """Price of shared energy without a contract; None if the tariff leaves no price band."""
 
 
 class Closure(Wire, frozen=True):
-    """What stays in the state of a member that has left."""
+    """Record that remains in the state after a member has left."""
 
     phase: Natural
     """Number of the barrier that closed the account."""
     archive: Hash
-    """Root over the commitments of everything personal that left the state with it."""
+    """Merkle root of the commitments of all personal entries removed with the account."""

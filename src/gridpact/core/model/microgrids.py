@@ -1,8 +1,8 @@
-"""Microgrids that bargain over green power: what each bids for a window, and what came of it.
+"""Bids and clearing results of microgrids that bargain over green power.
 
-Energies are Wh of one period, prices micro-currency per kWh, so that price x energy is nano; costs
-are pico, which a squared energy needs. Stored energy counts at the output side of the storage, in
-micro-Wh: what a charged Wh adds is then a whole number.
+Energies are in Wh per period and prices in micro-currency per kWh, so price x energy is in
+nano-currency. Costs are in pico-currency, which the quadratic term needs. Stored energy is counted
+in micro-Wh at the output side of the storage, so that each charged Wh adds an integer.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from msgspec import Meta
 from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Quantity, Wire
 
 PERIODS_MAX = 192
-"""Of one window: two days of quarter hours."""
+"""Maximum number of periods in a window: two days of quarter hours."""
 MICROGRIDS_MAX = 512
-"""In one clearing."""
+"""Maximum number of microgrids in one clearing."""
 STEPS_MAX = 4
-"""Of the green demand in one bid."""
+"""Maximum number of green demand steps in one bid."""
 
 Price = Annotated[int, Meta(ge=-(2**31), le=2**31 - 1)]
 """Micro-currency per kWh; grid prices may be negative."""
@@ -34,25 +34,25 @@ class Turbine(Wire, frozen=True):
     quadratic_pico_per_wh2: Annotated[int, Meta(ge=0, le=2**20)]
     linear_micro_per_kwh: Quantity
     energy_max_wh: Quantity
-    """Of one period."""
+    """Maximum energy per period."""
 
 
 class Storage(Wire, frozen=True):
-    """Holds green energy only. Source: [AEPS22], eqs. (8)-(11)."""
+    """Storage unit that holds green energy only. Source: [AEPS22], eqs. (8)-(11)."""
 
     energy_max_wh: Quantity
-    """Charged or discharged in one period."""
+    """Maximum energy charged or discharged per period."""
     charge_permille: Permille
     discharge_permille: Permille
     content_min_uwh: Content
     content_max_uwh: Content
     content_start_uwh: Content
     content_end_uwh: Content
-    """What should be left after the window; what is missing costs the market's price of it."""
+    """Target content after the window; a shortfall costs the market's `end_micro_per_kwh`."""
 
 
 class MicrogridBid(Wire, frozen=True):
-    """What one microgrid tells the market for a window: its costs and limits.
+    """Costs and limits that one microgrid submits for a window.
 
     Source: [AEPS22], section 2.1 and eqs. (1)-(12).
     """
@@ -63,38 +63,38 @@ class MicrogridBid(Wire, frozen=True):
     renewable_wh: list[Quantity]
     """Forecast generation."""
     shortage_micro_per_kwh: Quantity
-    """Loss for each kWh of green demand that is not met."""
+    """Penalty per kWh of unmet green demand."""
     turbine: Turbine
     storage: Storage
 
 
 class GreenStep(Wire, frozen=True):
-    """A part of the green demand that is worth less than the parts before it."""
+    """Step of the green demand that is valued lower than the steps before it."""
 
     energy_wh: list[Quantity]
     """One number for each period."""
     shortage_micro_per_kwh: Quantity
-    """Loss for each kWh of it that is not met."""
+    """Penalty per kWh of this step that is not met."""
 
 
 LowerSteps = Annotated[list[GreenStep], Meta(max_length=STEPS_MAX - 1)]
 
 
 class SteppedBid(MicrogridBid, frozen=True):
-    """A bid whose green demand has parts of different worth.
+    """Bid whose green demand has steps of different value.
 
-    `green_demand_wh` is all of it, `shortage_micro_per_kwh` the loss of the first step: what no
-    lower step has. Without lower steps it says what a `MicrogridBid` says. Ours: [AEPS22] has one
-    loss for all green demand.
+    `green_demand_wh` is the total. `shortage_micro_per_kwh` is the penalty of the first step, which
+    is the demand that no lower step covers. Without lower steps this equals a `MicrogridBid`. Ours:
+    [AEPS22] has one penalty for all green demand.
     """
 
     lower_steps: LowerSteps
-    """In falling order of their losses, all below that of the first step; together no more than the
-    green demand of any period."""
+    """Steps in descending order of penalty, all below that of the first step. Their sum is at most
+    the green demand in every period."""
 
 
 class MicrogridTerms(Wire, frozen=True):
-    """What is the same for all in a window."""
+    """Prices that apply to all microgrids in a window."""
 
     retail_micro_per_kwh: list[Price]
     feed_in_micro_per_kwh: list[Price]
@@ -104,7 +104,7 @@ class MicrogridTerms(Wire, frozen=True):
     """Price of stored energy that is missing after the window."""
 
     def since(self, period: int) -> MicrogridTerms:
-        """Return the same for the periods from one on."""
+        """Return the terms for the periods from `period` on."""
         return MicrogridTerms(
             self.retail_micro_per_kwh[period:],
             self.feed_in_micro_per_kwh[period:],
@@ -119,11 +119,11 @@ class SlotBid(Wire, frozen=True):
     nonce: Natural
     bid: MicrogridBid
     escrow_nano: Natural
-    """The most that the slot can cost it, held until the slot is cleared."""
+    """Worst-case cost of the slot, held in escrow until the slot is cleared."""
 
 
 class SlotSteps(Wire, frozen=True):
-    """The lower steps of a slot's bid, beside it in the state; absent where there are none."""
+    """Lower steps of a slot's bid, stored in a separate state entry only if there are any."""
 
     lower_steps: LowerSteps
 
@@ -132,7 +132,7 @@ Packed = Annotated[bytes, Meta(max_length=2**25)]
 
 
 class Certificate(Wire, frozen=True):
-    """Plan and duals of a window, of all together and of each alone, and what follows from them.
+    """Optimality certificate: joint and stand-alone plans, their duals, costs and transfers.
 
     Arrays are packed (`markets.microgrid.exact`) in the order of `Column` and `Row`, microgrids
     outer, periods inner.
@@ -140,35 +140,35 @@ class Certificate(Wire, frozen=True):
 
     plan: Packed
     duals: Packed
-    """pico per Wh; of STORED per Wh of content."""
+    """Dual values in pico per Wh; for the STORED rows, per Wh of content."""
     balance_duals: Packed
     alone_plan: Packed
     """All columns but SELL and PURCHASE."""
     alone_duals: Packed
     cost_nano: list[Int64]
-    """Of each microgrid by the joint plan, before transfers, rounded down."""
+    """Cost of each microgrid under the joint plan, before transfers, rounded down."""
     alone_cost_nano: list[Int64]
-    """Of each without trade, its disagreement point, rounded down."""
+    """Cost of each microgrid without trade (its disagreement point), rounded down."""
     transfer_nano: list[Int64]
-    """For the window; + receives."""
+    """Transfer of each microgrid for the whole window; + = receives."""
     first_transfer_nano: list[Int64]
-    """For the first period alone, which is what a rolling market pays."""
+    """Transfer for the first period alone, which a rolling market pays."""
 
 
 class Flow(Wire, frozen=True):
-    """Energy of a slot between two microgrids, as one of them holds it."""
+    """Energy traded between two microgrids in a slot, as stored by one of them."""
 
     counterparty: Name
     energy_wh: PositiveQuantity
     compensation_micro_per_kwh: Natural
-    """What the seller owes for each kWh that it does not deliver. Source: [AEPS22], eq. (19)."""
+    """Compensation that the seller owes per undelivered kWh. Source: [AEPS22], eq. (19)."""
 
 
 class Agreement(Wire, frozen=True):
-    """What one microgrid has agreed to in a slot: the first period of a cleared window."""
+    """One microgrid's commitment in a slot: the first period of a cleared window."""
 
     transfer_nano: Int64
-    """+ receives; the payment for all its trade, whatever is delivered."""
+    """Payment for all its trade, regardless of delivery; + = receives."""
     green_wh: Quantity
     """Green energy for its own load."""
     charge_wh: Quantity
@@ -177,54 +177,54 @@ class Agreement(Wire, frozen=True):
     sales: list[Flow]
     purchases: list[Flow]
     escrow_nano: Natural
-    """Held until the slot is settled."""
+    """Amount held in escrow until the slot is settled."""
 
 
 class Clearing(Wire, frozen=True):
-    """The best clearing of a slot so far, as anybody may propose one that proves itself.
+    """Best verified clearing of a slot so far; anyone may propose one.
 
-    Of two the one with fewer left out counts, then the one with smaller costs, then hash.
+    Proposals are ranked by fewest excluded microgrids, then by lowest cost, then by hash.
     """
 
     left_out: list[Name]
-    """Microgrids that bid and are not part of it, sorted."""
+    """Microgrids that bid but are excluded from the clearing, sorted."""
     costs_nano: Int64
-    """Of all in it over the window, with trade and without: who states worse plans for what
-    somebody could do alone, to its own gain, loses to who does not."""
+    """Sum of the participants' joint and stand-alone costs over the window. Including the latter
+    makes a proposal lose if it overstates a stand-alone cost for its own gain."""
     certificate: Hash
-    """Of body and certificate."""
+    """Hash of the transaction body and the certificate."""
     agreements: list[Agreement]
-    """By microgrid that is part of it, in the order of their ids."""
+    """Agreements of the included microgrids, sorted by id."""
 
 
 class Column(IntEnum):
     """Quantities of one microgrid in one period: Wh >= 0, but `CONTENT` in micro-Wh."""
 
     BUY = 0
-    """from the grid."""
+    """Energy bought from the grid."""
     TURBINE = 1
     CHARGE = 2
     DISCHARGE = 3
     EXPORT = 4
-    """green surplus to the grid."""
+    """Green surplus exported to the grid."""
     CURTAIL = 5
     GREEN_DEMANDED = 6
-    """green energy used by the demand for it; the rest of that demand is short."""
+    """Green energy that serves the green demand; the rest of that demand is unmet."""
     GREEN_OTHER = 7
-    """green energy used by the rest of the load."""
+    """Green energy that serves the rest of the load."""
     CONTENT = 8
-    """of the storage, at the end of the period."""
+    """Storage content at the end of the period."""
     SELL = 9
-    """to other microgrids."""
+    """Energy sold to other microgrids."""
     PURCHASE = 10
-    """from other microgrids."""
+    """Energy bought from other microgrids."""
     MISSING = 11
-    """stored energy that is short after the window, as if it had come from outside; the last
-    period only."""
+    """Shortfall of stored energy after the window, modelled as an inflow in the last period
+    only."""
 
 
 class Row(IntEnum):
-    """Equations of one microgrid in one period; beside them one a period: sales = purchases.
+    """Constraints per microgrid and period; each period also has one for sales = purchases.
 
     GREEN: renewable + DISCHARGE - CHARGE - EXPORT - CURTAIL - SELL + PURCHASE
            - GREEN_DEMANDED - GREEN_OTHER = 0

@@ -1,4 +1,4 @@
-"""What members ask of the energy that others sell them."""
+"""Members' preferences for the sellers of their energy."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from gridpact.core.model.certificates import Flag
 
 
 class Preference(Wire, frozen=True):
-    """Where a member is, and from whom it would rather buy."""
+    """A member's area and its preferred sellers."""
 
     area: Text
-    """Street, transformer or the like that it shares with its neighbours; empty when not known."""
+    """Street, transformer or similar area shared with neighbours; empty if unknown."""
     near: Flag
-    """1: from members of its area."""
+    """1 if the member prefers sellers in its own area."""
     green: Flag
-    """1: from members whose plants get certificates."""
+    """1 if the member prefers sellers whose plants get certificates."""
 
 
 NO_PREFERENCE = Preference("", 0, 0)
 
 
 class SellerChoice(NamedTuple):
-    """What decides who buys from whom."""
+    """Attributes of a member that are used to pair buyers with sellers."""
 
     preference: Preference
     is_green: bool

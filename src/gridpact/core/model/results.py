@@ -1,4 +1,4 @@
-"""What a run came to: the numbers that tables, reports and other tools read."""
+"""Results of a simulation run, as read by tables, reports and other tools."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class PlacedOrder:
-    """An order as its sender wrote it."""
+    """Order as submitted by its sender."""
 
     participant_id: str
     side: Side
@@ -44,47 +44,47 @@ class PlacedOrder:
 
 @dataclass(frozen=True, slots=True)
 class TradeCut:
-    """A trade that the grid could not carry in full."""
+    """Trade that was partly or fully curtailed."""
 
     trade: int
-    """Its number in the clearing."""
+    """Number of the trade in the clearing."""
     seller: str
     buyer: str
     energy_wh: int
-    """As traded."""
+    """Traded energy before curtailment."""
     curtailed_wh: int
     bound_by: str
-    """Branch or bus whose limit took it."""
+    """Branch or bus whose limit caused the curtailment."""
 
 
 @dataclass(frozen=True, slots=True)
 class TradePath:
-    """Energy of a trade that goes one way."""
+    """Part of a trade's energy that takes one path."""
 
     trade: int
-    """Its number in the clearing."""
+    """Number of the trade in the clearing."""
     seller: str
     buyer: str
     energy_wh: int
     branches: tuple[str, ...]
-    """From the seller to the buyer; none when both are at one place."""
+    """Branches from the seller to the buyer; empty if both are at the same busbar."""
 
 
 @dataclass(frozen=True, slots=True)
 class SlotPaths:
-    """Over which branches the trades of a slot went."""
+    """Paths of a slot's trades through the network."""
 
     queue_hash: str
-    """Of all paths of the slot, in hex: see `docs/routing.md`."""
+    """Hash of all paths of the slot, in hexadecimal; see `docs/routing.md`."""
     losses_uwh: int
-    """On these paths."""
+    """Total losses on these paths."""
     paths: tuple[TradePath, ...]
-    """By trade, then in the order in which routing prefers them."""
+    """Paths sorted by trade, then by routing preference."""
 
 
 @dataclass(frozen=True, slots=True)
 class SlotGrid:
-    """The network in one slot, with what was metered; numbers are None when nothing converged."""
+    """Power flow results for a slot's metered energy; numbers are None without convergence."""
 
     vm_min_pu: float | None
     vm_min_bus: str
@@ -94,16 +94,16 @@ class SlotGrid:
     loading_max_branch: str
     losses_wh: float | None
     from_outside_wh: float | None
-    """Through the external grids, + = into the network."""
+    """Energy exchanged with the external grids, + = into the network."""
     cuts: tuple[TradeCut, ...]
-    """What was curtailed after clearing, by trade."""
+    """Curtailments after clearing, sorted by trade."""
     violations: tuple[Violation, ...]
-    """Limits that were broken all the same, worst first; `snapshot` is the slot's position."""
+    """Violations that remained after curtailment, worst first; `snapshot` is the slot's index."""
 
 
 @dataclass(frozen=True, slots=True)
 class BusBand:
-    """Voltages of one bus over a run."""
+    """Voltage range of one bus over a run."""
 
     bus: str
     vm_min_pu: float | None
@@ -120,20 +120,20 @@ class BranchPeak:
 
 @dataclass(frozen=True, slots=True)
 class GridResult:
-    """The network of a run."""
+    """Network results of a run."""
 
     reference: str
     buses: tuple[BusBand, ...]
     branches: tuple[BranchPeak, ...]
     unsupported: tuple[str, ...]
-    """What its file also holds and was left out."""
+    """Elements of the network file that are not modelled."""
     unsupplied: tuple[str, ...]
-    """Islands without an external grid, in words."""
+    """Descriptions of the islands without an external grid."""
 
 
 @dataclass(frozen=True, slots=True)
 class HomeResult:
-    """What one member's battery, loads and vehicles did over a run."""
+    """Totals of one member's battery, loads and vehicles over a run."""
 
     participant_id: str
     planning: Planning
@@ -146,32 +146,32 @@ class HomeResult:
     vehicle_charged_wh: int
     vehicle_discharged_wh: int
     spilled_wh: int
-    """Sun that nobody took."""
+    """PV energy that was curtailed."""
     fallback_plans: int
-    """Plans for which the rule took over: it was cheaper, or the programme was not solved."""
+    """Number of schedules that fell back to self-consumption: it was cheaper, or the LP failed."""
     shortfalls: tuple[Shortfall, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class ForecastErrors:
-    """How far forecasts were from the meters."""
+    """Error metrics of forecasts against meter readings."""
 
     values: int
-    """How many were compared."""
+    """Number of values compared."""
     mae_wh: float
     """Mean absolute error."""
     rmse_wh: float
     bias_wh: float
-    """Mean of forecast less metered."""
+    """Mean of forecast minus metered energy."""
     naive_mae_wh: float
-    """Of the seasonal naive forecast, on the same values."""
+    """Mean absolute error of the seasonal naive forecast on the same values."""
     skill: float
     """1 - MAE / MAE of the naive forecast: 1 is perfect, 0 no better, below 0 worse; NaN when the
     naive forecast is perfect."""
     pinball_wh: dict[float, float]
     """Mean pinball loss of each quantile."""
     below: dict[float, float]
-    """Share of metered values at or below each quantile; near the quantile when it is right."""
+    """Share of metered values at or below each quantile; near the quantile if well calibrated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,32 +180,32 @@ class SlotResult:
 
     slot: Slot
     state: SlotState
-    """As it stands on the ledger after settlement."""
+    """Ledger state of the slot after settlement."""
     load_wh: int
-    """Gross, all members, with loads that wait or bend and vehicles."""
+    """Gross load of all members, including deferrable and flexible loads and vehicles."""
     pv_wh: int
-    """Gross, all members."""
+    """Gross generation of all members."""
     metered_net_wh: int
     """Sum over members, + = injection."""
     stored_wh: int
-    """What went into batteries less what came out, all members."""
+    """Energy charged minus energy discharged, over all members' batteries."""
     spilled_wh: int
-    """Sun that was not fed in because the lines could not carry it, or export was limited."""
+    """PV energy curtailed because of congestion or an export limit."""
     grid: SlotGrid | None
     """None without a network."""
     shared: SharedEnergy | None = None
-    """What members shared by their meters; None where contracts are paid as they stand."""
+    """Metered sharing totals; None under firm settlement."""
     paths: SlotPaths | None = None
     """None where no trades were routed."""
 
     @property
     def traded_wh(self) -> int:
-        """What members got from members."""
+        """Energy that members received from other members."""
         return self.state.traded_wh if self.shared is None else self.shared.shared_wh
 
     @property
     def turnover_nano(self) -> int:
-        """What they pay each other for it, without fees."""
+        """Total that members pay each other for this energy, excluding fees."""
         return self.state.turnover_nano if self.shared is None else self.shared.turnover_nano
 
 
@@ -218,13 +218,13 @@ class BillResult:
     bill: Bill
     lines: Sequence[BillLine]
     baseline_nano: int
-    """What the same meter readings would have come to with feed-in and retail alone; + in the
-    participant's favour."""
+    """Bill for the same readings at the feed-in and retail tariffs alone; + in the participant's
+    favour."""
 
 
 @dataclass(frozen=True, slots=True)
 class CreditResult:
-    """What corrections changed about one participant's bill of one day."""
+    """Corrections to one participant's bill of one day."""
 
     participant_id: str
     day: str
@@ -234,21 +234,21 @@ class CreditResult:
 
 @dataclass(frozen=True, slots=True)
 class Estimated:
-    """What of a bill of one day, corrections included, rests on estimated readings."""
+    """Part of a daily bill, including corrections, that is based on estimated readings."""
 
     own_wh: dict[LineKind, int] = field(default_factory=dict)
     """Energy billed by estimated or substituted readings of the participant's own meter."""
     own_slots: set[int] = field(default_factory=set)
-    """Starts of these slots."""
+    """Starts of the slots in `own_wh`."""
     others_wh: dict[LineKind, int] = field(default_factory=dict)
-    """Energy of slots that were shared by meter, where only another member's was estimated."""
+    """Energy shared by meter in slots where only another member's reading was estimated."""
     others_slots: set[int] = field(default_factory=set)
-    """Starts of these slots."""
+    """Starts of the slots in `others_wh`."""
 
 
 @dataclass(frozen=True, slots=True)
 class CarbonStatementResult:
-    """One participant's carbon of one day."""
+    """One participant's carbon statement of one day."""
 
     participant_id: str
     day: str
@@ -258,42 +258,42 @@ class CarbonStatementResult:
 
 @dataclass(frozen=True, slots=True)
 class CarbonMix:
-    """Which part of what members used was from where: of the trace, not on the ledger."""
+    """Source mix of members' consumption, taken from the trace and not stored on the ledger."""
 
     import_share: FloatArray
-    """Shape (members, slots), of external grids; NaN where nothing was traced."""
+    """Shape (members, slots), share from external grids; NaN where nothing was traced."""
     storage_share: FloatArray
-    """Shape (members, slots), of members' storages; the rest was generated by members."""
+    """Shape (members, slots), share from members' storage; the rest is members' generation."""
     mixed: tuple[int, Trace] | None
-    """The slot in which members differ most, with its trace: homes are buses of their own."""
+    """The slot in which members differ most, and its trace, with each household as a bus."""
 
 
 @dataclass(frozen=True, slots=True)
 class CarbonResult:
-    """Carbon of a run, as it stands on the ledger."""
+    """Carbon results of a run, as recorded on the ledger."""
 
     slots: tuple[SlotCarbon | None, ...]
-    """As the run's slots; None where nothing could be traced."""
+    """One entry per slot of the run; None where the slot could not be traced."""
     statements: tuple[CarbonStatementResult, ...]
-    """By day, then participant."""
+    """Statements sorted by day, then participant."""
     held_ug: dict[str, int]
-    """In the storages at the end, by participant."""
+    """Carbon held in storage at the end of the run, by participant."""
     residual_ug: int
-    """What does not add up over slots, statements and storages: 0."""
+    """Imbalance over slots, statements and storage, which must be 0."""
     untraced: tuple[str, ...]
-    """Slots without carbon, and why."""
+    """Slots that could not be traced, each with the reason."""
     mix: CarbonMix
 
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """What the gates of one number came to together, over all slots of a run."""
+    """Totals of the n-th gate over all slots of a run."""
 
     orders: int
     trades: int
     traded_wh: int
     turnover_nano: int
-    """What buyers pay, without fees."""
+    """Total that buyers pay, excluding fees."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -302,19 +302,19 @@ class Book:
 
     slot: Slot
     orders: tuple[PlacedOrder, ...]
-    """By participant."""
+    """Orders sorted by participant."""
     state: SlotState | None = None
-    """The slot's once these orders were cleared, with the totals of that gate alone."""
+    """State of the slot after these orders were cleared, with the totals of that gate alone."""
     gates: tuple[Gate, ...] = ()
-    """Of the whole run: first gates, second gates, and so on; none where slots have one."""
+    """Totals of the whole run for each gate number; empty if slots have a single gate."""
 
 
 @dataclass(frozen=True, slots=True)
 class Gains:
-    """What the market brought against feed-in and retail alone.
+    """Gains from the market compared with the feed-in and retail tariffs alone.
 
-    A participant counts as a seller in the slots in which its meter injected, as a buyer in the
-    others; one with import and export registers as both.
+    A participant counts as a seller in the slots in which its meter injected and as a buyer in the
+    others. With separate import and export registers it counts as both.
 
     Source: [WANG24], section 4.1: seller income and buyer cost against "surplus power grid".
     """
@@ -326,14 +326,14 @@ class Gains:
 
     @property
     def seller_gain_pct(self) -> float | None:
-        """Rise of the sellers' income, percent; None when injecting earned nothing without it."""
+        """Increase in the sellers' income, in percent; None if the baseline is not positive."""
         if self.seller_baseline_nano <= 0:
             return None
         return 100 * (self.seller_income_nano / self.seller_baseline_nano - 1)
 
     @property
     def buyer_saving_pct(self) -> float | None:
-        """Fall of the buyers' cost, percent; None when nothing was consumed."""
+        """Decrease in the buyers' cost, in percent; None if the baseline is not positive."""
         if self.buyer_baseline_nano <= 0:
             return None
         return 100 * (1 - self.buyer_cost_nano / self.buyer_baseline_nano)
@@ -341,29 +341,29 @@ class Gains:
 
 @dataclass(frozen=True, slots=True)
 class LedgerResult:
-    """Where the ledger is and how far it got."""
+    """Location, height and hashes of a run's ledger."""
 
     path: Path | None
-    """None of a run in memory, which leaves no ledger: height 0, and no hashes."""
+    """None for an in-memory run, which has no ledger: its height is 0 and its hashes are empty."""
     height: int
     transactions: int
     record_hash: str
-    """What `verify --root` takes."""
+    """Hash of the last block, as accepted by `verify --root`."""
     state_root: str
     market_state_root: str
 
 
 @dataclass(frozen=True, slots=True)
 class UseResult:
-    """What a participant used on a day, and what certificates cover."""
+    """A participant's consumption on one day and its coverage by certificates."""
 
     participant_id: str
     day: str
     use: DailyUse
     matched_permille: int | None
-    """Of it, with certificates of the same slot; None without use."""
+    """Share of consumption covered by certificates of the same slot; None without consumption."""
     paid_nano: int
-    """For certificates bought on the order book, less those sold."""
+    """Cost of certificates bought on the order book minus the proceeds of those sold."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -372,22 +372,22 @@ class CertificateResult:
 
     scheme: str
     certificate_wh: int
-    """Energy of one."""
+    """Energy of one certificate."""
     sources: dict[str, SourceSums]
     """Sums by technology."""
     used_wh: int
-    """By members."""
+    """Total consumption of the members."""
     matched_permille: int | None
-    """Of it, with certificates of the same slot; None without use."""
+    """Share of consumption covered by certificates of the same slot; None without consumption."""
     uses: tuple[UseResult, ...]
-    """By day, then participant."""
+    """Daily results sorted by day, then participant."""
     premiums_nano: int
-    """What members paid on top for certified energy."""
+    """Total premiums that members paid for certified energy."""
 
     @property
     def turnover_nano(self) -> int:
-        """What members paid each other for certificates on the order book."""
-        return sum(max(0, each.paid_nano) for each in self.uses)
+        """Total that members paid each other for certificates on the order book."""
+        return sum(max(0, use.paid_nano) for use in self.uses)
 
     def total(self, name: str) -> int:
         """Add up one field of `SourceSums` over all technologies."""
@@ -400,48 +400,48 @@ class RoundScores:
 
     day: str
     credit_micro: dict[str, int]
-    """How well contracts were kept."""
+    """Credit score for fulfilling contracts."""
     score_micro: dict[str, int]
-    """All parts together."""
+    """Total score over all components."""
     weights: dict[str, int]
     """Voting weights from then on, once they have changed."""
 
 
 @dataclass(slots=True)
 class Origin:
-    """Where the energy came from that a member bought from others."""
+    """Origin of the energy that a member bought from other members."""
 
     participant_id: str
     bought_wh: int = 0
     near_wh: int = 0
-    """From members of its own area."""
+    """Energy from members in the same area."""
     green_wh: int = 0
-    """From members whose plants get certificates."""
+    """Energy from members whose plants get certificates."""
     sellers: dict[str, tuple[bool, bool]] = field(default_factory=dict)
-    """Whether each is near, and whether green."""
+    """Flags (is near, is green) of each seller."""
 
 
 @dataclass(frozen=True, slots=True)
 class RunResult:
-    """A whole run."""
+    """Complete result of a simulation run."""
 
     scenario: Scenario
     engine: str
     slots: tuple[SlotResult, ...]
     bills: tuple[BillResult, ...]
-    """By day, then participant."""
+    """Bills sorted by day, then participant."""
     credits: tuple[CreditResult, ...]
-    """By day, then participant."""
+    """Credit notes sorted by day, then participant."""
     own: object
-    """What the run came to in the market's own words: of an order book the `Book` of the slot with
-    the most trades, None when no order was placed. A run of a year does not keep the others."""
+    """Market-specific result. For an order book it is the `Book` of the slot with the most trades,
+    or None if no order was placed; the other books would be too large to keep for a year."""
     grid: GridResult | None
     homes: tuple[HomeResult, ...]
-    """Of members that own more than a meter, by participant."""
+    """Results of the members with controllable assets, sorted by participant."""
     forecast: ForecastErrors
-    """Of the orders' energies against the meters, what batteries moved left out."""
+    """Errors of the order energies against the meters, excluding battery flows."""
     carbon: CarbonResult | None
-    """None when none was asked for."""
+    """None if the scenario has no carbon tracing."""
     gains: Gains
     energy_residual_wh: int
     money_residual_nano: int
@@ -449,28 +449,28 @@ class RunResult:
     """Balance of each system account at the end."""
     ledger: LedgerResult
     receipts: dict[str, int]
-    """Transactions by verdict."""
+    """Number of transactions per result code."""
     sizes: dict[str, int]
-    """Bytes of envelopes, payloads, store."""
+    """Sizes of the envelopes, the payloads and the store, in bytes."""
     timings_s: dict[str, float]
     sources: tuple[str, ...]
     """Name and SHA-256 of each file read."""
     remarks: tuple[str, ...]
-    """What was mended in the data and what the day left out, in words."""
+    """Warnings about repairs to the input data and about anything that was skipped."""
     estimated: dict[tuple[str, str], Estimated] = field(default_factory=dict)
-    """By participant and billing day; only bills in which something is estimated."""
+    """Estimated parts by participant and billing day, only for bills that have any."""
     certificates: CertificateResult | None = None
-    """None when none were asked for."""
+    """None if the scenario has no certificates."""
     allowances: tuple[AllowanceCycleResult, ...] = ()
-    """Carbon cycles, in time order; none when the scenario has no allowances."""
+    """Compliance cycles in chronological order; empty if the scenario has no allowances."""
     allowance_statements: tuple[AllowanceStatementResult, ...] = ()
-    """By cycle, then participant."""
+    """Statements sorted by cycle, then participant."""
     scores: tuple[RoundScores, ...] = ()
-    """By day; none where members have no scores."""
+    """Scores of each day; empty if members have no scores."""
     origins: tuple[Origin, ...] = ()
-    """By participant; none where no member has an area or a preference."""
+    """One entry per participant; empty if no member has an area or a preference."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
-    """Tables of the run as polars data frames, by name, once a report has read them."""
+    """Cache of the run's tables as polars data frames, by name, which reports fill."""
 
     @property
     def fullest_book(self) -> Book | None:

@@ -1,4 +1,4 @@
-"""Ways of energy over the grid: branches in whole watts, and the paths of one slot's trades."""
+"""Routing of trades over the grid: branches in integer watts and the paths of a slot's trades."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
 
 class RoutingMethod(IntEnum):
-    """How paths are found."""
+    """Method of finding paths."""
 
     GREEDY = 1
-    """trade by trade, each the cheapest way that has room."""
+    """Route one trade at a time over the cheapest path with spare capacity."""
     OPTIMAL = 2
-    """so that all trades together lose least."""
+    """Minimize the total losses of all trades."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,36 +29,36 @@ class RouteBranch:
     from_busbar: int
     to_busbar: int
     capacity_w: int
-    """What it may carry in each direction for long, >= 0."""
+    """Continuous capacity in each direction, >= 0."""
     loss_ppm_per_mw: int
-    """Share of the energy that it loses, for each MW that it carries, >= 0."""
+    """Loss fraction per MW of flow, >= 0."""
 
 
 @dataclass(frozen=True, slots=True)
 class RouteNetwork:
-    """A network as routing sees it: supplied busbars, and branches that are closed at both ends."""
+    """Routing graph: the supplied busbars and the branches that are closed at both ends."""
 
     busbars: Mapping[str, int]
     """Busbar of each bus; buses without supply are missing."""
     branches: tuple[RouteBranch, ...]
-    """By id, which is unique."""
+    """Branches sorted by their unique id."""
 
 
 class PathPart(Wire, frozen=True):
-    """Energy of a trade that goes one way."""
+    """Part of a trade's energy that takes one path."""
 
     energy_wh: PositiveQuantity
     branches: list[Text]
-    """Ids from the seller to the buyer; none when both are at one busbar."""
+    """Branch ids from the seller to the buyer; empty if both are at the same busbar."""
 
 
 class TradePaths(Wire, frozen=True):
-    """All ways of one trade."""
+    """All paths of one trade."""
 
     trade: Natural
-    """Its number in the slot."""
+    """Number of the trade in its slot."""
     paths: list[PathPart]
-    """By loss, then length, then ids; none when nothing is delivered."""
+    """Paths sorted by loss, then length, then ids; empty if nothing is delivered."""
 
 
 class PathQueue(Wire, frozen=True):
@@ -68,25 +68,25 @@ class PathQueue(Wire, frozen=True):
     """
 
     trades: list[TradePaths]
-    """By number."""
+    """Paths of each trade, sorted by trade number."""
 
 
 @dataclass(frozen=True, slots=True)
 class Undelivered:
-    """Energy of a trade for which there is no way."""
+    """Energy of a trade that could not be routed."""
 
     trade: int
-    """Its number in the slot."""
+    """Number of the trade in its slot."""
     energy_wh: int
-    """> 0."""
+    """Undelivered energy, > 0."""
     bound_by: str
-    """The full branch on the way that it would take, or the bus that no way leads to."""
+    """Congested branch on the path that it would take, or the unreachable bus."""
 
 
 @dataclass(frozen=True, slots=True)
 class Routing:
-    """What routing made of a slot's trades."""
+    """Result of routing a slot's trades."""
 
     queue: PathQueue
     undelivered: tuple[Undelivered, ...]
-    """By number of the trade."""
+    """Undelivered energy, sorted by trade number."""

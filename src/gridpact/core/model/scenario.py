@@ -1,6 +1,6 @@
-"""What a run is about: days, market, tariff, accounts, members. The file format is TOML.
+"""Definition of a simulation run: days, market, tariff, accounts and members.
 
-The table of keys is `docs/scenario.md`; `inputs` reads it, nothing here knows about files.
+`docs/scenario.md` lists the keys of the TOML format. This module does not read files.
 """
 
 from __future__ import annotations
@@ -33,83 +33,83 @@ if TYPE_CHECKING:
 OPERATOR = "operator"
 """Party id of the operator in simulated runs."""
 PRICE_AUTHORITY = "price-authority"
-"""Party id of who sets tariffs in simulated runs."""
+"""Party id of the authority that sets tariffs in simulated runs."""
 METERING_OPERATOR = "metering-operator"
+"""Party id of the metering operator in simulated runs."""
 ISSUER = "issuer"
-"""Issues certificates in simulated runs that ask for them."""
-"""Party id of who operates the meters in simulated runs."""
+"""Party id of the certificate issuer in simulated runs."""
 METER_SUFFIX = ".meter"
 SCORE_TOLERANCE_PERMILLE = 100
-"""Without one, a Wh too little in one slot makes a whole day count as not kept: forecasts are never
-that good, and only who trades little or by chance would gain credit."""
+"""Default tolerance for scores. Without one, a single missing Wh would mark a whole day as
+unfulfilled. Forecasts are never that accurate, so only small or lucky traders would gain credit."""
 
 
 class AccountMode(IntEnum):
-    """How far an account may go below zero: one rule, available >= -limit, three limits."""
+    """Credit limit of an account. Every mode enforces available >= -limit."""
 
     PREPAID = 1
-    """limit 0: what is escrowed must have been paid in."""
+    """The limit is 0, so escrowed amounts must be covered by deposits."""
     CREDIT_LIMIT = 2
-    """limit n, agreed at registration."""
+    """The limit is agreed at registration."""
     POSTPAID = 3
-    """no limit: a negative balance is a receivable that the next deposit pays."""
+    """There is no limit; a negative balance is a receivable that the next deposit pays."""
 
 
 class TieRule(IntEnum):
-    """Who is served first among orders of one price when there is not enough for all."""
+    """Rationing rule for orders at the same price that cannot all be filled."""
 
     PRO_RATA = 1
-    """each in proportion to its energy, by largest remainder, so no member is always first."""
+    """Fill in proportion to energy, by largest remainder, so that no member is always first."""
     TIME = 2
-    """the earlier signed submission, then the smaller id: the queue of [WANG24]."""
+    """Fill by signed submission time, then by id, as in the queue of [WANG24]."""
 
 
 class Settlement(IntEnum):
-    """What orders that were matched come to after metering."""
+    """Rule for settling matched orders after metering."""
 
     FIRM = 1
-    """contracts are paid in full; what meters saw beyond or below them is with the grid."""
+    """Contracts are paid in full, and metered deviations are settled with the grid."""
     METERED = 2
-    """contracts count as far as both sides' meters bear them out; what is left is shared."""
+    """Contracts count as far as both meters confirm them, and the remaining energy is shared."""
 
 
 class FeePayer(IntEnum):
-    """Who pays the network fee of energy that members trade."""
+    """Party that pays the network fee on traded energy."""
 
     EACH_BUYER = 1
-    """the buyer in each trade, also of what it sells again in the same slot. Of genesis files of
-    version 3, whose slots have one gate."""
+    """The buyer in each trade, even on energy that it resells in the same slot. Used by genesis
+    files of version 3, whose slots have one gate."""
     BUYER = 2
-    """like the others for what it buys beyond what it sells in the slot."""
+    """The buyer. As in the modes below, the fee applies to net purchases in the slot."""
     SELLER = 3
     SHARED = 4
-    """half each; the buyer pays the odd micro-currency per kWh."""
+    """Half each; the buyer pays the odd micro-currency per kWh."""
 
 
 @dataclass(frozen=True, slots=True)
 class TariffWindow:
-    """A time of day with its own prices; the last window that matches wins."""
+    """Time-of-use window with its own prices; the last matching window applies."""
 
     days: frozenset[int]
-    """Weekdays it holds on, Monday 0 to Sunday 6, in the scenario's time zone."""
+    """Weekdays on which it applies, Monday 0 to Sunday 6, in the scenario's time zone."""
     from_minute: int
     """First minute of the day, 0..1439."""
     to_minute: int
-    """First minute after it, 1..1440; not above from_minute: the window passes midnight."""
+    """Exclusive end minute, 1..1440; if not above from_minute, the window spans midnight."""
     retail_micro_per_kwh: int
     feed_in_micro_per_kwh: int
 
 
 @dataclass(frozen=True, slots=True)
 class Tariff:
-    """Prices outside the market: what the grid pays and takes, and the fee for using lines."""
+    """Prices outside the market: retail price, feed-in tariff and network fee."""
 
     region: str
     """The fee is booked to this region's network account."""
     retail_micro_per_kwh: int
-    """Paid for import, network included; holds outside all windows."""
+    """Import price including network charges; applies outside all windows."""
     feed_in_micro_per_kwh: int
-    """Paid for export; holds outside all windows."""
+    """Export price; applies outside all windows."""
     network_fee_micro_per_kwh: int
     """Paid by the buyer on traded energy."""
     windows: tuple[TariffWindow, ...]
@@ -117,37 +117,38 @@ class Tariff:
 
 @dataclass(frozen=True, slots=True)
 class AccountPolicy:
-    """How a member pays."""
+    """Payment terms of a member's account."""
 
     mode: AccountMode
     limit_micro: int
     """Credit limit in micro-currency; 0 unless the mode is `credit_limit`."""
     deposit_micro: int
-    """Paid in before the first slot, in micro-currency."""
+    """Deposit made before the first slot, in micro-currency."""
 
 
 class Quoting(IntEnum):
-    """How a member turns its private limit into a quote."""
+    """Bidding strategy that turns a member's private limit price into a quote."""
 
     TRUTHFUL = 1
-    """the quote is the limit."""
+    """Quote the limit price."""
     SHADED = 2
-    """the quote keeps a random share of the room between the limit and the other side's best."""
+    """Shade the quote by a random share of the margin between the limit and the other side's
+    best."""
     RANDOM = 3
-    """any price between the two limits, all equally likely."""
+    """Quote a uniformly random price between the two limits."""
     ADAPTIVE = 4
-    """the quote keeps a share that grows when its orders trade and shrinks when they do not."""
+    """Shade the quote by a share that grows when orders trade and shrinks when they do not."""
 
 
 class Forecasting(IntEnum):
-    """Where a run's forecasts come from."""
+    """Forecasting method of a run."""
 
     SEASONAL_NAIVE = 1
-    """what was metered a day or a week before."""
+    """Repeat the readings of the previous day or week."""
     LEARNED = 2
-    """boosted trees on the history."""
+    """Use boosted trees trained on the history."""
     CERTAIN = 3
-    """what will come, for members that announce nothing; needs no history."""
+    """Use perfect foresight, for members that announce nothing; needs no history."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,15 +158,15 @@ class AgentPolicy:
     season_days: int
     """The forecast for a slot is the metered value this many days before."""
     quoting: Quoting | str
-    """A text is the place, `module:name`, of another package's function."""
+    """Built-in strategy, or the import path (`module:name`) of a plugin's function."""
     shade_max_percent: int
-    """Largest share of the price band that a shaded or an adaptive quote keeps, 0..100; 0 with
-    the others."""
+    """Maximum share of the price band by which a shaded or adaptive quote is shaded, 0..100; 0 for
+    the other strategies."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeferrablePattern:
-    """A load that is due once in each window of the wall clock."""
+    """Deferrable load that must run once in each daily window."""
 
     name: str
     energy_wh: int
@@ -176,7 +177,7 @@ class DeferrablePattern:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VehiclePattern:
-    """A vehicle that is at home at certain hours of the wall clock."""
+    """Vehicle that is at home during a daily window."""
 
     name: str
     capacity_wh: int
@@ -191,7 +192,7 @@ class VehiclePattern:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HomePattern:
-    """What a member can move, with times by the wall clock; `Home` has them as instants."""
+    """A member's controllable assets with local times; `Home` has them with UTC instants."""
 
     planning: Planning
     battery: Battery | None = None
@@ -202,28 +203,28 @@ class HomePattern:
 
 
 SUN = "pv-rooftop"
-"""Technology of what members' panels generate."""
+"""Technology name of members' PV plants."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plant:
-    """What certificates say about a member's plant."""
+    """Attributes of a member's plant that appear on certificates."""
 
     technology: str = ""
-    """As schemes of certificates name it; empty: not stated."""
+    """Technology as named by certificate schemes; empty if not declared."""
     commissioned: date | None = None
-    """None: not stated."""
+    """Commissioning date; None if not declared."""
     column: str = ""
-    """Column of the profiles with the gross generation of a member whose `registers` hold what went
-    through the connection; empty without a meter of the plant's own."""
+    """Profile column with the gross generation of a member whose `registers` measure the grid
+    connection; empty if the plant has no meter of its own."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One household or other customer: trades and is metered net."""
+    """Household or other customer that trades and is metered net."""
 
     participant_id: str
-    """Permanent; also names its meter, `<id>.meter`."""
+    """Permanent id, which also names the member's meter, `<id>.meter`."""
     bus: str
     """Connection point in the network; empty when the scenario has no network."""
     load_column: str
@@ -231,28 +232,28 @@ class Member:
     pv_column: str
     """Column of the profiles with the gross generation; empty without generation."""
     load_nominal_w: int
-    """What a profile value of one means, for relative profiles; 0 for profiles in units."""
+    """Power that a value of 1 stands for in relative profiles; 0 for absolute profiles."""
     pv_nominal_w: int
     account: AccountPolicy
     agent: AgentPolicy
     home: HomePattern | None = None
-    """Battery, loads that can wait or bend, vehicles; None: only what the profiles say."""
+    """Battery, deferrable and flexible loads and vehicles; None if there are only the profiles."""
     settings: object = None
-    """What only the scenario's market needs to know, in a type of its own; None: the usual."""
+    """Market-specific settings, in that market's own type; None for the defaults."""
     registers: bool = False
-    """Load and generation are what the connection took and gave, by its import and export
-    registers, and not what happened behind the meter."""
+    """Whether load and generation are the import and export registers of the grid connection
+    instead of gross values behind the meter."""
     from_day: date | None = None
-    """First day of taking part; None: from the beginning. Before it nothing is counted."""
+    """First day of participation; None means from the start. Earlier energy is not counted."""
     to_day: date | None = None
-    """Last day of taking part; None: to the end. After it nothing is counted."""
+    """Last day of participation; None means until the end. Later energy is not counted."""
     label: str = ""
-    """Name on pages and in the workbook, never on the ledger; empty: the id."""
+    """Display name on pages and in the workbook, never on the ledger; empty means the id."""
     plant: Plant = Plant()
     premium_micro_per_kwh: int | None = None
-    """What it pays on top for energy that comes with certificates; None: as the scenario says."""
+    """Premium that the member pays for certified energy; None uses the scenario's setting."""
     preference: Preference = NO_PREFERENCE
-    """Its area, and from whom it would rather buy."""
+    """The member's area and preferred sellers."""
 
     @property
     def meter_id(self) -> str:
@@ -261,166 +262,166 @@ class Member:
 
     @property
     def technology(self) -> str:
-        """Technology of the plant; empty where only its owner can tell.
+        """Technology of the plant; empty if it is not declared and cannot be inferred.
 
-        The key `pv` says that it is sun. What a connection fed in may come from anything.
+        The key `pv` implies solar power, whereas an export register can measure any technology.
         """
         return self.plant.technology or ("" if self.registers and not self.plant.column else SUN)
 
 
 class ProfileUnit(IntEnum):
-    """What a number in the profile file means."""
+    """Unit of the values in a profile file."""
 
     WH = 1
     KWH = 2
     W = 3
-    """mean power of the interval."""
+    """Mean power over the interval."""
     KW = 4
     RELATIVE = 5
-    """share of the member's nominal power, as SimBench gives it."""
+    """Share of the member's nominal power, as in SimBench."""
 
 
 class ProfileLayout(IntEnum):
-    """How a profile file is arranged."""
+    """Layout of a profile file."""
 
     WIDE = 1
-    """one row per interval, one column per meter."""
+    """One row per interval and one column per meter."""
     LONG = 2
-    """one row per meter and interval."""
+    """One row per meter and interval."""
     UCI = 3
-    """`LD2011_2014.txt` of the UCI repository: wide, days of 96 rows whatever the clocks do."""
+    """`LD2011_2014.txt` of the UCI repository: wide, with 96 rows even on clock-change days."""
     AUSGRID = 4
     """Ausgrid's solar homes: one row per meter and day, days of 48 columns."""
 
 
 class IntervalLabel(IntEnum):
-    """Which end of its interval a time in a file names."""
+    """End of the interval that a timestamp in a file refers to."""
 
     START = 1
     END = 2
 
 
 class Repeats(IntEnum):
-    """What becomes of readings that a file has twice."""
+    """Handling of duplicate readings in a file."""
 
     REFUSE = 1
     FIRST = 2
-    """the first one counts."""
+    """Use the first reading."""
     LAST = 3
-    """the last one counts, as when a file is corrected by appending."""
+    """Use the last reading, as when a file is corrected by appending."""
 
 
 @dataclass(frozen=True, slots=True)
 class LongColumns:
-    """Columns of a long file besides the time."""
+    """Columns of a file in long layout, other than the time column."""
 
     meter: str
     values: tuple[tuple[str, str], ...]
-    """Suffix and column of each value: nothing, or `/import` and `/export`. Meter plus suffix is
-    what members name."""
+    """Suffix and column of each value. The suffix is empty, `/import` or `/export`; members refer
+    to a series by meter plus suffix."""
     quality: str
     """Column with `measured`, `estimated` or `substituted`; empty without one."""
 
 
 @dataclass(frozen=True, slots=True)
 class DataPolicy:
-    """What is done about faults of a file; the default is to refuse it, line by line."""
+    """Handling of faulty data. By default the file is rejected and each faulty line reported."""
 
     substitute_gaps: bool = False
-    """A slot without a reading takes the energy of the week or day before, marked as such."""
+    """Fill a missing reading from the previous week or day, and mark it as substituted."""
     leave_gaps: bool = False
-    """Where there is nothing to take, a slot without a reading counts no energy, and is marked."""
+    """If no substitute exists, count a missing reading as zero and mark it."""
     substitute_absurd: bool = False
-    """Values that cannot be are treated as gaps are."""
+    """Treat implausible values as gaps."""
     highest_w: int | None = None
-    """Highest mean power of a meter that is not absurd, W; None: what the transformer of a village
-    can carry; 0: whatever the ledger can hold."""
+    """Highest plausible mean power of a meter, in W. None uses the capacity of a village
+    transformer, and 0 the largest value that the ledger can store."""
     repeats: Repeats = Repeats.REFUSE
     split_evenly: bool = False
-    """Intervals in which a slot begins are divided evenly, which is marked as estimated."""
+    """Split intervals that span a slot boundary evenly, and mark them as estimated."""
 
     @property
     def substitutes(self) -> bool:
-        """Whether slots may take their energy from earlier ones."""
+        """Whether readings may be substituted from earlier slots."""
         return self.substitute_gaps or self.substitute_absurd
 
 
 @dataclass(frozen=True, slots=True)
 class ProfileSource:
-    """Where load and generation come from. What is None or empty is found from the files."""
+    """Source of load and generation profiles. Unset fields are detected from the files."""
 
     files: tuple[Path, ...]
     """The user's files; none for the SimBench extract that ships with the package."""
     time_column: str
-    """Or the columns of date and time of day, with ` + ` between them."""
+    """Name of the time column, or of the date and time columns joined by ` + `."""
     time_zone: str
-    """Of the time column, when its values carry no offset."""
+    """Time zone of timestamps that have no offset."""
     unit: ProfileUnit | None
     layout: ProfileLayout = ProfileLayout.WIDE
     long: LongColumns | None = None
-    """Only of the long layout."""
+    """Columns of the long layout; None for other layouts."""
     label: IntervalLabel | None = None
     delimiter: str | None = None
     decimal: str | None = None
-    """Decimal point of text: `.` or `,`."""
+    """Decimal separator: `.` or `,`."""
     month_first: bool | None = None
     """Whether 3/4/2024 is the fourth of March."""
     total: bool = False
-    """Values are what a register shows, which only rises; their differences count."""
+    """Whether the values are cumulative register readings, whose differences give the energy."""
     policy: DataPolicy = DataPolicy()
 
 
 @dataclass(frozen=True, slots=True)
 class NetworkPolicy:
-    """The lines between the members, and who gives way when they cannot carry all trades."""
+    """Network between the members, and the rule for curtailing trades under congestion."""
 
     reference: str
-    """As in `docs/grid.md`."""
+    """Network reference, in the syntax of `docs/grid.md`."""
     folder: Path
-    """What a path in the reference is relative to."""
+    """Base folder for a relative path in the reference."""
     rule: CurtailmentRule = CurtailmentRule.PRO_RATA
     limits: GridLimits = field(default_factory=GridLimits)
     power_factor_permille: int = 930
-    """Of all loads, inductive; generation feeds in active power only."""
+    """Inductive power factor of all loads; generators feed in active power only."""
     routing: RoutingMethod | None = None
-    """How paths of trades are found; None: they are not."""
+    """Method of routing trades; None disables routing."""
 
 
 @dataclass(frozen=True, slots=True)
 class CarbonPolicy:
-    """What energy emits, mg/kWh."""
+    """Emission factors of a run, in mg/kWh."""
 
     rules: CarbonRules
-    """As the genesis file has them."""
+    """Factors that are written to the genesis file."""
     import_mg_per_kwh: int
-    """Of what the external grids supply; used where no file says more."""
+    """Emission factor of the external grids, used where `imports` gives none."""
     imports: Path | None = None
-    """CSV of the same over time."""
+    """CSV file with a time series of that factor."""
 
 
 @dataclass(frozen=True, slots=True)
 class CertificatePolicy:
-    """Certificates for what members generate."""
+    """Settings for certificates on members' generation."""
 
     scheme: Scheme
     submetered: bool = True
-    """Whether plants and batteries have registers of their own, so that energy which is used at
-    home gets certificates too."""
+    """Whether plants and batteries have their own registers, so that self-consumed energy gets
+    certificates too."""
     official_every: int = 0
-    """Every so-many-th plant has official certificates elsewhere, so none here; 0: no plant."""
+    """Every n-th plant has official certificates elsewhere and gets none here; 0 for no plant."""
     premium_micro_per_kwh: int = 0
-    """What some members pay on top for energy that comes with certificates."""
+    """Premium that some members pay for certified energy."""
     premium_every: int = 3
-    """Every so-many-th member does."""
+    """Every n-th member pays the premium."""
 
 
 class Reporting(IntEnum):
-    """Who sends the readings."""
+    """Party that submits the readings."""
 
     METER = 1
-    """each meter its own, slot by slot."""
+    """Each meter submits its own reading for each slot."""
     METERING_OPERATOR = 2
-    """who operates the meters, a day of each meter in one transaction."""
+    """The metering operator submits one transaction per meter and day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -429,66 +430,66 @@ class MeteringPolicy:
 
     reporting: Reporting = Reporting.METER
     late_permille: int = 0
-    """Share of readings that miss the settlement, drawn by the seed: the metering operator
-    substitutes them by profile, and the meter's own follow before the slot is final."""
+    """Share of readings, drawn by the seed, that miss the settlement. The metering operator
+    substitutes them by profile, and the meter's own readings follow before the slot is final."""
 
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """Everything a run needs besides the numbers in its profile file."""
+    """Complete input of a run, apart from the data in its profile files."""
 
     name: str
     seed: int
-    """Root of all chance: keys of the simulated members, salts, quotes."""
+    """Seed of all randomness: simulated members' keys, salts and quotes."""
     currency: str
     """ISO 4217 code, one per ledger."""
     time_zone: str
-    """Of days, bills and tariff windows: an IANA name or an offset such as `+01:00`."""
+    """Time zone of days, bills and tariff windows: an IANA name or an offset such as `+01:00`."""
     first_day: date
     days: int
     slot_length_s: int
     market_id: str
     tie: TieRule
     orders_per_slot: int
-    """Most open orders of one participant in one slot."""
+    """Maximum number of open orders per participant and slot."""
     network: NetworkPolicy | None
     tariff: Tariff
     profiles: ProfileSource | Profiles
-    """Where load and generation come from, or they themselves."""
+    """Source of the load and generation profiles, or the profiles themselves."""
     members: tuple[Member, ...]
     forecasting: Forecasting = Forecasting.SEASONAL_NAIVE
     metering: MeteringPolicy = MeteringPolicy()
     sealed_deposit_micro: int = 0
-    """Held for each order, which stays sealed until gate closure; 0: orders are open."""
+    """Deposit per sealed order, which is revealed after gate closure; 0 disables sealing."""
     settlement: Settlement = Settlement.METERED
-    """Of markets with an order book."""
+    """Settlement rule of markets with an order book."""
     fee_payer: FeePayer = FeePayer.BUYER
-    """Of markets with an order book or requests."""
+    """Payer of the network fee in markets with an order book or requests."""
     gates: int = 0
-    """Of each slot, in the same markets; 0: as many as the market usually has."""
+    """Gates per slot in markets with an order book or requests; 0 uses the market's default."""
     carbon: CarbonPolicy | None = None
-    """None: no carbon is traced."""
+    """None disables carbon tracing."""
     certificates: CertificatePolicy | None = None
-    """None: there are none."""
+    """None disables certificates."""
     allowances: AllowancePolicy | None = None
-    """None: nobody needs allowances for what it emits."""
+    """None disables carbon allowances."""
     mechanism: str = "auction"
-    """Name of the market's rules, as `mechanisms` registers them."""
+    """Name of the market design, as listed in `core.registry.MARKETS`."""
     settings: object = None
-    """What only this market needs to know, in a type of its own; None: the usual."""
+    """Market-specific settings, in that market's own type; None for the defaults."""
     scores: bool = False
-    """Whether members have scores, where the market can go without."""
+    """Whether members have scores, in markets where scores are optional."""
     voting: str = "fixed"
-    """The policy by which voting weights change; unless they stay `fixed`, members decide."""
+    """Policy for updating voting weights; unless it is `fixed`, members act as validators."""
     participation_permille: int = 0
-    """How much taking part in decisions counts in scores; above 0 members decide."""
+    """Weight of consensus participation in scores; above 0, members act as validators."""
     tolerance_permille: int = SCORE_TOLERANCE_PERMILLE
-    """Part of a day's contracts that may be missing while scores count them as kept."""
+    """Share of a day's contracts that may be missing while scores count them as fulfilled."""
 
 
 @dataclass(frozen=True, slots=True)
 class SlotPrices:
-    """The tariff as it holds in one slot."""
+    """Tariff prices that apply in one slot."""
 
     retail_micro_per_kwh: int
     feed_in_micro_per_kwh: int
@@ -497,17 +498,16 @@ class SlotPrices:
 
 @dataclass(frozen=True, slots=True)
 class Profiles:
-    """Gross energy of all members, slot by slot, with the history that forecasts need.
+    """Gross energy of all members per slot, with the history that forecasts need.
 
-    Columns: `history` slots before the first traded one, then the traded ones.
+    The columns are `history` slots before the first traded one, followed by the traded slots.
     """
 
     slots: tuple[Slot, ...]
-    """The traded slots, in time order, N of them."""
+    """The N traded slots in chronological order."""
     days: tuple[tuple[int, int], ...]
-    """For each traded day its first slot and the one after its last, as indices into `slots`.
-    On days on which clocks change there may be fewer or more, and the last one may be shorter or
-    longer."""
+    """Half-open range of indices into `slots` for each traded day. A day on which the clocks change
+    may have fewer or more slots, and its last slot may be shorter or longer."""
     history: int
     """H, the number of slots before the first traded one."""
     load_wh: IntArray
@@ -517,39 +517,41 @@ class Profiles:
     sources: tuple[str, ...]
     """Name and SHA-256 of each file read, for the manifest."""
     stated_quality: ByteArray | None = None
-    """What `quality` says; None when all readings are measured."""
+    """Explicit value of `quality`; None if all readings are measured."""
     stated_plant_wh: IntArray | None = None
-    """What `plant_wh` says; None when no plant has a meter beside the connection's registers."""
+    """Explicit value of `plant_wh`; None if no plant has a meter besides the connection's."""
     remarks: tuple[str, ...] = ()
-    """What was mended in the files, in words and numbers."""
+    """Warnings that describe and count the repairs made to the input data."""
     stated_clock: WallClock | None = None
-    """What `clock` says; None when all slots are as long as the first and clocks never change."""
+    """Explicit value of `clock`; None if all slots have equal length and the clocks never
+    change."""
     stated_row: SlotRow | None = None
-    """What `row` says; None when all slots are as long as the first."""
+    """Explicit value of `row`; None if all slots have equal length."""
 
     @property
     def row(self) -> SlotRow:
-        """The traded slots as homes see them, which also plan for what comes after the run."""
+        """The traded slots as an unbounded sequence, since households schedule beyond the run."""
         return row_of(self.slots[0]) if self.stated_row is None else self.stated_row
 
     @property
     def clock(self) -> WallClock:
-        """All H + N slots by the wall clock; those of history are whole local days."""
+        """Local times of all H + N slots; the history consists of whole local days."""
         if self.stated_clock is not None:
             return self.stated_clock
         return WallClock.even(self.load_wh.shape[1], self.slots[0].length_s)
 
     prices: tuple[SlotPrices, ...] = ()
-    """Of the traded slots, where the data bring their own; else the scenario's tariff holds."""
+    """Prices of the traded slots if the data include them; otherwise the scenario's tariff
+    applies."""
 
     @property
     def plant_wh(self) -> IntArray:
-        """What plants generated, as far as meters tell. Shape (members, H + N), Wh, >= 0."""
+        """Metered generation of the plants. Shape (members, H + N), Wh, >= 0."""
         return self.pv_wh if self.stated_plant_wh is None else self.stated_plant_wh
 
     @property
     def quality(self) -> ByteArray:
-        """`Quality` of what a member's meter reports for a slot, the worse of load and generation.
+        """`Quality` of each member's reading in each slot: the worse of load and generation.
 
         Shape (members, H + N).
         """

@@ -1,7 +1,8 @@
-"""Nouns of traces that are handed out to providers, as they stand on the ledger.
+"""Ledger records of carbon tracing jobs that are outsourced to cloud providers.
 
-Integers, names and hashes only: what was traced, packaged and answered stays with those who made
-it. Source: [SUN23], sections 3.1 and 4.3. Ours: the states and their deadlines.
+The records hold only integers, names and hashes. The flows, packages and results stay with the
+parties that produced them. Source: [SUN23], sections 3.1 and 4.3. Ours: the states and their
+deadlines.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from msgspec import Meta
 from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Wire
 
 SUBSTATIONS_MAX = 32
-"""Most that one job asks for packages; what fits an envelope with room to spare."""
+"""Maximum number of substations in one job, chosen to fit an envelope with a margin."""
 PROVIDERS_MAX = 16
 
 Digest = Annotated[bytes, Meta(max_length=32)]
@@ -23,103 +24,103 @@ Fee = Annotated[int, Meta(ge=0, le=2**50)]
 
 
 class TraceMode(IntEnum):
-    """How answers are checked."""
+    """Method of verifying the providers' results."""
 
     DOUBLE = 1
-    """two are compared, [SUN23]."""
+    """Compare the results of two providers. Source: [SUN23]."""
     RESIDUAL = 2
-    """each is put into the equations; ours."""
+    """Ours: substitute each result into the equations and check the residual."""
 
 
 class TraceState(IntEnum):
-    """Where a job stands. Those from DONE on are ends."""
+    """State of a job. DONE and all later states are terminal."""
 
     REQUESTED = 1
-    """substations package what they know."""
+    """The substations are preparing their data packages."""
     FIRST = 2
-    """all packages are there, condition a; the first providers work."""
+    """All packages have arrived (condition a), and the first providers are computing."""
     AGAIN = 3
-    """two differed, and both work once more on fresh masks."""
+    """Two results differed, and both providers compute again with fresh masks."""
     THIRD = 4
     CENTRE = 5
-    """the grid company's own data centre computes in the clear."""
+    """The grid operator's own data centre computes on unmasked data."""
     ACCEPTED = 6
-    """a result stands, money has moved; rates and shares are still to come."""
+    """A result is accepted and paid; the rates and shares are pending."""
     DONE = 7
     NO_PACKAGES = 8
-    """a substation did not package in time; nobody paid anything."""
+    """A substation missed its deadline; nothing was paid."""
     NO_RESULT = 9
-    """nor did the data centre answer in time; no fee was paid."""
+    """The data centre missed its deadline too; no fee was paid."""
     NOT_JUDGED = 10
-    """the grid company did not say in time what its check found; it paid everybody who answered and
-    had not been struck."""
+    """The grid operator did not report its verification in time, and paid every provider that
+    responded and had no strike."""
     NOT_PUBLISHED = 11
-    """a result stands and is paid, and its rates did not come in time."""
+    """A result is accepted and paid, but its rates were not published in time."""
 
 
 class TraceNeed(IntEnum):
-    """What a job waits for; set at barriers only, so being early in a phase gains nothing."""
+    """Input that a job awaits. It changes only at barriers, so sending early gains nothing."""
 
     PACKAGES = 1
     RESULTS = 2
     JUDGEMENT = 3
     RATES = 4
     NOTHING = 5
-    """it has ended."""
+    """The job has ended."""
 
 
 class TraceTerms(Wire, frozen=True):
-    """What a grid company offers: what is traced, by whom, for how much, until when."""
+    """Terms of a grid operator's job: slots, substations, providers, fees and deadlines."""
 
     first_start_s: Natural
     slots: PositiveQuantity
     """The range of slots that is traced."""
     substations: Annotated[list[Name], Meta(min_length=1, max_length=SUBSTATIONS_MAX)]
-    """Who must package, each once; shares are in this order."""
+    """Distinct substations that must send a package; the shares are in this order."""
     providers: Annotated[list[Name], Meta(min_length=1, max_length=PROVIDERS_MAX)]
-    """Who may be hired, the first ones first, each once."""
+    """Distinct providers that may be hired, in order of preference."""
     mode: TraceMode
     fee_nano: Fee
-    """Of one right result."""
+    """Fee for one correct result."""
     centre_cost_nano: Fee
-    """Of the grid company's own data centre."""
+    """Cost of using the grid operator's own data centre."""
     packages_by_s: Natural
     """Start of a slot; packages are late once the gate of a later one has closed."""
     results_by_s: Natural
-    """The same for the first results. The time between the two is what each later stage has."""
+    """Likewise for the first results. Each later stage gets the time between the two deadlines."""
 
 
 class TraceRun(Wire, frozen=True):
-    """One hire, and what came of it."""
+    """One assignment to a provider, and its result."""
 
     provider: Name
-    """`data-centre` for the grid company's own."""
+    """Id of the provider, or `data-centre` for the grid operator's own."""
     task: Digest
-    """Hash of what the provider says it was given."""
+    """Hash of the task, as reported by the provider."""
     result: Digest
-    """Hash of what it gave back."""
+    """Hash of the provider's result."""
     absent: Annotated[int, Meta(ge=0, le=1)]
-    """1 when nothing came in time, or when it was on the blacklist by the time of its turn."""
+    """1 if no result arrived in time, or if the provider was blacklisted when its turn came."""
 
 
 class TraceSame(Wire, frozen=True):
-    """What the double check said of two runs, by their places in the job."""
+    """Outcome of comparing two runs, which are identified by their indices in the job."""
 
     one: Natural
     other: Natural
-    """Above `one`."""
+    """Index of the second run, greater than `one`."""
     same: Annotated[int, Meta(ge=0, le=1)]
 
 
 class TraceRight(Wire, frozen=True):
-    """What the residual check said of a run."""
+    """Outcome of the residual check of one run."""
 
     run: Natural
     right: Annotated[int, Meta(ge=0, le=1)]
 
 
 class TracePayment(Wire, frozen=True):
-    """Money that the arbitration moved; names as there: `grid`, `data-centre`, or a provider."""
+    """Payment ordered by the arbitration; parties are `grid`, `data-centre` or a provider id."""
 
     payer: Name
     payee: Name
@@ -127,42 +128,42 @@ class TracePayment(Wire, frozen=True):
 
 
 class TraceJob(Wire, frozen=True):
-    """One job; its id is (grid company, nonce of the request)."""
+    """One tracing job; its id is (grid operator, nonce of the request)."""
 
     market: Name
     terms: TraceTerms
     requested_phase: Natural
     packaged_phase: Natural
-    """Number of the barrier that found all packages; 0 before."""
+    """Number of the barrier at which all packages were present; 0 before."""
     ended_phase: Natural
     state: TraceState
     need: TraceNeed
     due_s: Natural
-    """What is needed is late once a gate of a slot after this one has closed."""
+    """Deadline: the awaited input is late once the gate of a later slot has closed."""
     escrow_nano: Natural
-    """What the grid company's account still holds for it."""
+    """Amount still held in escrow on the grid operator's account."""
     packages: list[Digest]
-    """By substation."""
+    """Package hash of each substation."""
     runs: list[TraceRun]
-    """In the order of hiring."""
+    """Runs in the order in which the providers were hired."""
     same: list[TraceSame]
     right: list[TraceRight]
     steps: Natural
-    """How many effects of the arbitration have been carried out."""
+    """Number of arbitration effects that have been applied."""
     payments: list[TracePayment]
     strikes: list[Name]
-    """A provider for each of its wrong results."""
+    """Provider ids, one entry for each wrong result."""
     stands: Int64
-    """The run whose result stands; -1 while there is none."""
+    """Index of the accepted run; -1 while there is none."""
     rates: Digest
     """Hash of the carbon rates, [SUN23] (37)-(39)."""
     shares: list[Hash]
-    """Hash of the own share, by substation; empty before."""
+    """Hash of each substation's own share; empty until published."""
 
 
 class ProviderStanding(Wire, frozen=True):
-    """A provider's wrong results, from job to job. A cycle is a UTC day of market time."""
+    """A provider's record of wrong results across jobs. A cycle is a UTC day of market time."""
 
     strikes: Natural
     back_in_cycle: Natural
-    """Not hired before; 0 when it never was on the blacklist."""
+    """First cycle in which the provider may be hired again; 0 if it was never blacklisted."""

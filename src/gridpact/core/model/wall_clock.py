@@ -1,6 +1,7 @@
-"""Slots by the clock that people live by: what was at the same time of day, some days before.
+"""Slots in local wall-clock time, used to find the same time of day on earlier days.
 
-Days on which clocks change have other numbers of slots, so counting slots back does not tell.
+Days on which the clocks change have a different number of slots, so a fixed index offset would be
+wrong.
 """
 
 from __future__ import annotations
@@ -19,24 +20,23 @@ SECONDS_PER_DAY = 86_400
 
 @dataclass(frozen=True, slots=True)
 class WallClock:
-    """C slots in a row, of which the first begins a local day."""
+    """Local times of C consecutive slots, the first of which starts a local day."""
 
     start_s: IntArray
-    """Shape (C,): what the wall clock shows when each begins, as seconds since 1970. It goes back
-    where the clock does."""
+    """Shape (C,): local start times, as seconds since 1970. They jump back when the clocks do."""
     length_s: IntArray
-    """Shape (C,): how long each lasts."""
+    """Shape (C,): duration of each slot."""
 
     @classmethod
     def even(cls, slots: int, length_s: int) -> WallClock:
-        """Slots of one length under a clock that never changes."""
+        """Return slots of equal length without clock changes."""
         import numpy as np
 
         starts = length_s * np.arange(slots, dtype=np.int64)
         return cls(starts, np.full(slots, length_s, dtype=np.int64))
 
     def extended(self, slots: int) -> WallClock:
-        """Return the same with more slots after them, as long as the first."""
+        """Return a copy with `slots` more slots appended, each as long as the first."""
         import numpy as np
 
         more = WallClock.even(slots, int(self.length_s[0]))
@@ -47,9 +47,9 @@ class WallClock:
         )
 
     def at(self, clock_s: IntArray | int) -> IntArray:
-        """Find the slots at some times of the clock.
+        """Return the indices of the slots that contain the given local times.
 
-        Of a time that comes twice it is the first; of a time that is skipped, the slot after it.
+        An ambiguous time maps to its first occurrence, and a skipped time to the next slot.
         """
         import numpy as np
 
@@ -57,10 +57,10 @@ class WallClock:
         return np.searchsorted(ends_s, clock_s, side="right")
 
     def days_before(self, slots: IntArray, days: int) -> IntArray:
-        """Find for each slot the one at the same time of day, some days before.
+        """Return for each slot the one at the same time of day, `days` days earlier.
 
-        That is the one in which the middle of the slot falls. Below 0 where it would lie before
-        the first.
+        Slots are matched by their midpoint. The index is negative if it would precede the first
+        slot.
         """
         import numpy as np
 
@@ -69,30 +69,31 @@ class WallClock:
         return np.where(middle_s < first_day_s, -1, self.at(middle_s))
 
     def last_known(self, slots: IntArray, season_days: int, known: int) -> IntArray:
-        """Find the latest slots before `known` at the same time, whole seasons before.
+        """Return the latest slots before `known` that are a whole number of seasons earlier.
 
         Args:
-            slots: whose time of day it is.
+            slots: indices of the slots whose time of day is looked up.
             season_days: length of a season, at least 1.
-            known: slots from this one on are not looked at.
+            known: index of the first slot that is excluded.
+
         Returns:
-            the same shape; below 0 where it would lie before the first.
+            Indices in the shape of `slots`; negative where they would precede the first slot.
         """
         days = season_days
-        found = self.days_before(slots, days)
-        while (late := found >= known).any():
+        earlier = self.days_before(slots, days)
+        while (too_late := earlier >= known).any():
             days += season_days
-            found[late] = self.days_before(slots[late], days)
-        return found
+            earlier[too_late] = self.days_before(slots[too_late], days)
+        return earlier
 
 
 def as_long_as(energy_wh: IntArray, from_s: IntArray, to_s: IntArray) -> IntArray:
-    """Scale energies of slots to others of another length, at the same power; halves go up.
+    """Rescale slot energies to another slot length at constant power, rounding half up.
 
     Args:
-        energy_wh: any shape.
-        from_s: length of the slots, > 0; this and the next broadcast against the energies.
-        to_s: length wanted.
+        energy_wh: energies of any shape.
+        from_s: original slot lengths, > 0, broadcast against the energies.
+        to_s: target slot lengths, broadcast likewise.
     """
     if (from_s == to_s).all():
         return energy_wh

@@ -15,14 +15,14 @@ NOT_AVAILABLE = "n/a"
 
 
 _SMALL_NANO = NANO_PER_CURRENCY // 10
-"""Below a tenth of the currency an amount in a sentence shows four decimals."""
+"""Amounts below a tenth of a currency unit are shown with four decimals in sentences."""
 
 
 fixed = ENGLISH.format_fraction
 
 
 def count_text(number: int) -> str:
-    """Write a whole number.
+    """Format an integer with thousands separators.
 
     >>> count_text(19_790)
     '19,790'
@@ -31,7 +31,7 @@ def count_text(number: int) -> str:
 
 
 def counted(number: int, noun: str) -> str:
-    """Write a number of things; the noun takes an s.
+    """Format a count with its noun, adding an s for the plural.
 
     >>> counted(1, "trade"), counted(4_206, "trade")
     ('1 trade', '4,206 trades')
@@ -50,22 +50,22 @@ def money_digits(amounts_nano: Iterable[int]) -> int:
 
 
 def money_text(amount_nano: int, digits: int = 2, *, signed: bool = False) -> str:
-    """Write an amount for a column headed by the currency.
+    """Format an amount without its currency, for a table column.
 
-    Where so few decimals would show nothing there are four, or all nine: an amount that is not
-    zero never looks like it, and keeps its sign.
+    If a non-zero amount would round to zero, it gets four decimals, or else all nine. It thus never
+    looks like zero and keeps its sign.
 
     >>> money_text(14_563_154_877), money_text(4_000_000), money_text(31_480), money_text(0)
     ('14.56', '0.0040', '0.000031480', '0.00')
     """
-    for tried in (digits, 4):
-        if amount_nano == 0 or round_money(amount_nano, tried):
-            return money_fixed(amount_nano, tried, signed=signed)
+    for decimals in (digits, 4):
+        if amount_nano == 0 or round_money(amount_nano, decimals):
+            return money_fixed(amount_nano, decimals, signed=signed)
     return money_fixed(amount_nano, 9, signed=signed)
 
 
 def money_fixed(amount_nano: int, digits: int, *, signed: bool = False) -> str:
-    """Write an amount with so many decimals, also where they show nothing.
+    """Format an amount with a fixed number of decimals, even if it rounds to zero.
 
     >>> money_fixed(-14_565_000_000, 2), money_fixed(4_000_000, 2, signed=True)
     ('\N{MINUS SIGN}14.57', '0.00')
@@ -75,7 +75,7 @@ def money_fixed(amount_nano: int, digits: int, *, signed: bool = False) -> str:
 
 
 def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False) -> tuple[str, ...]:
-    """Write amounts of one sum, rounded as by `rounded_parts`.
+    """Format the parts of a sum, rounded by `rounded_parts`.
 
     >>> money_parts([3_333_333_333, 3_333_333_333, 3_333_333_334], 2)
     ('3.33', '3.33', '3.34')
@@ -87,7 +87,7 @@ def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False)
 
 
 def rounded_parts(parts_nano: Sequence[int], digits: int) -> tuple[int, ...]:
-    """Round amounts of one sum so that they add up to the rounded sum.
+    """Round the parts of a sum so that they add up to the rounded sum.
 
     The units that are left over go to the largest remainders, as on a printed invoice.
 
@@ -95,16 +95,16 @@ def rounded_parts(parts_nano: Sequence[int], digits: int) -> tuple[int, ...]:
     (3330000000, 3330000000, 3340000000)
     """
     unit_nano = NANO_PER_CURRENCY // 10**digits
-    shown = [part // unit_nano for part in parts_nano]
-    missing = round_money(sum(parts_nano), digits) // unit_nano - sum(shown)
-    by_remainder = sorted(range(len(shown)), key=lambda i: (-(parts_nano[i] % unit_nano), i))
-    for place in by_remainder[:missing]:
-        shown[place] += 1
-    return tuple(units * unit_nano for units in shown)
+    floors = [part // unit_nano for part in parts_nano]
+    missing = round_money(sum(parts_nano), digits) // unit_nano - sum(floors)
+    by_remainder = sorted(range(len(floors)), key=lambda i: (-(parts_nano[i] % unit_nano), i))
+    for index in by_remainder[:missing]:
+        floors[index] += 1
+    return tuple(units * unit_nano for units in floors)
 
 
 def money_exact(amount_nano: int) -> str:
-    """Write an amount to the last nano.
+    """Format an amount with all nine decimals.
 
     >>> money_exact(1005)
     '0.000001005'
@@ -113,7 +113,7 @@ def money_exact(amount_nano: int) -> str:
 
 
 def money_with_code(amount_nano: int, currency: str, *, signed: bool = False) -> str:
-    """Write an amount for a sentence, with its currency.
+    """Format an amount with its currency code, for use in a sentence.
 
     >>> money_with_code(73_823_974_943, "EUR").replace(NO_BREAK, " ")
     '73.82 EUR'
@@ -123,7 +123,7 @@ def money_with_code(amount_nano: int, currency: str, *, signed: bool = False) ->
 
 
 def kwh_text(energy_wh: int, digits: int = 1) -> str:
-    """Write energy in kWh, without the unit.
+    """Format energy in kWh, without the unit.
 
     >>> kwh_text(344_695), kwh_text(82, 3)
     ('344.7', '0.082')
@@ -132,7 +132,7 @@ def kwh_text(energy_wh: int, digits: int = 1) -> str:
 
 
 def energy_text(energy_wh: float | None) -> str:
-    """Write energy for a sentence, in kWh with its unit; below one kWh to the Wh.
+    """Format energy in kWh with its unit, with three decimals below 1 kWh.
 
     >>> [energy_text(each).replace(NO_BREAK, " ") for each in (344_695, 82, 0, -12.4, None)]
     ['344.7 kWh', '0.082 kWh', '0.0 kWh', '\N{MINUS SIGN}0.012 kWh', 'n/a']
@@ -144,7 +144,7 @@ def energy_text(energy_wh: float | None) -> str:
 
 
 def price_text(price_micro_per_kwh: int) -> str:
-    """Write a price in currency per kWh to the last micro, two decimals at least.
+    """Format a price in currency per kWh exactly, with at least two decimals.
 
     >>> price_text(320_000), price_text(176_422)
     ('0.32', '0.176422')
@@ -153,7 +153,7 @@ def price_text(price_micro_per_kwh: int) -> str:
 
 
 def mean_price_text(turnover_nano: int, energy_wh: int, currency: str) -> str:
-    """Divide money by energy, in currency per kWh; nano per Wh is micro per kWh.
+    """Format the mean price, turnover divided by energy, in currency per kWh.
 
     >>> mean_price_text(1_874_151_951, 10_600, "EUR").replace(NO_BREAK, " ")
     '0.1768 EUR/kWh'
@@ -167,7 +167,7 @@ def mean_price_text(turnover_nano: int, energy_wh: int, currency: str) -> str:
 
 
 def percent_text(part: int, whole: int, *, signed: bool = False) -> str:
-    """Write a share in percent; of nothing, or of a loss, there is none.
+    """Format a share in percent, or `n/a` if `whole` is not positive.
 
     >>> percent_text(1, 3).replace(NO_BREAK, " "), percent_text(1, 0)
     ('33.3 %', 'n/a')
@@ -178,7 +178,7 @@ def percent_text(part: int, whole: int, *, signed: bool = False) -> str:
 
 
 def real_text(value: float | None, digits: int, *, signed: bool = False) -> str:
-    """Write a measured or computed number, which is a float to begin with.
+    """Format a float, or `n/a` if it is missing or not finite.
 
     >>> real_text(1234.56, 1), real_text(-0.04, 1), real_text(None, 1), real_text(float("nan"), 1)
     ('1,234.6', '0.0', 'n/a', 'n/a')
@@ -194,7 +194,7 @@ def real_text(value: float | None, digits: int, *, signed: bool = False) -> str:
 
 
 def seconds_text(seconds: float) -> str:
-    """Write a duration.
+    """Format a duration in seconds or milliseconds.
 
     >>> seconds_text(5.5127).replace(NO_BREAK, " "), seconds_text(0.0139).replace(NO_BREAK, " ")
     ('5.5 s', '14 ms')

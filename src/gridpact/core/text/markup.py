@@ -1,4 +1,4 @@
-"""HTML that is escaped by construction: text becomes markup in one place only."""
+"""HTML builder that escapes all text by construction."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from html import escape, unescape
 
 
 class Html(str):
-    """Text that is markup already."""
+    """String that is already valid markup and must not be escaped again."""
 
     __slots__ = ()
 
 
 def tag(name: str, *children: str, **attributes: str | bool) -> Html:
-    """Write an element. Children that are not `Html` are escaped, and so is every attribute.
+    """Build an element, escaping all attributes and all children that are not `Html`.
 
     Attribute names are written with underscores: `data_nano`, and `class_` for the reserved word.
     True gives a bare attribute, False none.
@@ -32,12 +32,12 @@ def tag(name: str, *children: str, **attributes: str | bool) -> Html:
 
 
 def joined(*children: str) -> Html:
-    """Join children, escaped where they are plain text."""
+    """Concatenate children, escaping those that are plain text."""
     return Html("".join(child if isinstance(child, Html) else escape(child) for child in children))
 
 
 def text_of(markup: Html) -> str:
-    """Give what people read of it.
+    """Return the visible text of markup.
 
     >>> text_of(tag("b", "1 < 2"))
     '1 < 2'

@@ -1,4 +1,4 @@
-"""Days, slots and lengths of time for English reports and terminal output."""
+"""Formatting of dates, slots and durations for English reports and terminal output."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gridpact.core.model import RunResult, Slot
 from gridpact.core.text.formatting import ENGLISH
 
 ODD_SLOTS_NAMED = 2
-"""Clocks change twice a year."""
+"""Maximum number of irregular slots that are listed by date; clocks change twice a year."""
 
 
 @lru_cache(maxsize=64)
@@ -25,7 +25,7 @@ def zone_of(text: str) -> tzinfo:
 
 
 def date_text(day: date) -> str:
-    """Write a date with its weekday.
+    """Format a date with its weekday.
 
     >>> date_text(date(2016, 6, 9))
     'Thu 9 June 2016'
@@ -34,7 +34,7 @@ def date_text(day: date) -> str:
 
 
 def period_text(period: str) -> str:
-    """Write a day without its year, or a month with it.
+    """Format a day without its year, or a month with its year.
 
     >>> period_text("2016-06-09"), period_text("2016-06")
     ('9 June', 'June 2016')
@@ -45,7 +45,7 @@ def period_text(period: str) -> str:
 
 
 def slot_text(slot: Slot, zone: tzinfo) -> str:
-    """Write a slot, with its length where clocks change in it.
+    """Format a slot, adding its length if the clocks change during it.
 
     >>> slot_text(Slot(1_465_470_900, 900), zone_of("Europe/Berlin"))
     'Thu 9 June 2016, 13:15 to 13:30'
@@ -61,7 +61,7 @@ def slot_text(slot: Slot, zone: tzinfo) -> str:
 
 
 def start_text(instant_s: int, zone: tzinfo) -> str:
-    """Write an instant; with its offset in the hour that comes twice when clocks go back.
+    """Format an instant, adding its UTC offset if the local time is ambiguous.
 
     >>> start_text(1_465_423_200, UTC)
     '2016-06-08 22:00'
@@ -69,17 +69,17 @@ def start_text(instant_s: int, zone: tzinfo) -> str:
     '2016-10-30 02:00 UTC+01:00'
     """
     start = datetime.fromtimestamp(instant_s, zone)
-    twice = start.replace(fold=0).utcoffset() != start.replace(fold=1).utcoffset()
-    return f"{start:%Y-%m-%d %H:%M}" + (f" {offset_of(start)}" if twice else "")
+    is_ambiguous = start.replace(fold=0).utcoffset() != start.replace(fold=1).utcoffset()
+    return f"{start:%Y-%m-%d %H:%M}" + (f" {offset_of(start)}" if is_ambiguous else "")
 
 
 def offset_of(instant: datetime) -> timezone:
-    """Return the offset that holds at an instant, as a time zone."""
+    """Return the UTC offset of an instant as a fixed time zone."""
     return timezone(instant.utcoffset() or timedelta(0))
 
 
 def days_text(result: RunResult) -> str:
-    """Write the traded days."""
+    """Format the range of traded days."""
     first = result.scenario.first_day
     if result.scenario.days == 1:
         return date_text(first)
@@ -88,7 +88,7 @@ def days_text(result: RunResult) -> str:
 
 
 def duration_text(length_s: int) -> str:
-    """Write a slot's length.
+    """Format a slot length.
 
     >>> duration_text(900), duration_text(3600), duration_text(90)
     ('15 minutes', '1 hour', '90 seconds')
@@ -101,23 +101,23 @@ def duration_text(length_s: int) -> str:
 
 
 def lengths_text(result: RunResult) -> str:
-    """Say how long slots are, and which are longer or shorter because clocks change.
+    """Describe the slot length and any irregular slots caused by clock changes.
 
-    It reads on from a number of slots: `of 4 hours (the last of 13 March 3 hours)`.
+    The text continues a slot count: `of 4 hours (the last of 13 March 3 hours)`.
     """
-    slots = [each.slot for each in result.slots]
+    slots = [slot_result.slot for slot_result in result.slots]
     usual_s = result.scenario.slot_length_s
-    odd = [slot for slot in slots if slot.length_s != usual_s]
-    if len(odd) == len(slots):
+    irregular = [slot for slot in slots if slot.length_s != usual_s]
+    if len(irregular) == len(slots):
         return f"of {duration_text(slots[0].length_s)}"
-    if not odd:
+    if not irregular:
         return f"of {duration_text(usual_s)}"
     zone = zone_of(result.scenario.time_zone)
-    named = [
+    descriptions = [
         f"{start.day} {ENGLISH.format_month(start, year=False)} {duration_text(slot.length_s)}"
-        for slot in odd
+        for slot in irregular
         for start in [datetime.fromtimestamp(slot.start_s, zone)]
     ]
-    if len(odd) > ODD_SLOTS_NAMED:
-        named = [f"{len(odd)} days longer or shorter"]
-    return f"of {duration_text(usual_s)} (the last of {', of '.join(named)})"
+    if len(irregular) > ODD_SLOTS_NAMED:
+        descriptions = [f"{len(irregular)} days longer or shorter"]
+    return f"of {duration_text(usual_s)} (the last of {', of '.join(descriptions)})"

@@ -1,4 +1,4 @@
-"""Amounts as text: exact against the decimal module, whatever the number."""
+"""Formatting of amounts, checked against the decimal module."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ def test_exact_money_is_exact(amount_nano: int) -> None:
     assert int(shown.replace(".", "")) == amount_nano
 
 
-def test_nothing_has_no_sign() -> None:
+def test_zero_has_no_sign() -> None:
     assert fixed(0, 1, 2, signed=True) == "0.00"
     assert fixed(-1, 1000, 1) == "0.0"
 
 
 @given(st.integers(-(10**12), 10**12).filter(bool), st.sampled_from([2, 4]))
-def test_money_that_is_not_zero_never_looks_like_it(amount_nano: int, digits: int) -> None:
+def test_a_non_zero_amount_is_never_shown_as_zero(amount_nano: int, digits: int) -> None:
     shown = money_text(amount_nano, digits, signed=True)
     assert shown[0] == ("+" if amount_nano > 0 else MINUS)
     assert Decimal(shown[1:].replace(",", "")) > 0
