@@ -45,8 +45,8 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     if not (len(bid_rows) and len(offer_rows)):
         return first
     second = match_quotes(
-        _requoted(bids, bid_rows, bid_left, reference),
-        _requoted(offers, offer_rows, offer_left, reference),
+        _requote(bids, bid_rows, bid_left, reference),
+        _requote(offers, offer_rows, offer_left, reference),
         tie,
     )
     bid_left[bid_rows] = second.remaining_bid_wh
@@ -61,8 +61,8 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     return Matching(first.trades.followed_by(Trades(*trades)), offer_left, bid_left)
 
 
-def _requoted(orders: Orders, rows: IntArray, left: IntArray, price: int) -> Orders:
-    """Return some orders with the energy they have left, all at one price."""
+def _requote(orders: Orders, rows: IntArray, left: IntArray, price: int) -> Orders:
+    """Return the selected orders with their remaining energy, all quoted at one price."""
     quotes = np.full(len(rows), price, np.int64)
     senders = orders.senders.at(rows) if orders.senders is not None else None
     return Orders(quotes, left[rows], quotes, orders.submitted_ms[rows], orders.rank[rows], senders)

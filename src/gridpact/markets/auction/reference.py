@@ -1,4 +1,4 @@
-"""The two-stage auction in plain Python: the oracle of the tests and the baseline of the bench."""
+"""Pure-Python reference of the two-stage auction: test oracle and benchmark baseline."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def match_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Return the same as `auction.match`, slowly.
+    """Return the same matching as `auction.match`, without vectorisation.
 
     Source: [WANG24], section 3.2.2, steps 1 and 2. Ours: as in `auction.match`.
     """

@@ -1,4 +1,4 @@
-"""What reports say of the two-stage double auction."""
+"""Report of the two-stage double auction."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class AuctionReport(OrderBookReport):
-    """One book and how two stages cleared it."""
+    """Order-book report that explains the prices of both stages."""
 
     def pricing(self, state: SlotState) -> str:
         """Explain both stages."""

@@ -15,7 +15,7 @@ from gridpact.ledger.rules.transactions import Curtail, CurtailmentPayload
 from gridpact.ledger.settlement import deliverable_wh
 from gridpact.markets.bilateral.contracts import deals_of
 from gridpact.markets.bilateral.rules import BilateralRules
-from gridpact.markets.order_book.ledger.curtailment import copies_of, take_off
+from gridpact.markets.order_book.ledger.curtailment import copies_of, record_curtailment
 
 
 def apply_fault(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
@@ -28,7 +28,7 @@ def apply_fault(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) ->
     if verdict != Verdict.ACCEPTED:
         return verdict
     copies = copies_of(draft, body)
-    take_off(draft, body, payload, copies)
+    record_curtailment(draft, body, payload, copies)
     for cut in payload.trades:
         for copy in copies[cut.trade]:
             if copy.contract.side == Side.OFFER:

@@ -3,4 +3,4 @@
 from gridpact.markets.order_book.market import order_book
 
 CONTINUOUS = order_book("continuous", since=5)
-"""Each trade at the price of the order that was there first."""
+"""Market that prices each trade at the resting order's price."""

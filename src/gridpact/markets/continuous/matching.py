@@ -1,4 +1,4 @@
-"""Each trade at the price of the earlier of its two orders."""
+"""Price-time priority matching, with each trade at the price of the earlier order."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from gridpact.ledger.orderbook.orders import Orders
 
 
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Match what has come since the last gate, and what rests from before.
+    """Match the orders submitted since the last gate together with the resting orders.
 
-    Who trades how much with whom is as in `match_quotes`, and the earlier order always goes first.
-    The later one of a pair accepts the price that it found; two of one moment meet in the middle.
+    Volumes and counterparties are those of `match_quotes` with time priority. The earlier order of
+    a pair sets the price; simultaneous orders trade at their midpoint.
 
     Args:
         tie: without effect.
@@ -25,8 +25,8 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     >>> match(bids, offers, TieRule.TIME).trades.price_sum_micro_per_kwh  # twice 600,000
     array([1200000])
 
-    Source: [EPEX], for whose price counts and for the queue. Ours: orders between two gates count
-    as one book, in which the best prices meet, whatever the moment at which each came.
+    Source: [EPEX], for the price rule and the priority rule. Ours: orders between two gates form
+    one batch, which is matched by price regardless of arrival time.
     """
     matching = match_quotes(bids, offers, TieRule.TIME)
     trades = matching.trades

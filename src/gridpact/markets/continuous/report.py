@@ -1,4 +1,4 @@
-"""What reports say of the continuous double auction."""
+"""Report of the continuous double auction."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class ContinuousReport(OrderBookReport):
-    """The fullest gate and the prices that were there first."""
+    """Order-book report of the busiest gate, with resting-order prices."""
 
     @property
     def tie(self) -> TieRule:
-        """Serve the earlier order first, whatever the scenario says."""
+        """Time priority, regardless of the scenario's tie rule."""
         return TieRule.TIME
 
     def pricing(self, state: SlotState) -> str:
-        """Explain whose price counts."""
+        """Explain that the resting order sets the price."""
         return "Each pair trades at the price of the order that was there first."

@@ -1,4 +1,4 @@
-"""The market in which buyers choose from posted offers, on the ledger."""
+"""The posted-price market on the ledger."""
 
 from gridpact.markets.order_book.market import order_book
 

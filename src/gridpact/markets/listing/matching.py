@@ -1,4 +1,4 @@
-"""Each trade at the price that its seller posted."""
+"""First-come, first-served matching at the sellers' posted prices."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Let the buyers of one slot choose from its offers, the earliest first.
 
-    Who gets how much of whom is as in `match_by_turn`. A late buyer finds what earlier ones left,
-    however much it would pay.
+    Volumes and counterparties are those of `match_by_turn`. A late buyer gets only the energy that
+    earlier buyers left, however high its bid.
 
     >>> from gridpact.core.model import TieRule
     >>> bids = Orders.of(

@@ -1,4 +1,4 @@
-"""What reports say of the market in which buyers choose from posted offers."""
+"""Report of the posted-price market."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class ListingReport(OrderBookReport):
-    """One list of offers and what buyers took of it."""
+    """Order-book report that explains how buyers chose among the posted offers."""
 
     queues = "Bids are drawn from the highest price down, offers from the lowest up."
     at_the_curves = False
 
     def pricing(self, state: SlotState) -> str:
-        """Explain who chooses first."""
+        """Explain the order in which buyers choose."""
         return "Buyers took the cheapest offers left, in the order in which they came."

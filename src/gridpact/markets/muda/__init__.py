@@ -1,1 +1,1 @@
-"""A double auction in which no member gains by quoting anything but its true limit, [MUDA]."""
+"""Strategy-proof double auction, in which quoting the true limit is optimal, [MUDA]."""

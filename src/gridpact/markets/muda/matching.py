@@ -1,4 +1,4 @@
-"""Two halves of a book, each of which trades at the price of the other."""
+"""Random halving of an order book; each half trades at the other half's clearing price."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Match the book of one slot so that nobody gains by another quote.
 
-    A lot puts each member into one of two halves. The price where the curves of one half intersect
-    is that of the other one, where every bid of at least and every offer of at most this price
-    trades. If one side of a half has more energy, its members are served in the order of their
-    lots. So a quote decides whether its sender trades, but neither at what price nor before whom.
+    A lottery assigns each member to one of two halves. The clearing price of each half applies to
+    the other half, where bids at or above it and offers at or below it trade. The long side is
+    rationed in lottery order. A quote therefore decides whether its sender trades, but affects
+    neither its price nor its priority.
 
     Args:
         tie: without effect on who trades.
@@ -39,9 +39,9 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     >>> int(match(bids, offers, TieRule.PRO_RATA).trades.energy_wh.sum())
     5000
 
-    Source: [MUDA], with a lottery. Ours: lots follow from member and book, so that all replicas
-    draw the same and no order moves them; the price is the middle of the range; who quotes just
-    the price trades.
+    Source: [MUDA], lottery variant. Ours: lots are derived from member and book, so that all
+    replicas draw the same lots and no order changes them; the price is the middle of the clearing
+    range; a quote equal to the price trades.
     """
     check_books(bids, offers)
     bid_lots, offer_lots = lots(bids), lots(offers)
@@ -55,8 +55,8 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     trades = Trades(*np.zeros((5, 0), np.int64))
     for (buyers, sellers), price in zip(halves, reversed(prices), strict=True):
         if price is not None:
-            buying = _willing(bids, buyers, bid_lots, price, -1)
-            selling = _willing(offers, sellers, offer_lots, price, 1)
+            buying = _queue_by_lot(bids, buyers, bid_lots, price, -1)
+            selling = _queue_by_lot(offers, sellers, offer_lots, price, 1)
             trades = trades.followed_by(_trades(bids, buying, offers, selling, price))
     bid_left, offer_left = bids.energy_wh.astype(np.int64), offers.energy_wh.astype(np.int64)
     np.subtract.at(bid_left, trades.bid, trades.energy_wh)
@@ -75,24 +75,26 @@ def _part(orders: Orders, rows: IntArray) -> Orders:
 
 
 def _price(bids: Orders, offers: Orders, tie: TieRule) -> int | None:
-    """Return what a half says of the price; None when it is empty."""
+    """Return the clearing price of a half, or None if the half is empty."""
     return clearing_price(bids, offers, match_quotes(bids, offers, tie))
 
 
-def _willing(orders: Orders, rows: IntArray, drawn: IntArray, price: int, sign: int) -> IntArray:
-    """Queue those of some rows that trade at a price, by lot.
+def _queue_by_lot(
+    orders: Orders, rows: IntArray, drawn: IntArray, price: int, sign: int
+) -> IntArray:
+    """Return the rows that accept a price, in lottery order.
 
-    Of a member's own orders those that gain most come first. `sign` is -1 for bids, 1 for offers.
+    A member's own orders are sorted by falling surplus. `sign` is -1 for bids and 1 for offers.
     """
     quotes = sign * orders.price_micro_per_kwh
-    found = rows[quotes[rows] <= sign * price]
-    return found[np.lexsort((orders.rank[found], quotes[found], drawn[found]))]
+    accepting = rows[quotes[rows] <= sign * price]
+    return accepting[np.lexsort((orders.rank[accepting], quotes[accepting], drawn[accepting]))]
 
 
 def _trades(
     bids: Orders, buyers: IntArray, offers: Orders, sellers: IntArray, price: int
 ) -> Trades:
-    """Serve two queues, given by rows, until the energy of one side is used up."""
+    """Match two queues of rows until the energy of one side is exhausted."""
     bought, sold = np.cumsum(bids.energy_wh[buyers]), np.cumsum(offers.energy_wh[sellers])
     volume = min(bought[-1:].sum(), sold[-1:].sum())
     # A trade ends where a bid or an offer is used up.

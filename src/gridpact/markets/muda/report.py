@@ -1,4 +1,4 @@
-"""What reports say of the truthful double auction."""
+"""Report of the truthful double auction (MUDA)."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class MudaReport(OrderBookReport):
-    """One book and the two prices at which its halves traded."""
+    """Order-book report that explains the prices of the two half-markets."""
 
     queues = "Bids are drawn from the highest price down, offers from the lowest up."
     at_the_curves = False
     served_first = "where energy is short, lots decide"
 
     def pricing(self, state: SlotState) -> str:
-        """Explain where the prices come from."""
+        """Explain how each half-market gets its price."""
         return (
             "Members were drawn into two halves, and each half traded at the price where the "
             "curves of the other one meet."

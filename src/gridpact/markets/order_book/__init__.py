@@ -1,4 +1,4 @@
-"""What all markets share that match an order book.
+"""Code shared by all order-book markets.
 
-Such a market is one function `match(bids, offers, tie) -> Matching` in a folder of its own.
+Such a market is one function, `match(bids, offers, tie) -> Matching`, in its own package.
 """

@@ -1,9 +1,9 @@
-"""Order books from a file, and the trades of their clearing back into one.
+"""Reading order files and writing the cleared trades.
 
 Order files have the columns `order_id,participant,slot,side,price_micro_per_kwh,energy_wh` and
-optionally `limit_micro_per_kwh` and `submitted_ms`, in any order and case; `price`, `limit` and
-`energy_kwh` may stand for numbers in currency and kWh. Columns of words may stand beside. All
-problems of a file are reported at once, with file and line.
+optionally `limit_micro_per_kwh` and `submitted_ms`, in any order and case. The columns `price`,
+`limit` and `energy_kwh` are alternatives in currency and kWh. Extra text columns are ignored. All
+problems of a file are reported together, with file and line.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ ENERGY = {"energy_wh": 1, "energy_kwh": WH_PER_KWH}
 PRICE = {"price_micro_per_kwh": 1, "price": MICRO_PER_CURRENCY}
 LIMIT = {"limit_micro_per_kwh": 1, "limit": MICRO_PER_CURRENCY}
 OPTIONAL = {"limit": LIMIT, "submitted": {"submitted_ms": 1}}
-"""Without a limit the order's own price is its limit; without a time it came at time 0."""
+"""Optional columns; the limit defaults to the order's price, and the time to 0."""
 SIDES = {"bid": Side.BID, "offer": Side.OFFER}
 TRADE_COLUMNS = (
     "trade_id",
@@ -58,7 +58,7 @@ class SlotBook:
     """All orders of one delivery slot. Row i of `bids` has the id `bid_ids[i]`, and so on."""
 
     slot: str
-    """A whole number, or the start as `2024-06-01T12:00:00Z`."""
+    """An integer, or the start time as `2024-06-01T12:00:00Z`."""
     bid_ids: tuple[str, ...]
     bid_participants: tuple[str, ...]
     bids: Orders
@@ -72,7 +72,7 @@ class OrderFile:
     """The order books of one file."""
 
     books: tuple[SlotBook, ...]
-    """One per slot, earliest first, at least one. Within a side orders stand by id as text."""
+    """One book per slot, earliest first; never empty. Each side is sorted by id as text."""
 
 
 def read_orders(path: Path) -> OrderFile:
@@ -85,8 +85,8 @@ def read_orders(path: Path) -> OrderFile:
     columns = number_columns(table, NAMES, {"price": PRICE, "energy": ENERGY}, OPTIONAL)
     complaints = Complaints(path.name, table.place)
     known = [*NAMES, *(name for name, _ in columns.values())]
-    places = {table.place_of(name) for name in known}
-    others = [name for place, name in enumerate(table.header) if place not in places]
+    known_indexes = {table.place_of(name) for name in known}
+    others = [name for index, name in enumerate(table.header) if index not in known_indexes]
     frame = filled_rows(table, [*known, *others], complaints)
     _check_others(frame, others, len(known), complaints)
     rows = _Rows(complaints, columns)
@@ -107,11 +107,11 @@ def read_orders(path: Path) -> OrderFile:
 def _check_others(
     frame: pl.DataFrame, others: Sequence[str], first: int, complaints: Complaints
 ) -> None:
-    """Note columns that are not known and may be meant to count: those with numbers or times."""
-    for place, name in enumerate(others, first):
-        lines = frame.filter(frame[str(place)].str.contains(r"^\s*[.,]?\d"))
+    """Report unknown columns with numbers or times, which may be misspelt data columns."""
+    for index, name in enumerate(others, first):
+        lines = frame.filter(frame[str(index)].str.contains(r"^\s*[.,]?\d"))
         if lines.height:
-            fact = f"{shown(name)} is not a known column, but has {shown(lines[str(place)][0])}"
+            fact = f"{shown(name)} is not a known column, but has {shown(lines[str(index)][0])}"
             complaints.note(lines["line"][0], f"{fact}; rename or remove it")
 
 
@@ -161,16 +161,16 @@ def _trade_rows(
 
 
 class OrderReader(RowReader):
-    """Reads what orders of all markets have in common."""
+    """Parses the fields that the order files of all markets share."""
 
     def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
         super().__init__(complaints, columns)
         self._lines: dict[str, int] = {}
         self.in_time: bool | None = None
-        """Whether slots are times, not numbers; None before the first row."""
+        """Whether slots are times rather than numbers; None before the first row."""
 
     def side(self, line: int, texts: Mapping[str, str]) -> Side:
-        """Return the side of an order, whose id has to be its own."""
+        """Return the side of an order, and check that its id is unique."""
         order_id = texts["order_id"]
         first = self._lines.setdefault(order_id, line)
         if not order_id:
@@ -185,7 +185,7 @@ class OrderReader(RowReader):
         return SIDES.get(side, Side.BID)
 
     def one_form(self, line: int, text: str, *, in_time: bool) -> None:
-        """Note a slot that is a time where others are numbers, or the reverse."""
+        """Report a row if the file mixes slot times and slot numbers."""
         if self.in_time not in (None, in_time):
             self.note(line, f"slot {shown(text)}: some are times, some numbers; use one of both")
         self.in_time = in_time
@@ -195,10 +195,10 @@ class _Rows(OrderReader):
     def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
         super().__init__(complaints, columns)
         self.orders: defaultdict[int, list[tuple[str, PlacedOrder]]] = defaultdict(list)
-        """By slot, with their ids."""
+        """Orders with their ids, by slot."""
 
     def take(self, line: int, texts: Mapping[str, str]) -> None:
-        """Check one row, all of it; keep its order when there is nothing to note."""
+        """Validate every field of a row, and collect its order."""
         before = self.complaints.count
         side = self.side(line, texts)
         if not texts["participant"]:
@@ -228,7 +228,7 @@ class _Rows(OrderReader):
         self.orders[slot].append((texts["order_id"], order))
 
     def _slot(self, line: int, text: str) -> int:
-        """Return the number of a slot, or its start in seconds; 0 after noting a problem."""
+        """Return a slot's number or its start in Unix seconds; 0 after reporting a problem."""
         slot, in_time = whole_number(text), False
         if slot is None:
             with suppress(ValueError, OverflowError):
@@ -244,7 +244,7 @@ class _Rows(OrderReader):
 
 
 def slot_name(slot: int, *, in_time: bool | None) -> str:
-    """Return a slot as order files have it."""
+    """Format a slot as in order files."""
     return f"{datetime.fromtimestamp(slot, UTC):%Y-%m-%dT%H:%M:%SZ}" if in_time else str(slot)
 
 
@@ -254,8 +254,8 @@ def _book(name: str, orders: list[tuple[str, PlacedOrder]]) -> SlotBook:
     ids, participants, columns = {}, {}, {}
     for side in Side:
         rank = [rank for rank, (_, order) in enumerate(orders) if order.side == side]
-        placed = [orders[place][1] for place in rank]
-        ids[side] = tuple(orders[place][0] for place in rank)
+        placed = [orders[index][1] for index in rank]
+        ids[side] = tuple(orders[index][0] for index in rank)
         participants[side] = tuple(order.participant_id for order in placed)
         columns[side] = Orders.placed(placed, Senders(name, participants[side]), rank)
     return SlotBook(

@@ -1,4 +1,4 @@
-"""Markets that match an order book: all they share on the ledger. They differ in one function."""
+"""Ledger rules shared by all order-book markets, which differ only in the matching function."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from gridpact.markets.order_book.ledger.sealed_orders import end_revealing, reve
 from gridpact.markets.order_book.ledger.settlement import FirmMarket
 
 CURTAILMENT = KindRule(Role.OPERATOR | Role.GRID_COMPANY, curtail, effect=apply_curtail, rank=10)
-"""Of all markets whose members hold contracts."""
+"""Curtailment rule of every market whose members hold contracts."""
 _KINDS: dict[int, KindRule] = {
     Kind.ORDER: KindRule(Role.MEMBER, place_order),
     Kind.SEALED_ORDER: KindRule(Role.MEMBER, seal_order),
@@ -42,16 +42,16 @@ _KINDS: dict[int, KindRule] = {
 }
 
 
-def _ordered_nano(held: SlotOrders, phase: Phase) -> int:
-    return sum(order.escrow_nano for order in held.orders) if phase < Phase.CLEARED else 0
+def _ordered_nano(slot_orders: SlotOrders, phase: Phase) -> int:
+    return sum(order.escrow_nano for order in slot_orders.orders) if phase < Phase.CLEARED else 0
 
 
-def _sealed_nano(held: SlotSeals, _: Phase) -> int:
-    return sum(seal.deposit_nano for seal in held.seals)
+def _sealed_nano(slot_seals: SlotSeals, _: Phase) -> int:
+    return sum(seal.deposit_nano for seal in slot_seals.seals)
 
 
-def _contracted_nano(held: SlotContracts, phase: Phase) -> int:
-    return held.escrow_nano if phase < Phase.SETTLED else 0
+def _contracted_nano(contracts: SlotContracts, phase: Phase) -> int:
+    return contracts.escrow_nano if phase < Phase.SETTLED else 0
 
 
 CONTRACTS = Leaf(
@@ -62,7 +62,7 @@ CONTRACTS = Leaf(
     of_a_slot=True,
     held_nano=_contracted_nano,
 )
-"""What members have agreed to deliver to each other in a slot."""
+"""State leaf with a member's delivery contracts for one slot."""
 _LEAVES = (
     Leaf("seals", SlotSeals, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_sealed_nano),
     Leaf("orders", SlotOrders, Privacy.OWNED, of_slot, of_a_slot=True, held_nano=_ordered_nano),
@@ -80,27 +80,27 @@ _SETTLING: dict[Settlement, FirmMarket | MeteredMarket] = {
 
 
 def order_book(name: str, *, since: int) -> Mechanism:
-    """Return a market that collects orders and turns what it matches into contracts.
+    """Return a market that collects orders and turns the matched trades into contracts.
 
     Args:
-        name: as `MARKETS` has it, with the function that matches; every replica computes it.
-        since: version of the rules that brings it.
+        name: key in `MARKETS`, which names the matching function that every replica runs.
+        since: version of the rules that introduced the market.
     """
     clear = clear_with(MARKETS[name].match)
-    ways = {
-        (settlement, sealed): way.steps(
+    step_tables = {
+        (settlement, sealed): variant.steps(
             (Phase.CLOSED, advance(Phase.CLOSED)),
             *([(Phase.REVEALED, end_revealing)] if sealed else []),
             (Phase.CLEARED, clear),
         )
-        for settlement, way in _SETTLING.items()
+        for settlement, variant in _SETTLING.items()
         for sealed in (False, True)
     }
 
     def steps(market: Market) -> Steps:
         rules = book_rules(market)
-        way = ways[rules.settlement, rules.sealed_deposit_nano > 0]
-        return way if rules.fee_payer is FeePayer.EACH_BUYER else {**way, **_ANOTHER_GATE}
+        variant = step_tables[rules.settlement, rules.sealed_deposit_nano > 0]
+        return variant if rules.fee_payer is FeePayer.EACH_BUYER else {**variant, **_ANOTHER_GATE}
 
     return Mechanism(
         name=name,
@@ -121,17 +121,17 @@ def order_book(name: str, *, since: int) -> Mechanism:
 def _purchases_wh(
     draft: Draft, market: Market, start_s: int, slot: SlotState
 ) -> Mapping[str, tuple[int, int]]:
-    way = _SETTLING[book_rules(market).settlement]
-    return way.purchases_wh(draft, market, start_s, slot)
+    settlement = _SETTLING[book_rules(market).settlement]
+    return settlement.purchases_wh(draft, market, start_s, slot)
 
 
 def _sales(draft: Draft, market: Market, start_s: int, slot: SlotState) -> Sequence[Sale]:
-    way = _SETTLING[book_rules(market).settlement]
-    return way.sales(draft, market, start_s, slot)
+    settlement = _SETTLING[book_rules(market).settlement]
+    return settlement.sales(draft, market, start_s, slot)
 
 
 def contracts_residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
-    """Compare both sides of what was traded, could not be carried, and was shared."""
+    """Return the mismatch between both sides' traded, curtailed and shared energy."""
     sold = bought = unsold = unbought = 0
     for key in draft.group(position_group("contracts", market, start_s)):
         for contract in draft.require(key, SlotContracts).contracts:

@@ -1,1 +1,1 @@
-"""A market in which each trade is at the price its buyer bid, [GSY]."""
+"""Pay-as-bid auction: each trade is priced at its buyer's bid, [GSY]."""

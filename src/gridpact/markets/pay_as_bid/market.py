@@ -1,4 +1,4 @@
-"""The market in which buyers pay their bids, on the ledger."""
+"""The pay-as-bid auction on the ledger."""
 
 from gridpact.markets.order_book.market import order_book
 

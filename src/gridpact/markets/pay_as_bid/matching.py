@@ -1,4 +1,4 @@
-"""Each trade at the price its buyer bid."""
+"""Merit-order matching with pay-as-bid prices."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Match the book of one slot, every trade at its buyer's bid.
 
-    Who trades how much with whom is as in `match_quotes`: the cheapest offer serves the highest bid
-    and earns most. A buyer pays what it bid and a seller gets at least what it asked.
+    Volumes and counterparties are those of `match_quotes`: the cheapest offer serves the highest
+    bid and earns the most. A buyer pays its bid, and a seller receives at least its asking price.
 
     >>> from gridpact.core.model import TieRule
     >>> bids = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000])

@@ -1,4 +1,4 @@
-"""What reports say of the market in which buyers pay their bids."""
+"""Report of the pay-as-bid auction."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class PayAsBidReport(OrderBookReport):
-    """One book and the bids that were paid."""
+    """Order-book report that explains pay-as-bid prices."""
 
     def pricing(self, state: SlotState) -> str:
-        """Explain who earns most."""
+        """Explain the price rule and the merit order."""
         return "Each buyer pays its own bid; the cheapest offer serves the highest bid."

@@ -1,1 +1,1 @@
-"""Markets of other packages: functions from bids and offers to trades, which are checked."""
+"""Plug-in markets: matching functions from other packages, whose results are validated."""

@@ -1,4 +1,4 @@
-"""Markets of other packages on the ledger."""
+"""Ledger rules of the markets that plug-ins provide."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @cache
 def __getattr__(name: str) -> Mechanism:
-    """Return a market by its name, as `load` asks for it."""
+    """Return the market of this name; `load` looks it up as a module attribute."""
     if name not in added("markets"):
         raise AttributeError(name)
     return order_book(name, since=5)

@@ -1,4 +1,4 @@
-"""Functions of other packages that match an order book, and what their trades must keep to."""
+"""Loading of plug-in matching functions, and validation of their trades."""
 
 from __future__ import annotations
 
@@ -23,25 +23,25 @@ if TYPE_CHECKING:
 
 @cache
 def __getattr__(name: str) -> Match:
-    """Return the function of a market by its name, as `load` asks for it."""
-    place = added("markets").get(name)
-    if place is None:
+    """Return the matching function of this name; `load` looks it up as a module attribute."""
+    import_path = added("markets").get(name)
+    if import_path is None:
         raise AttributeError(name)
-    match: Match = load(place)
+    match: Match = load(import_path)
 
     def checked(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
         matching = match(bids, offers, tie)
-        if text := _problem(matching, bids, offers):
-            raise InputError([Problem(f"market {name}", f"{place} {text}")])
+        if text := _find_violation(matching, bids, offers):
+            raise InputError([Problem(f"market {name}", f"{import_path} {text}")])
         return matching
 
     return checked
 
 
-def _problem(matching: Matching, bids: Orders, offers: Orders) -> str:
-    """Say what breaks a promise to members; empty when all is kept.
+def _find_violation(matching: Matching, bids: Orders, offers: Orders) -> str:
+    """Describe the first guarantee that a matching violates, or return an empty string.
 
-    Escrow covers no more than a bid says, and nobody sells below its own price.
+    Escrow covers no more than the bid price, and no seller may sell below its own price.
     """
     trades = matching.trades
     lowest, highest = (

@@ -1,4 +1,4 @@
-"""What reports say of markets of other packages."""
+"""Report of the markets that plug-ins provide."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class AddedReport(OrderBookReport):
-    """One book with its trades; who trades with whom is the other package's to say."""
+    """Order-book report that assumes nothing about the plug-in's matching rule."""
 
     at_the_curves = False

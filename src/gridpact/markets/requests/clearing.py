@@ -18,7 +18,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
-from gridpact.markets.order_book.ledger.clearing import Agreed
+from gridpact.markets.order_book.ledger.clearing import ContractBatch
 from gridpact.markets.requests.rules import request_rules
 from gridpact.markets.requests.terms import (
     NOTHING_RECENT,
@@ -76,14 +76,14 @@ def _accepted(
     slot: SlotState,
     sides: dict[Side, list[Placed]],
     members: Mapping[str, SellerChoice],
-) -> Agreed:
+) -> ContractBatch:
     """Match the two sides of a gate. Nobody trades where there is more than can be added up."""
     # numpy loads with the first clearing, not with what only reads a ledger
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
     from gridpact.markets.requests.matching import accept_offers
 
     rules, requests, offers = request_rules(market), sides[Side.BID], sides[Side.OFFER]
-    nothing, agreed = Agreed(slot, rules.fee_payer), Agreed(slot, rules.fee_payer)
+    nothing, agreed = ContractBatch(slot, rules.fee_payer), ContractBatch(slot, rules.fee_payer)
     if max(map(_energy_wh, sides.values())) > ENERGY_TOTAL_MAX:
         return nothing
     matching = accept_offers(_book(requests, members), _book(offers, members), rules.tie)

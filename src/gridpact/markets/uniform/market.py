@@ -1,4 +1,4 @@
-"""The market with one price on the ledger."""
+"""The uniform-price auction on the ledger."""
 
 from gridpact.markets.order_book.market import order_book
 

@@ -1,4 +1,4 @@
-"""What reports say of the market with one price."""
+"""Report of the uniform-price auction."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 
 
 class UniformReport(OrderBookReport):
-    """One book and the price where its curves meet."""
+    """Order-book report that states the market clearing price."""
 
     def pricing(self, state: SlotState) -> str:
-        """Name the one price."""
+        """State the market clearing price."""
         price = price_text(state.reference_price_micro_per_kwh)
         return f"All trade at one price, {price} {self.currency}/kWh: where supply meets demand."

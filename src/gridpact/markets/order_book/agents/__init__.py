@@ -1,1 +1,1 @@
-"""How simulated members act in markets with an order book: homes that quote what they expect."""
+"""Simulated members of order-book markets: households that quote their forecast net energy."""

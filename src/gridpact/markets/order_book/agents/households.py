@@ -1,4 +1,4 @@
-"""Homes in a market with an order book: each slot one order of what the home expects."""
+"""Household agents in an order-book market: one order per slot, for the forecast net energy."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class OrderBookPlayers(HomePlayers):
-    """Members that forecast, plan their homes and quote."""
+    """Agents that forecast, schedule their households and submit quotes."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -34,13 +34,13 @@ class OrderBookPlayers(HomePlayers):
         self._shared = scenario.settlement is Settlement.METERED
         self._orders = OrderSender(scenario, profiles, outbox)
         self._ordered_wh: list[int] = []
-        """By member in the slot that is traded."""
+        """Energy that each member ordered in the current slot; positive is offered."""
         self._traded_wh: list[int] = []
         self._books = BookSums(self._orders.gates)
 
     @property
     def standing(self) -> Standing | None:
-        """Limits that members set themselves."""
+        """Standing price limits set by the members themselves."""
         return self._orders.standing
 
     @standing.setter
@@ -49,7 +49,7 @@ class OrderBookPlayers(HomePlayers):
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         return book_market(
             scenario.market_id,
             scenario.slot_length_s,
@@ -62,7 +62,7 @@ class OrderBookPlayers(HomePlayers):
         )
 
     async def trade(self, index: int) -> Agreed:
-        """Go through the gates of a slot; what is left of an order rests until the last one."""
+        """Run all gates of a slot; the unfilled part of an order rests until the last gate."""
         slot = self._slots[index]
         self._expected_wh = self._population.orders_wh(index)
         self._traded_wh = [0] * len(self._members)
@@ -70,18 +70,18 @@ class OrderBookPlayers(HomePlayers):
         for gate in range(self._orders.gates):
             if gate:
                 await self._outbox.move([slot], Phase.OPEN)
-            left_wh = _plus(self._expected_wh, self._traded_wh, -1)
-            placed = await self._orders.place(index, left_wh, self._prices[index], gate)
+            unfilled_wh = _add(self._expected_wh, self._traded_wh, -1)
+            placed = await self._orders.place(index, unfilled_wh, self._prices[index], gate)
             if self._orders.sealed:
                 await self._outbox.move([slot], Phase.CLOSED)
                 await self._orders.reveal(index)
             last = Phase.REVEALED if self._orders.sealed else Phase.CLOSED
             await self._outbox.move([slot], last, Phase.CLEARED)
             sellers = {order.participant_id for order in placed if order.side == Side.OFFER}
-            found = await contracted_trades(
+            contracted = await contracted_trades(
                 self._outbox.engine, self._outbox.market, slot.start_s, self._rows, sorted(sellers)
             )
-            new = [trade for trade in found if trade.number >= len(trades)]
+            new = [trade for trade in contracted if trade.number >= len(trades)]
             trades += new
             (state,) = await self._outbox.engine.values(
                 [slot_key(self._scenario.market_id, slot.start_s)]
@@ -89,14 +89,14 @@ class OrderBookPlayers(HomePlayers):
             if not isinstance(state, SlotState):
                 raise InvariantError("a slot that is traded has no state")
             self._books.add(slot, gate, placed, state)
-            self._ordered_wh = _plus(self._traded_wh, self._ordered(placed))
-            self._traded_wh = _plus(self._traded_wh, self._traded(new))
+            self._ordered_wh = _add(self._traded_wh, self._ordered_by_member(placed))
+            self._traded_wh = _add(self._traded_wh, self._traded_by_member(new))
         self._orders.learn(self._ordered_wh, self._traded_wh)
         return Agreed(self._expected_wh, trades)
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let homes do what they planned, as far as orders and lines allow."""
-        # What meters share needs no trade: homes deliver it as planned.
+        """Execute the households' schedules, as far as their trades and the line limits allow."""
+        # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         matched_wh = self._ordered_wh if self._shared else self._traded_wh
         positions = [
             Position(ordered, matched, cut_wh)
@@ -107,25 +107,25 @@ class OrderBookPlayers(HomePlayers):
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> Outcome:
-        """Give the fullest book, what homes did, and how good forecasts were."""
-        remarks = [*self._orders.dry.remarks(self._members, "order")]
+        """Return the busiest order book, the households' results and the forecast accuracy."""
+        warnings = [*self._orders.dry.remarks(self._members, "order")]
         if self._population.unlearned_days:
-            remarks.append(
+            warnings.append(
                 f"{self._population.unlearned_days} of {self._population.days} days were forecast "
                 "as a week before: learning needs 14 days of history; set season_days to 14 or more"
             )
-        return self._outcome(self._books.outcome(), remarks)
+        return self._outcome(self._books.outcome(), warnings)
 
-    def _ordered(self, placed: Sequence[PlacedOrder]) -> list[int]:
-        """Energy of each member's order, + offered, - bid."""
+    def _ordered_by_member(self, placed: Sequence[PlacedOrder]) -> list[int]:
+        """Return each member's ordered energy; positive is offered, negative is bid."""
         by_name = {
             order.participant_id: order.energy_wh if order.side == Side.OFFER else -order.energy_wh
             for order in placed
         }
         return [by_name.get(member.participant_id, 0) for member in self._members]
 
-    def _traded(self, trades: Sequence[Trade]) -> list[int]:
-        """Traded energy of each member, + sold."""
+    def _traded_by_member(self, trades: Sequence[Trade]) -> list[int]:
+        """Return each member's traded energy; positive is sold."""
         traded_wh = [0] * len(self._members)
         for trade in trades:
             traded_wh[trade.seller] += trade.energy_wh
@@ -133,6 +133,8 @@ class OrderBookPlayers(HomePlayers):
         return traded_wh
 
 
-def _plus(some_wh: Sequence[int], others_wh: Sequence[int], sign: int = 1) -> list[int]:
-    """Add the energies of each member, or take the others off."""
-    return [one + sign * other for one, other in zip(some_wh, others_wh, strict=True)]
+def _add(some_wh: Sequence[int], others_wh: Sequence[int], sign: int = 1) -> list[int]:
+    """Add two vectors of energy by member, or subtract the second if `sign` is -1."""
+    return [
+        energy_wh + sign * other_wh for energy_wh, other_wh in zip(some_wh, others_wh, strict=True)
+    ]

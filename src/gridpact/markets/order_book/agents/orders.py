@@ -1,4 +1,4 @@
-"""Orders of one slot, open or sealed, from quotes to what the clearing made of them."""
+"""Submission of a slot's open or sealed orders, and adaptation of quotes to the results."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 MS_PER_S = 1000
 
 
-class _Sealed(NamedTuple):
-    """A sealed order that waits for its reveal."""
+class _SealedOrder(NamedTuple):
+    """A sealed order that has not been revealed yet."""
 
     quote: PlacedOrder
     nonce: int
@@ -41,7 +41,7 @@ class _Sealed(NamedTuple):
 
 
 class OrderSender:
-    """Quotes for all members, sends their orders, and reads what they traded."""
+    """Quotes for all members, submits their orders and adapts their bid shading."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles, outbox: Outbox) -> None:
         self._scenario, self._profiles, self._outbox = scenario, profiles, outbox
@@ -51,7 +51,7 @@ class OrderSender:
             for member in scenario.members
             if member.agent.quoting is Quoting.ADAPTIVE
         }
-        self._waiting: list[_Sealed] = []
+        self._pending: list[_SealedOrder] = []
         self.standing: Standing | None = None
         self.dry = DryAccounts()
         self.gates = scenario.gates or MARKETS[scenario.mechanism].gates
@@ -61,26 +61,26 @@ class OrderSender:
     async def place(
         self, index: int, wanted_wh: Sequence[int], prices: SlotPrices, gate: int
     ) -> tuple[PlacedOrder, ...]:
-        """Let members that have come send an order each; sealed ones are revealed later.
+        """Submit one order for each member that has arrived; sealed orders are revealed later.
 
-        A member comes at the moment at which it signs its order. Each gate takes an equal part of
-        that time; what earlier ones left of an order rests.
+        A member arrives when it signs its order. The gates divide the trading period equally, and
+        the part of an order that earlier gates left unfilled rests in the book.
 
         Returns:
-            The orders that are in the book, by participant.
+            The orders in the book, by participant.
         """
         scenario, slot = self._scenario, self._profiles.slots[index]
         shades, payer = self._shades or None, scenario.fee_payer
-        made = quotes(scenario.members, wanted_wh, prices, slot, scenario.seed, shades, payer)
+        arrived = quotes(scenario.members, wanted_wh, prices, slot, scenario.seed, shades, payer)
         if self.standing is not None:
-            made = quoted_by_limits(made, self.standing.at(slot.start_s), prices, payer)
+            arrived = quoted_by_limits(arrived, self.standing.at(slot.start_s), prices, payer)
         closes_s = slot.start_s - slot.length_s + slot.length_s * (gate + 1) // self.gates
-        made = [one for one in made if one.submitted_ms < closes_s * MS_PER_S]
-        resting = await self._resting(slot.start_s) if gate else set()
-        new = [one for one in made if one.participant_id not in resting]
+        arrived = [quote for quote in arrived if quote.submitted_ms < closes_s * MS_PER_S]
+        resting = await self._read_resting_senders(slot.start_s) if gate else set()
+        new = [quote for quote in arrived if quote.participant_id not in resting]
         if self.sealed:
-            self._waiting = await self._seal(slot.start_s, new)
-            taken = {waiting.quote.participant_id for waiting in self._waiting}
+            self._pending = await self._seal(slot.start_s, new)
+            accepted = {pending.quote.participant_id for pending in self._pending}
         else:
             body = PlaceOrder(scenario.market_id, slot.start_s)
             verdicts = await self._outbox.send(
@@ -91,60 +91,62 @@ class OrderSender:
             )
             self.dry.count((quote.participant_id for quote in new), verdicts)
             sent = zip(new, verdicts, strict=True)
-            taken = {one.participant_id for one, told in sent if told == Verdict.ACCEPTED}
-        booked = [one for one in made if one.participant_id in taken | resting]
+            accepted = {quote.participant_id for quote, verdict in sent if verdict == Verdict.ACCEPTED}
+        booked = [quote for quote in arrived if quote.participant_id in accepted | resting]
         if MARKETS[scenario.mechanism].timed:
-            booked = [replace(one, submitted_ms=int(one.participant_id in taken)) for one in booked]
+            booked = [
+                replace(quote, submitted_ms=int(quote.participant_id in accepted)) for quote in booked
+            ]
         return tuple(booked)
 
-    async def _resting(self, start_s: int) -> set[str]:
-        """Return who has an order in an open slot."""
+    async def _read_resting_senders(self, start_s: int) -> set[str]:
+        """Return the members with a resting order in an open slot."""
         market, names = self._scenario.market_id, list(self._rows)
         keys = [position_key("orders", name, market, start_s) for name in names]
-        held = await self._outbox.engine.values(keys)
-        return {name for name, orders in zip(names, held, strict=True) if orders is not None}
+        stored = await self._outbox.engine.values(keys)
+        return {name for name, orders in zip(names, stored, strict=True) if orders is not None}
 
-    async def _seal(self, start_s: int, made: Sequence[PlacedOrder]) -> list[_Sealed]:
-        """Send what each order hashes to."""
+    async def _seal(self, start_s: int, orders: Sequence[PlacedOrder]) -> list[_SealedOrder]:
+        """Submit the hash commitment of each order, and return the accepted ones."""
         wallet, market = self._outbox.wallet, self._scenario.market_id
         sealed, sent = [], []
-        for quote in made:
+        for quote in orders:
             sender = quote.participant_id
             nonce = wallet.next_nonce(sender)
             salt = wallet.keys.salt(sender, nonce)
             hashed = sha256(salt + encode(_payload(quote)))
             body = SealOrder(market, start_s, order_commitment(sender, market, start_s, hashed))
-            sealed.append(_Sealed(quote, nonce, salt))
+            sealed.append(_SealedOrder(quote, nonce, salt))
             sent.append(self._outbox.by(sender, Kind.SEALED_ORDER, body, expiry_s=start_s))
         verdicts = await self._outbox.send(sent)
-        self.dry.count((quote.participant_id for quote in made), verdicts)
-        taken = zip(sealed, verdicts, strict=True)
-        return [waiting for waiting, verdict in taken if verdict == Verdict.ACCEPTED]
+        self.dry.count((quote.participant_id for quote in orders), verdicts)
+        results = zip(sealed, verdicts, strict=True)
+        return [pending for pending, verdict in results if verdict == Verdict.ACCEPTED]
 
     async def reveal(self, index: int) -> None:
-        """Open the slot's sealed orders, after its gate is closed."""
+        """Reveal the slot's sealed orders after gate closure."""
         start_s = self._profiles.slots[index].start_s
         verdicts = await self._outbox.send(
             self._outbox.wallet.write(
-                waiting.quote.participant_id,
+                pending.quote.participant_id,
                 Kind.REVEAL,
-                RevealOrder(self._scenario.market_id, start_s, waiting.nonce),
-                _payload(waiting.quote),
+                RevealOrder(self._scenario.market_id, start_s, pending.nonce),
+                _payload(pending.quote),
                 expiry_s=start_s,
-                salt=waiting.salt,
+                salt=pending.salt,
             )
-            for waiting in self._waiting
+            for pending in self._pending
         )
-        self.dry.count((waiting.quote.participant_id for waiting in self._waiting), verdicts)
-        self._waiting = []
+        self.dry.count((pending.quote.participant_id for pending in self._pending), verdicts)
+        self._pending = []
 
     def learn(self, ordered_wh: Sequence[int], traded_wh: Sequence[int]) -> None:
-        """Adaptive members move their shades by what they ordered and traded in a slot."""
+        """Update the bid shading of adaptive members from their ordered and traded energy."""
         for name, shade in self._shades.items():
             row = self._rows[name]
-            most = self._scenario.members[row].agent.shade_max_percent
+            max_percent = self._scenario.members[row].agent.shade_max_percent
             ordered, traded = abs(ordered_wh[row]), abs(traded_wh[row])
-            self._shades[name] = next_shade(shade, most, ordered, traded)
+            self._shades[name] = next_shade(shade, max_percent, ordered, traded)
 
 
 def _payload(quote: PlacedOrder) -> OrderPayload:

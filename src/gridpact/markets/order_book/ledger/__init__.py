@@ -1,1 +1,1 @@
-"""What a market with an order book does on the ledger: orders, clearing, settlement."""
+"""Ledger rules of order-book markets: orders, clearing and settlement."""

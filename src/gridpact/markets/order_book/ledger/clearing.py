@@ -1,4 +1,4 @@
-"""From open orders to contracts: the step `closed -> cleared`, computed by every replica."""
+"""The step `closed -> cleared`, in which every replica turns open orders into contracts."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.orderbook.orders import Orders as Book
 
     Match = Callable[[Book, Book, TieRule], Matching]
-    """Bids and offers to trades."""
+    """A matching function, from bids and offers to trades."""
 
 SECOND_STAGE = 2
 _NO_CONTRACTS = SlotContracts(0, [])
@@ -46,24 +46,24 @@ PlacedOrder = tuple[str, Order]
 """(sender, order); its id is (sender, nonce)."""
 
 
-class Numbered(Protocol):
+class NumberedOrder(Protocol):
     """An order of any market."""
 
     @property
     def nonce(self) -> int:
-        """Of the transaction that placed it."""
+        """Nonce of the transaction that placed the order."""
 
 
-Placed = tuple[str, Numbered]
+SenderOrder = tuple[str, NumberedOrder]
 """A sender with its order."""
 
 
-def clear_with(place: str) -> Step:
-    """Return the step `closed -> cleared` of a market whose function to match is at this place."""
+def clear_with(import_path: str) -> Step:
+    """Return the step `closed -> cleared` for the matching function at an import path."""
 
     def step(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        # numpy loads with the first clearing, not with what only reads a ledger
-        return clear_slot(load(place), draft, market, start_s, slot)
+        # Load lazily, so that commands which only read a ledger do not import numpy.
+        return clear_slot(load(import_path), draft, market, start_s, slot)
 
     return step
 
@@ -71,11 +71,11 @@ def clear_with(place: str) -> Step:
 def clear_slot(
     match: Match, draft: Draft, market: Market, start_s: int, slot: SlotState
 ) -> SlotState:
-    """Match the slot's orders and turn trades into contracts of both sides.
+    """Match the slot's orders and turn each trade into a contract for both sides.
 
-    Orders keep their worst case in escrow until here; what no contract needs is freed. A slot with
-    more energy or money in its orders than can be added up trades nothing. What was agreed at
-    earlier gates of the slot stays, and totals add up.
+    Orders hold their worst-case cost in escrow until clearing, which releases the part that no
+    contract needs. If the energy or money of the orders would overflow, nothing trades. Contracts
+    from earlier gates of the slot remain, and the totals accumulate.
 
     Returns:
         The slot with its public totals, in phase `cleared`.
@@ -85,25 +85,27 @@ def clear_slot(
     from gridpact.ledger.orderbook.lots import ranked_by_lot
     from gridpact.ledger.orderbook.orders import ENERGY_TOTAL_MAX
 
-    placed, held, count = _open_orders(draft, market, start_s)
+    placed, escrows, count = _open_orders(draft, market, start_s)
     bids, offers = placed[Side.BID], placed[Side.OFFER]
     if any(sum(order.energy_wh for _, order in side) > ENERGY_TOTAL_MAX for side in (bids, offers)):
         bids, offers = [], []  # more than a clearing can add up: nobody trades, the slot goes on
-    name, members = book_name(market.market, start_s), standings(draft, held)
+    name, members = book_name(market.market, start_s), standings(draft, escrows)
     demand, supply = (_book(side, name, members) for side in (bids, offers))
     if MARKETS[market.mechanism].timed:
         demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
     result = match(demand, supply, book_rules(market).tie)
     terms = terms_of(market)
-    agreed = Agreed(slot, terms.payer)
-    agreed.add(result.trades, bids, offers)
-    if not fits_int64(agreed.turnover_nano) and terms.payer is not FeePayer.EACH_BUYER:
-        agreed = Agreed(slot, terms.payer)  # nobody trades; released chains refuse the phase
-    for owner, escrow in held.items():
-        new = agreed.contracts.get(owner, [])
+    batch = ContractBatch(slot, terms.payer)
+    batch.add(result.trades, bids, offers)
+    if not fits_int64(batch.turnover_nano) and terms.payer is not FeePayer.EACH_BUYER:
+        batch = ContractBatch(slot, terms.payer)  # nobody trades; released chains refuse the phase
+    for owner, escrow in escrows.items():
+        new = batch.contracts.get(owner, [])
         needed = sum(
-            terms.exposure_nano(one.side, slot.tariff, one.energy_wh, one.payment_nano)
-            for one in new
+            terms.exposure_nano(
+                contract.side, slot.tariff, contract.energy_wh, contract.payment_nano
+            )
+            for contract in new
         )
         if escrow != needed:
             draft.post(Leg(account_key(owner), escrow - needed, needed - escrow))
@@ -111,24 +113,24 @@ def clear_slot(
             key = position_key("contracts", owner, market.market, start_s)
             before = draft.get(key, SlotContracts) or _NO_CONTRACTS
             draft.put(key, SlotContracts(before.escrow_nano + needed, [*before.contracts, *new]))
-    traded = agreed.trades > slot.trades
+    traded = batch.trades > slot.trades
     reference = result.reference_price_micro_per_kwh if traded else None
     return msgspec.structs.replace(
         slot,
         phase=Phase.CLEARED,
         orders=slot.orders + count,
-        trades=agreed.trades,
-        traded_wh=agreed.traded_wh,
-        second_stage_wh=agreed.second_stage_wh,
-        turnover_nano=agreed.turnover_nano,
+        trades=batch.trades,
+        traded_wh=batch.traded_wh,
+        second_stage_wh=batch.second_stage_wh,
+        turnover_nano=batch.turnover_nano,
         reference_price_micro_per_kwh=(
             slot.reference_price_micro_per_kwh if reference is None else reference
         ),
     )
 
 
-class Agreed:
-    """Contracts of one clearing by member, and the public totals of the slot with them."""
+class ContractBatch:
+    """Contracts of one clearing by member, and the slot's public totals including them."""
 
     def __init__(self, slot: SlotState, payer: FeePayer) -> None:
         self._fees = {side: fee_micro_per_kwh(payer, side, slot.tariff) for side in Side}
@@ -136,8 +138,10 @@ class Agreed:
         self.trades, self.traded_wh = slot.trades, slot.traded_wh
         self.second_stage_wh, self.turnover_nano = slot.second_stage_wh, slot.turnover_nano
 
-    def add(self, trades: Trades, bids: Sequence[Placed], offers: Sequence[Placed]) -> None:
-        """Make each trade a contract of its buyer and one of its seller."""
+    def add(
+        self, trades: Trades, bids: Sequence[SenderOrder], offers: Sequence[SenderOrder]
+    ) -> None:
+        """Add a buyer's contract and a seller's contract for each trade."""
         rows = zip(
             trades.stage.tolist(),
             trades.bid.tolist(),
@@ -177,31 +181,33 @@ class Agreed:
 def _open_orders(
     draft: Draft, market: Market, start_s: int
 ) -> tuple[dict[Side, list[PlacedOrder]], dict[str, int], int]:
-    """Return the orders of a slot by side, the escrow of each sender, and how many are new.
+    """Return a slot's orders by side, each sender's escrow, and the number of new orders.
 
-    Each side is in the order of (sender, nonce). Those that rest from an earlier gate are not new,
-    and where the market is `timed` that is all that their times say.
+    Each side is sorted by (sender, nonce). Orders resting from an earlier gate are not new. In a
+    `timed` market, the submission time is replaced by 0 for a resting order and 1 for a new one.
     """
     timed = MARKETS[market.mechanism].timed
     placed: dict[Side, list[PlacedOrder]] = {Side.BID: [], Side.OFFER: []}
-    held: dict[str, int] = {}
+    escrows: dict[str, int] = {}
     count = 0
     keys = draft.group(position_group("orders", market.market, start_s))
     for key in sorted(keys, key=owner_of):
         owner = owner_of(key)
         orders = draft.require(key, SlotOrders).orders
-        held[owner] = sum(order.escrow_nano for order in orders)
+        escrows[owner] = sum(order.escrow_nano for order in orders)
         last_nonce = earlier_gates(draft, owner, market.market, start_s).last_nonce
         for order in orders:
             is_new = order.nonce > last_nonce
             count += is_new
-            came = msgspec.structs.replace(order, submitted_ms=int(is_new)) if timed else order
-            placed[order.side].append((owner, came))
-    return placed, held, count
+            booked_order = (
+                msgspec.structs.replace(order, submitted_ms=int(is_new)) if timed else order
+            )
+            placed[order.side].append((owner, booked_order))
+    return placed, escrows, count
 
 
 def book_name(market: str, start_s: int) -> str:
-    """Name the order book of a slot, for markets that draw lots."""
+    """Return the name of a slot's order book, which seeds the markets that draw lots."""
     return f"{market}/{start_s}"
 
 

@@ -1,8 +1,8 @@
-"""Trades that the grid cannot carry: named after clearing, settled as undeliverable.
+"""Curtailment of cleared trades that the grid cannot carry, which settle as undeliverable.
 
-Which trades those are comes from a power flow, in floats and outside the ledger. Replicas take the
-integers and check what can be checked exactly: the trades are there, nothing is curtailed twice,
-nothing beyond what was traded, both sides lose the same.
+A floating-point power flow outside the ledger selects the trades. Replicas receive integers and
+check the exact conditions: the trades exist, none is curtailed twice or beyond its volume, and both
+sides lose the same energy.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from gridpact.ledger.rules.keys import position_group, slot_key
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload
 
 
-class Copy(NamedTuple):
-    """Where one side's copy of a trade lies."""
+class ContractCopy(NamedTuple):
+    """One side's contract of a trade, with its state key and list index."""
 
     key: str
     place: int
@@ -27,49 +27,49 @@ class Copy(NamedTuple):
 
 
 def apply_curtail(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
-    """Note on both sides' contracts what is not delivered, and where the limit is.
+    """Record the curtailed energy and the binding constraint in both sides' contracts.
 
-    What the contracts hold in escrow stays until settlement. Refusals: as of `curtail`.
+    The contracts' escrow stays until settlement. Rejections are those of `curtail`.
     """
     verdict = curtail(claimed, body, payload)
     if verdict == Verdict.ACCEPTED:
-        take_off(claimed.draft, body, payload, copies_of(claimed.draft, body))
+        record_curtailment(claimed.draft, body, payload, copies_of(claimed.draft, body))
     return verdict
 
 
-def take_off(
-    draft: Draft, body: Curtail, payload: CurtailmentPayload, copies: dict[int, list[Copy]]
+def record_curtailment(
+    draft: Draft, body: Curtail, payload: CurtailmentPayload, copies: dict[int, list[ContractCopy]]
 ) -> None:
-    """Note on both sides' contracts what the grid did not carry, and why."""
-    for cut in payload.trades:
-        for copy in copies[cut.trade]:
-            held = draft.require(copy.key, SlotContracts)
-            contracts = list(held.contracts)
+    """Write a validated curtailment to both sides' contracts and to the slot's total."""
+    for curtailment in payload.trades:
+        for copy in copies[curtailment.trade]:
+            stored = draft.require(copy.key, SlotContracts)
+            contracts = list(stored.contracts)
             contracts[copy.place] = msgspec.structs.replace(
                 copy.contract,
-                curtailed_wh=copy.contract.curtailed_wh + cut.curtailed_wh,
-                bound_by=cut.bound_by,
+                curtailed_wh=copy.contract.curtailed_wh + curtailment.curtailed_wh,
+                bound_by=curtailment.bound_by,
             )
-            draft.put(copy.key, SlotContracts(held.escrow_nano, contracts))
+            draft.put(copy.key, SlotContracts(stored.escrow_nano, contracts))
     key = slot_key(body.market, body.slot_start_s)
     slot = draft.require(key, SlotState)
-    total = slot.curtailed_wh + sum(cut.curtailed_wh for cut in payload.trades)
+    total = slot.curtailed_wh + sum(curtailment.curtailed_wh for curtailment in payload.trades)
     draft.put(key, msgspec.structs.replace(slot, curtailed_wh=total))
 
 
-def copies_of(draft: Draft, body: Curtail) -> dict[int, list[Copy]]:
-    """Both sides' contracts of a slot, by trade."""
-    copies: dict[int, list[Copy]] = {}
+def copies_of(draft: Draft, body: Curtail) -> dict[int, list[ContractCopy]]:
+    """Return both sides' contracts of a slot, by trade number."""
+    copies: dict[int, list[ContractCopy]] = {}
     for key in draft.group(position_group("contracts", body.market, body.slot_start_s)):
         for place, contract in enumerate(draft.require(key, SlotContracts).contracts):
-            copies.setdefault(contract.trade, []).append(Copy(key, place, contract))
+            copies.setdefault(contract.trade, []).append(ContractCopy(key, place, contract))
     return copies
 
 
 def curtail(call: Call | Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
-    """Ask to curtail trades of a cleared slot.
+    """Validate a request to curtail trades of a cleared slot.
 
-    Refusals: UNKNOWN_SLOT, NOT_CLEARED, UNKNOWN_TRADE, CURTAILMENT_WRONG.
+    Rejections: UNKNOWN_SLOT, NOT_CLEARED, UNKNOWN_TRADE, CURTAILMENT_WRONG.
     """
     draft = call.draft
     slot = draft.get(slot_key(body.market, body.slot_start_s), SlotState)

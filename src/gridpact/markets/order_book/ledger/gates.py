@@ -1,4 +1,4 @@
-"""Several gates of one slot: orders that are not filled rest, and what was ordered adds up."""
+"""Slots with several gates: unfilled orders rest in the book, and ordered energy accumulates."""
 
 from __future__ import annotations
 
@@ -16,40 +16,40 @@ from gridpact.markets.order_book.ledger.terms import terms_of
 
 
 class EarlierGates(Wire, frozen=True):
-    """What a member did at the gates of a slot before the last one that opened."""
+    """Summary of a member's activity at the gates of a slot before the current one."""
 
     last_nonce: Natural
-    """Of its latest order; later ones are not counted yet."""
+    """Nonce of its latest order; orders with a higher nonce have not been counted yet."""
     contracts: Natural
-    """How many it had."""
+    """Number of its contracts."""
     bid_wh: Natural
-    """The most that it had bought and bid for at once."""
+    """Maximum of its bought energy plus its open bids at any one gate."""
     offer_wh: Natural
-    """The most that it had sold and offered at once."""
+    """Maximum of its sold energy plus its open offers at any one gate."""
 
 
 NO_EARLIER_GATES = EarlierGates(0, 0, 0, 0)
 
 
 def earlier_gates(draft: Draft, owner: str, market: str, start_s: int) -> EarlierGates:
-    """Return what a member did at the earlier gates of a slot."""
-    found = draft.get(position_key("earlier", owner, market, start_s), EarlierGates)
-    return found or NO_EARLIER_GATES
+    """Return the summary of a member's activity at the earlier gates of a slot."""
+    stored = draft.get(position_key("earlier", owner, market, start_s), EarlierGates)
+    return stored or NO_EARLIER_GATES
 
 
 def ordered_wh(draft: Draft, owner: str, market: str, start_s: int) -> dict[Side, int]:
-    """Return the most that a member had traded and ordered at once on each side of a slot.
+    """Return, for each side of a slot, a member's peak of traded plus ordered energy.
 
-    With one gate that is the sum of its orders. Orders that are cancelled at a later gate count,
-    else ordering ten times too much and cancelling the rest would pay.
+    With one gate this is the sum of its orders. Orders cancelled at a later gate still count;
+    otherwise it would pay to order ten times too much and cancel the rest.
     """
     earlier = earlier_gates(draft, owner, market, start_s)
     orders = draft.get(position_key("orders", owner, market, start_s), SlotOrders)
     bid, offer = Side.BID, Side.OFFER
     sums = {bid: 0, offer: 0}
     if earlier.contracts:
-        held = draft.require(position_key("contracts", owner, market, start_s), SlotContracts)
-        for contract in held.contracts[: earlier.contracts]:
+        stored = draft.require(position_key("contracts", owner, market, start_s), SlotContracts)
+        for contract in stored.contracts[: earlier.contracts]:
             sums[contract.side] += contract.energy_wh
     for order in orders.orders if orders is not None else []:
         sums[order.side] += order.energy_wh
@@ -57,9 +57,9 @@ def ordered_wh(draft: Draft, owner: str, market: str, start_s: int) -> dict[Side
 
 
 def open_another_gate(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-    """Let what is left of orders rest, as far as their senders can pay for it.
+    """Reopen a slot, keeping the unfilled part of each order if its sender can cover the escrow.
 
-    Nothing is held for orders between gates. Who has spent the money since loses the order.
+    Orders hold no escrow between gates, so a sender that has spent the money loses the order.
 
     Returns:
         The slot in phase `open`.
@@ -68,10 +68,10 @@ def open_another_gate(draft: Draft, market: Market, start_s: int, slot: SlotStat
     for key in sorted(draft.group(position_group("orders", market.market, start_s))):
         owner = owner_of(key)
         orders = draft.require(key, SlotOrders).orders
-        held = draft.get(position_key("contracts", owner, market.market, start_s), SlotContracts)
-        contracts = held.contracts if held is not None else []
+        stored = draft.get(position_key("contracts", owner, market.market, start_s), SlotContracts)
+        contracts = stored.contracts if stored is not None else []
         before = earlier_gates(draft, owner, market.market, start_s).contracts
-        most_wh = ordered_wh(draft, owner, market.market, start_s)
+        peak_wh = ordered_wh(draft, owner, market.market, start_s)
         filled_wh: Counter[int] = Counter()
         for contract in contracts[before:]:
             filled_wh[contract.order_nonce] += contract.energy_wh
@@ -79,16 +79,16 @@ def open_another_gate(draft: Draft, market: Market, start_s: int, slot: SlotStat
         for order in orders:
             if order.energy_wh == filled_wh[order.nonce]:
                 continue
-            left = msgspec.structs.replace(
+            remainder = msgspec.structs.replace(
                 order, energy_wh=order.energy_wh - filled_wh[order.nonce]
             )
-            escrow = exposure_nano(left, slot.tariff, terms)
+            escrow = exposure_nano(remainder, slot.tariff, terms)
             if draft.require(account_key(owner), Account).can_hold(escrow):
                 draft.post(Leg(account_key(owner), -escrow, escrow))
-                resting.append(msgspec.structs.replace(left, escrow_nano=escrow))
+                resting.append(msgspec.structs.replace(remainder, escrow_nano=escrow))
         draft.put_or_delete(key, SlotOrders(resting) if resting else None)
         draft.put(
             position_key("earlier", owner, market.market, start_s),
-            EarlierGates(orders[-1].nonce, len(contracts), most_wh[Side.BID], most_wh[Side.OFFER]),
+            EarlierGates(orders[-1].nonce, len(contracts), peak_wh[Side.BID], peak_wh[Side.OFFER]),
         )
     return msgspec.structs.replace(slot, phase=Phase.OPEN)

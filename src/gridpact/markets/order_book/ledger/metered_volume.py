@@ -1,8 +1,8 @@
-"""What counts of contracts where meters decide, and who shares the rest.
+"""Metered settlement: the delivered volume of contracts, and sharing of the residual energy.
 
-A contract counts as far as the meters of both sides bear it out. Surplus that is left then meets
-need that is left, at the mean price of what counted. So nobody does worse than with the grid alone,
-whatever was forecast.
+A contract is settled only as far as the meters of both sides confirm it. The residual surplus is
+then shared with the residual demand at the mean price of the settled contracts. No member therefore
+does worse than with the grid alone, regardless of forecast errors.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ NOTHING_SHARED = Division({}, 0, None)
 def divide(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Divide a slot among the members of a market with an order book.
+    """Allocate a slot's metered energy among the members of an order-book market.
 
     Ours.
     """
@@ -50,19 +50,19 @@ def divide(
         return NOTHING_SHARED
     offer = Side.OFFER
     surplus_wh, need_wh = {}, {}
-    for owner, seen in readings.items():
-        surplus_wh[owner], need_wh[owner] = registers_of(seen)
-    left_wh = {offer: surplus_wh, Side.BID: need_wh}
+    for owner, member_readings in readings.items():
+        surplus_wh[owner], need_wh[owner] = registers_of(member_readings)
+    residual_wh = {offer: surplus_wh, Side.BID: need_wh}
     contracts = contracts_of(draft, market, start_s)
-    counted_wh = _counted_wh(draft, market, start_s, contracts, left_wh)
+    counted_wh = _counted_wh(draft, market, start_s, contracts, residual_wh)
     payer = book_rules(market).fee_payer
     lines: dict[str, list[BillLine]] = defaultdict(list)
     doubled_nano = 0
-    for owner, held in contracts.items():
-        for contract in held:
+    for owner, member_contracts in contracts.items():
+        for contract in member_contracts:
             wh = counted_wh[contract.trade]
             lines[owner] += contract_lines(market.market, start_s, contract, wh, slot.tariff, payer)
-            left_wh[contract.side][owner] -= wh
+            residual_wh[contract.side][owner] -= wh
             if contract.side == offer:
                 doubled_nano += contract.price_sum_micro_per_kwh * wh
     total_wh = sum(counted_wh.values())
@@ -70,9 +70,9 @@ def divide(
         doubled_nano // (2 * total_wh) if total_wh else sum(price_limits(payer, slot.tariff)) // 2
     )
     reference = shared_id(market.market, start_s)
-    # Surplus that is left meets need that is left, on both sides in proportion.
+    # Share the residual surplus with the residual demand, pro rata on both sides.
     for side, others_wh in ((offer, need_wh), (Side.BID, surplus_wh)):
-        for owner, wh in in_proportion(sum(others_wh.values()), left_wh[side]).items():
+        for owner, wh in in_proportion(sum(others_wh.values()), residual_wh[side]).items():
             if wh:
                 lines[owner] += exchange_lines(
                     start_s, side, reference, wh, 2 * price, slot.tariff, payer
@@ -81,9 +81,9 @@ def divide(
 
 
 def escrow_nano(draft: Draft, owner: str, market: str, start_s: int) -> int:
-    """Return what is held for a member's contracts."""
-    held = draft.get(position_key("contracts", owner, market, start_s), SlotContracts)
-    return held.escrow_nano if held is not None else 0
+    """Return the escrow of a member's contracts."""
+    stored = draft.get(position_key("contracts", owner, market, start_s), SlotContracts)
+    return stored.escrow_nano if stored is not None else 0
 
 
 def contracts_of(draft: Draft, market: Market, start_s: int) -> dict[str, list[Contract]]:
@@ -93,32 +93,32 @@ def contracts_of(draft: Draft, market: Market, start_s: int) -> dict[str, list[C
 
 
 def deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
-    """Return what meters allow of what members sold, or bought, beyond what they traded back.
+    """Return the metered deliveries on members' net positions.
 
-    Energy that a member bought and sold again passes no meter of its own: its first seller delivers
-    it to its last buyer. Else members could trade in circles to look reliable.
+    Energy that a member bought and resold does not pass its meter: the first seller delivers it to
+    the last buyer. Without netting, members could trade in circles to look reliable.
     """
     readings = latest_readings(draft, market, start_s)
     net_wh: dict[Side, list[tuple[str, int]]] = {side: [] for side in Side}
     due_wh: dict[str, int] = {}
-    for owner, held in contracts_of(draft, market, start_s).items():
-        sold_wh = contracted_net_wh(held)
+    for owner, contracts in contracts_of(draft, market, start_s).items():
+        sold_wh = contracted_net_wh(contracts)
         if sold_wh:
             side = Side.OFFER if sold_wh > 0 else Side.BID
             net_wh[side].append((owner, abs(sold_wh)))
             ordered = ordered_wh(draft, owner, market.market, start_s)
-            due_wh[owner] = ordered[side] - resold_wh(held)
+            due_wh[owner] = ordered[side] - resold_wh(contracts)
 
-    def allowed_wh(owner: str, seen_wh: int, energy_wh: int) -> int:
-        return energy_wh * min(seen_wh, due_wh[owner]) // due_wh[owner]
+    def allowed_wh(owner: str, metered_wh: int, energy_wh: int) -> int:
+        return energy_wh * min(metered_wh, due_wh[owner]) // due_wh[owner]
 
-    found = []
+    result = []
     for sold, bought, energy_wh in partners(net_wh[Side.OFFER], net_wh[Side.BID], {}):
         seller, buyer = net_wh[Side.OFFER][sold][0], net_wh[Side.BID][bought][0]
-        given_wh = allowed_wh(seller, registers_of(readings[seller]).surplus_wh, energy_wh)
-        taken_wh = allowed_wh(buyer, registers_of(readings[buyer]).need_wh, energy_wh)
-        found.append(Delivery(seller, buyer, energy_wh, given_wh, taken_wh))
-    return found
+        supplied_wh = allowed_wh(seller, registers_of(readings[seller]).surplus_wh, energy_wh)
+        consumed_wh = allowed_wh(buyer, registers_of(readings[buyer]).need_wh, energy_wh)
+        result.append(Delivery(seller, buyer, energy_wh, supplied_wh, consumed_wh))
+    return result
 
 
 def _counted_wh(
@@ -128,17 +128,17 @@ def _counted_wh(
     contracts: Mapping[str, list[Contract]],
     metered_wh: Mapping[Side, Mapping[str, int]],
 ) -> dict[int, int]:
-    """Return what counts of each trade: the least that the meters of its two sides allow.
+    """Return the settled volume of each trade: the lower of the volumes that both meters confirm.
 
-    A meter allows the part of all that its member ordered. By what was ordered, not by what was
-    traded: else ordering ten times too much would pay.
+    A meter confirms the ratio of metered to ordered energy. The ratio uses ordered rather than
+    traded energy; otherwise it would pay to order ten times too much.
     """
     counted_wh: dict[int, int] = {}
-    for owner, held in contracts.items():
+    for owner, member_contracts in contracts.items():
         ordered = ordered_wh(draft, owner, market.market, start_s)
-        for contract in held:
+        for contract in member_contracts:
             due_wh = ordered[contract.side]
-            seen_wh = min(metered_wh[contract.side][owner], due_wh)
-            wh = deliverable_wh(contract) * seen_wh // due_wh
+            confirmed_wh = min(metered_wh[contract.side][owner], due_wh)
+            wh = deliverable_wh(contract) * confirmed_wh // due_wh
             counted_wh[contract.trade] = min(wh, counted_wh.get(contract.trade, wh))
     return counted_wh

@@ -1,4 +1,4 @@
-"""Orders: placed and cancelled while a slot is open, with the worst case held in escrow."""
+"""Placing and cancelling orders in an open slot, with their worst-case cost in escrow."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
 
 def exposure_nano(order: OrderPayload | Order, tariff: SlotTariff, terms: Terms) -> int:
-    """Compute the most that this order can cost its sender.
+    """Return the worst-case cost of an order to its sender.
 
     A buyer pays at most its limit. A seller is paid at least its limit, the lowest price the second
     stage may use.
@@ -24,8 +24,8 @@ def exposure_nano(order: OrderPayload | Order, tariff: SlotTariff, terms: Terms)
     return terms.exposure_nano(order.side, tariff, order.energy_wh, amount_nano)
 
 
-def judge_order(order: OrderPayload, tariff: SlotTariff, terms: Terms) -> Verdict:
-    """Whether the prices of an order fit its slot. Refusals: PRICE_OUT_OF_BAND, LIMIT_WRONG."""
+def validate_order(order: OrderPayload, tariff: SlotTariff, terms: Terms) -> Verdict:
+    """Validate an order's price and limit. Rejections: PRICE_OUT_OF_BAND, LIMIT_WRONG."""
     price, limit, band = order.price_micro_per_kwh, order.limit_micro_per_kwh, terms.band(tariff)
     if price not in band or limit not in band:
         return Verdict.PRICE_OUT_OF_BAND
@@ -35,7 +35,7 @@ def judge_order(order: OrderPayload, tariff: SlotTariff, terms: Terms) -> Verdic
 
 
 def open_order(nonce: int, order: OrderPayload, escrow_nano: int) -> Order:
-    """Return an order as the state keeps it."""
+    """Convert an order payload to its stored form."""
     return Order(
         nonce,
         order.side,
@@ -50,7 +50,7 @@ def open_order(nonce: int, order: OrderPayload, escrow_nano: int) -> Order:
 def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     """Add an open order.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     LIMIT_WRONG, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, METER_MISSING, SEALING_WRONG,
     MECHANISM_WRONG.
     """
@@ -59,12 +59,12 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
         return admitted
     market, slot, account = admitted
     terms = terms_of(market)
-    verdict = judge_order(payload, slot.tariff, terms)
+    verdict = validate_order(payload, slot.tariff, terms)
     if verdict != Verdict.ACCEPTED:
         return verdict
     key = position_key("orders", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, SlotOrders)
-    orders = held.orders if held is not None else []
+    stored = call.draft.get(key, SlotOrders)
+    orders = stored.orders if stored is not None else []
     rules = book_rules(market)
     if len(orders) >= rules.orders_per_slot:
         return Verdict.TOO_MANY_ORDERS
@@ -84,17 +84,17 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:
-    """Take back an order, open or sealed, and free what was held for it; False without one."""
+    """Cancel an open or sealed order and release its escrow; return False if there is none."""
     if cancel_seal(call, body):
         return True
     key = position_key("orders", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, SlotOrders)
-    orders = held.orders if held is not None else []
+    stored = call.draft.get(key, SlotOrders)
+    orders = stored.orders if stored is not None else []
     cancelled = [order for order in orders if order.nonce == body.order_nonce]
     if not cancelled:
         return False
     escrow = cancelled[0].escrow_nano
     call.draft.post(Leg(account_key(call.sender), escrow, -escrow))
-    kept = [order for order in orders if order.nonce != body.order_nonce]
-    call.draft.put_or_delete(key, SlotOrders(kept) if kept else None)
+    remaining = [order for order in orders if order.nonce != body.order_nonce]
+    call.draft.put_or_delete(key, SlotOrders(remaining) if remaining else None)
     return True

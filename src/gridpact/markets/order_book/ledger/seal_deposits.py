@@ -1,4 +1,4 @@
-"""Which sealed orders a participant has, and what is held for them."""
+"""Storage of a participant's sealed orders and their deposits."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ def seals_key(sender: str, market: str, start_s: int) -> str:
 
 def seals_of(call: Call, market: str, start_s: int) -> list[Seal]:
     """Return the sender's sealed orders in one slot, by nonce."""
-    held = call.draft.get(seals_key(call.sender, market, start_s), SlotSeals)
-    return held.seals if held is not None else []
+    stored = call.draft.get(seals_key(call.sender, market, start_s), SlotSeals)
+    return stored.seals if stored is not None else []
 
 
-def keep_seals(call: Call, market: str, start_s: int, seals: list[Seal]) -> None:
-    """Make these the sender's sealed orders in one slot."""
+def store_seals(call: Call, market: str, start_s: int, seals: list[Seal]) -> None:
+    """Replace the sender's sealed orders in one slot."""
     key = seals_key(call.sender, market, start_s)
     call.draft.put_or_delete(key, SlotSeals(seals) if seals else None)
 
 
 def cancel_seal(call: Call, body: CancelOrder) -> bool:
-    """Take a sealed order back and free its deposit; False when there is none of this nonce."""
+    """Cancel a sealed order and release its deposit; return False if the nonce is unknown."""
     seals = seals_of(call, body.market, body.slot_start_s)
     for seal in seals:
         if seal.nonce == body.order_nonce:
             deposit = seal.deposit_nano
             call.draft.post(Leg(account_key(call.sender), deposit, -deposit))
-            kept = [other for other in seals if other is not seal]
-            keep_seals(call, body.market, body.slot_start_s, kept)
+            remaining = [other for other in seals if other is not seal]
+            store_seals(call, body.market, body.slot_start_s, remaining)
             return True
     return False

@@ -1,7 +1,8 @@
-"""Sealed orders: committed while a slot is open, revealed after its gate, else the deposit is lost.
+"""Sealed-bid orders: committed while a slot is open and revealed after gate closure.
 
-Nobody, not the operator either, can read a sealed order before everybody's are fixed. The deposit
-is the price of walking away; a market sets it above what seeing the others' orders is worth.
+Nobody, including the operator, can read a sealed order before all orders are fixed. A sender that
+does not reveal forfeits its deposit, which a market should set above the value of seeing the other
+orders first.
 """
 
 from __future__ import annotations
@@ -31,15 +32,15 @@ from gridpact.ledger.rules.transactions import (
     SealOrder,
     order_commitment,
 )
-from gridpact.markets.order_book.ledger.orders import exposure_nano, judge_order, open_order
-from gridpact.markets.order_book.ledger.seal_deposits import keep_seals, seals_of
+from gridpact.markets.order_book.ledger.orders import exposure_nano, open_order, validate_order
+from gridpact.markets.order_book.ledger.seal_deposits import seals_of, store_seals
 from gridpact.markets.order_book.ledger.terms import terms_of
 
 
 def seal_order(call: Call, body: SealOrder, _: None) -> Verdict:
-    """Add a sealed order and hold the market's deposit for it.
+    """Add a sealed order and move the market's deposit for it into escrow.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
     INSUFFICIENT_FUNDS, METER_MISSING, SEALING_WRONG.
     """
     admitted = admit(call, body.market, body.slot_start_s)
@@ -62,16 +63,16 @@ def seal_order(call: Call, body: SealOrder, _: None) -> Verdict:
         return Verdict.SEALING_WRONG
     call.draft.post(Leg(account_key(call.sender), -deposit, deposit))
     seal = Seal(call.envelope.nonce, body.commitment, deposit)
-    keep_seals(call, body.market, body.slot_start_s, [*seals, seal])
+    store_seals(call, body.market, body.slot_start_s, [*seals, seal])
     return Verdict.ACCEPTED
 
 
 def reveal_order(call: Call, body: RevealOrder, payload: OrderPayload) -> Verdict:
-    """Open a sealed order: free its deposit and hold its worst case.
+    """Reveal a sealed order: release its deposit and escrow its worst-case cost.
 
     The order keeps the nonce, and with it the id, that it was sealed under.
 
-    Refusals: UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, LIMIT_WRONG, INSUFFICIENT_FUNDS,
+    Rejections: UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, LIMIT_WRONG, INSUFFICIENT_FUNDS,
     UNKNOWN_SEAL, SEAL_BROKEN, NOT_REVEALING.
     """
     slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
@@ -81,35 +82,38 @@ def reveal_order(call: Call, body: RevealOrder, payload: OrderPayload) -> Verdic
     if account is None:
         return Verdict.UNKNOWN_PARTY
     terms = terms_of(call.rules.markets[body.market])
-    verdict = judge_order(payload, slot.tariff, terms)
+    verdict = validate_order(payload, slot.tariff, terms)
     if verdict != Verdict.ACCEPTED:
         return verdict
     seals = seals_of(call, body.market, body.slot_start_s)
-    found = next((seal for seal in seals if seal.nonce == body.order_nonce), None)
+    sealed = next((seal for seal in seals if seal.nonce == body.order_nonce), None)
     escrow = exposure_nano(payload, slot.tariff, terms)
-    freed = found.deposit_nano if found is not None else 0
-    if not account.can_hold(escrow - freed):
+    released = sealed.deposit_nano if sealed is not None else 0
+    if not account.can_hold(escrow - released):
         return Verdict.INSUFFICIENT_FUNDS
-    if found is None:
+    if sealed is None:
         return Verdict.UNKNOWN_SEAL
     hashed = call.envelope.payload_hash
-    shown = order_commitment(call.sender, body.market, body.slot_start_s, hashed)
-    if shown != found.commitment:
+    commitment = order_commitment(call.sender, body.market, body.slot_start_s, hashed)
+    if commitment != sealed.commitment:
         return Verdict.SEAL_BROKEN
     if slot.phase != Phase.CLOSED:
         return Verdict.NOT_REVEALING
-    call.draft.post(Leg(account_key(call.sender), freed - escrow, escrow - freed))
-    kept = [seal for seal in seals if seal is not found]
-    keep_seals(call, body.market, body.slot_start_s, kept)
+    call.draft.post(Leg(account_key(call.sender), released - escrow, escrow - released))
+    remaining = [seal for seal in seals if seal is not sealed]
+    store_seals(call, body.market, body.slot_start_s, remaining)
     key = position_key("orders", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, SlotOrders)
-    orders = [*(held.orders if held is not None else []), open_order(found.nonce, payload, escrow)]
+    stored = call.draft.get(key, SlotOrders)
+    orders = [
+        *(stored.orders if stored is not None else []),
+        open_order(sealed.nonce, payload, escrow),
+    ]
     call.draft.put(key, SlotOrders(sorted(orders, key=lambda order: order.nonce)))
     return Verdict.ACCEPTED
 
 
 def end_revealing(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-    """Move the deposits of orders that stayed sealed to the market's fund.
+    """Forfeit the deposits of unrevealed orders to the market's fund.
 
     Returns:
         The slot in phase `revealed`.

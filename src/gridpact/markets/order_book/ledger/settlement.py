@@ -1,4 +1,4 @@
-"""Contracts that are paid whatever meters saw: each member settles its imbalance with the grid."""
+"""Firm settlement: contracts are paid in full, and imbalances are settled with the grid."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 
 
 class FirmMarket(Settling):
-    """Settles contracts in full, and what a member has above or below them."""
+    """Settles contracts in full, and each member's imbalance at the grid tariffs."""
 
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> tuple[dict[str, list[BillLine]], None]:
-        """Return lines of every contract and every imbalance."""
-        held = contracts_of(draft, market, start_s)
+        """Return the bill lines of every contract and every imbalance."""
+        by_member = contracts_of(draft, market, start_s)
         lines = {}
-        for owner, seen in readings.items():
-            contracts = held.get(owner, [])
+        for owner, member_readings in readings.items():
+            contracts = by_member.get(owner, [])
             lines[owner] = trade_lines(
                 market=market.market,
                 slot_start_s=start_s,
@@ -42,7 +42,7 @@ class FirmMarket(Settling):
             grid = imbalance_line(
                 slot_start_s=start_s,
                 contracts=contracts,
-                readings=seen,
+                readings=member_readings,
                 tariff=slot.tariff,
                 correction=0,
             )
@@ -51,13 +51,13 @@ class FirmMarket(Settling):
         return lines, None
 
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Settle once more what later readings change, then archive the slot.
+        """Resettle the imbalances that late readings changed, then archive the slot.
 
-        A correction takes back the old grid line and states the new one, on a credit note: an
+        A correction reverses the old grid line and adds the new one on a credit note, because an
         issued bill is never rewritten.
         """
         postings = SlotPostings(draft, slot.tariff)
-        held = contracts_of(draft, market, start_s)
+        contracts = contracts_of(draft, market, start_s)
         for owner, readings in readings_of(draft, market.market, start_s).items():
             chosen = choose_readings(readings.readings)
             if not readings.settled or chosen == readings.settled:
@@ -65,7 +65,7 @@ class FirmMarket(Settling):
             lines = [
                 imbalance_line(
                     slot_start_s=start_s,
-                    contracts=held.get(owner, []),
+                    contracts=contracts.get(owner, []),
                     readings=used,
                     tariff=slot.tariff,
                     correction=correction,
@@ -79,18 +79,18 @@ class FirmMarket(Settling):
     def purchases_wh(
         self, draft: Draft, market: Market, start_s: int, _: SlotState
     ) -> dict[str, tuple[int, int]]:
-        """Return what each member bought and used, by contract and from outside."""
-        held = contracts_of(draft, market, start_s)
+        """Return the energy that each member bought and consumed, by contract and from the grid."""
+        contracts = contracts_of(draft, market, start_s)
         return {
-            owner: purchases_wh(held.get(owner, []), metered_net_wh(seen))
-            for owner, seen in latest_readings(draft, market, start_s).items()
+            owner: purchases_wh(contracts.get(owner, []), metered_net_wh(readings))
+            for owner, readings in latest_readings(draft, market, start_s).items()
         }
 
     def sales(self, draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sale]:
-        """Return what members sold by contract, as far as the grid could carry it."""
+        """Return the contracted sales, net of curtailment."""
         return sorted(
-            Sale(one.trade, owner, one.counterparty, deliverable_wh(one))
+            Sale(contract.trade, owner, contract.counterparty, deliverable_wh(contract))
             for owner, contracts in contracts_of(draft, market, start_s).items()
-            for one in contracts
-            if one.side == Side.OFFER and deliverable_wh(one)
+            for contract in contracts
+            if contract.side == Side.OFFER and deliverable_wh(contract)
         )

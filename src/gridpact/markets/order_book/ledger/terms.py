@@ -1,4 +1,4 @@
-"""What a market's rules mean for its orders: prices they may name, money they need."""
+"""Price band and collateral of orders, as derived from a market's rules."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh, price_lim
 
 
 class Terms(NamedTuple):
-    """Of one market."""
+    """Settlement mode and fee payer of one market."""
 
     settlement: Settlement
     payer: FeePayer
 
     def band(self, tariff: SlotTariff) -> range:
-        """Return the prices and limits that orders may have.
+        """Return the range of valid order prices and limits.
 
-        At these neither side does worse than with the grid, with one exception: where contracts are
-        firm and buyers pay the fee, they may bid up to retail, and the fee comes on top.
+        Within it neither side does worse than with the grid, with one exception: if contracts are
+        firm and buyers pay the fee, they may bid up to retail, and the fee is added.
         """
         lowest, highest = price_limits(self.payer, tariff)
         if self.settlement is Settlement.FIRM and self.payer <= FeePayer.BUYER:
@@ -32,10 +32,10 @@ class Terms(NamedTuple):
     def exposure_nano(
         self, side: Side, tariff: SlotTariff, energy_wh: int, amount_nano: int
     ) -> int:
-        """Return the most that energy can cost one side, whatever its meters see.
+        """Return one side's worst-case cost of the energy, over all possible meter readings.
 
         Args:
-            amount_nano: the most that it pays for it, or the least that it is paid.
+            amount_nano: the buyer's maximum payment, or the seller's minimum revenue.
         """
         fee_nano = money_nano(fee_micro_per_kwh(self.payer, side, tariff), energy_wh)
         if side == Side.BID:

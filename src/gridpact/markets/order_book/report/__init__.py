@@ -1,1 +1,1 @@
-"""What reports show of markets with an order book: the fullest book, and how it cleared."""
+"""Reports of order-book markets: the busiest book and its clearing result."""

@@ -1,4 +1,4 @@
-"""One order book as curves: price over cumulative energy, and where the two sides meet."""
+"""Supply and demand curves of one order book, as price over cumulative energy."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ from gridpact.markets.order_book.ledger.clearing import book_name
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One order in its queue, or trades at one price."""
+    """One step of a curve: an order, or consecutive trades at one price."""
 
     price_micro_per_kwh: int
     energy_wh: int
     until_wh: int
-    """Energy of this order and all before it."""
+    """Cumulative energy up to and including this step."""
 
 
 @dataclass(frozen=True, slots=True)
 class OrderBook:
-    """The queues of one slot and what was traded of them."""
+    """Supply and demand curves of one slot, with the trade prices."""
 
     slot: SlotResult
     demand: tuple[Step, ...]
@@ -32,7 +32,7 @@ class OrderBook:
     supply: tuple[Step, ...]
     """Offers by rising price."""
     prices: tuple[Step, ...]
-    """What buyers paid along the queues, without a second stage; empty without trades."""
+    """Prices that buyers paid in the first stage, in trade order; empty without trades."""
 
     @property
     def first_stage_wh(self) -> int:
@@ -41,7 +41,7 @@ class OrderBook:
 
 
 def order_book(result: RunResult) -> OrderBook | None:
-    """Return the book of the slot that traded most.
+    """Return the book of the slot with the highest traded volume.
 
     Returns:
         None when nobody placed an order in the whole run.
@@ -49,7 +49,7 @@ def order_book(result: RunResult) -> OrderBook | None:
     book = result.fullest_book
     if book is None or not book.orders:
         return None
-    (slot,) = (each for each in result.slots if each.slot == book.slot)
+    (slot,) = (candidate for candidate in result.slots if candidate.slot == book.slot)
     if book.state is not None:
         slot = replace(slot, state=book.state)
     bids = [order for order in book.orders if order.side == Side.BID]
@@ -64,9 +64,9 @@ def order_book(result: RunResult) -> OrderBook | None:
 def _prices(
     scenario: Scenario, name: str, bids: list[PlacedOrder], offers: list[PlacedOrder]
 ) -> tuple[Step, ...]:
-    """Match the book as its market does, and join trades at one price.
+    """Rerun the market's matching and merge consecutive trades at the same price.
 
-    Who trades may depend on more than the orders show, but not at what prices.
+    The counterparties may depend on state beyond the orders, but the prices do not.
     """
     from gridpact.ledger.orderbook.lots import ranked_by_lot
     from gridpact.ledger.orderbook.orders import Orders, Senders
@@ -98,7 +98,7 @@ def _queue(orders: list[PlacedOrder]) -> tuple[Step, ...]:
 
 
 def _steps(pairs: Iterable[tuple[int, int]]) -> tuple[Step, ...]:
-    """Add up energies behind their prices."""
+    """Build curve steps with cumulative energy from (price, energy) pairs."""
     steps = []
     until_wh = 0
     for price_micro_per_kwh, energy_wh in pairs:

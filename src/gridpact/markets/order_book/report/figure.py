@@ -1,4 +1,4 @@
-"""The plot of one order book: demand, supply and how far trading went."""
+"""Plot of one order book: demand curve, supply curve and traded volume."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from gridpact.simulation.reports.page.plots import (
 
 
 def order_book_figure(book: OrderBook, currency: str, *, at_the_curves: bool = True) -> Figure:
-    """Demand and supply of one slot between the tariffs, and how far trading went.
+    """Plot one slot's demand and supply between the tariffs, with the traded volume.
 
     Args:
-        at_the_curves: whether trades follow the curves, so that the area between them is a gain.
+        at_the_curves: whether trades follow the curves, so that the area between is the surplus.
     """
     tariff = book.slot.state.tariff
     retail = tariff.retail_micro_per_kwh / MICRO_PER_CURRENCY
@@ -66,22 +66,22 @@ def order_book_figure(book: OrderBook, currency: str, *, at_the_curves: bool = T
 
 
 def _corners(queue: tuple[Step, ...], up_to_wh: int) -> list[tuple[float, float]]:
-    """(kWh, currency per kWh) at both ends of each step, up to some energy."""
-    found = []
+    """Return (kWh, currency per kWh) at both ends of each step, up to `up_to_wh`."""
+    corners = []
     for step in queue:
         start_wh = step.until_wh - step.energy_wh
         if start_wh >= up_to_wh:
             break
         price = step.price_micro_per_kwh / MICRO_PER_CURRENCY
-        found.append((start_wh / WH_PER_KWH, price))
-        found.append((min(step.until_wh, up_to_wh) / WH_PER_KWH, price))
-    return found
+        corners.append((start_wh / WH_PER_KWH, price))
+        corners.append((min(step.until_wh, up_to_wh) / WH_PER_KWH, price))
+    return corners
 
 
 def _curve(
     name: str, queue: tuple[Step, ...], colour: str, currency: str, up_to_wh: int = INT64_MAX
 ) -> Spec:
-    """Draw a queue as steps: each order holds its price over its energy."""
+    """Draw a merit order as a step curve, with one step per order."""
     corners = _corners(queue, up_to_wh)
     texts = [
         f"{price_text(step.price_micro_per_kwh)} {currency}/kWh"
@@ -102,7 +102,7 @@ def _curve(
 
 
 def _gain_area(book: OrderBook) -> Spec:
-    """Between the curves, as far as trading went: what the trades are worth to both sides."""
+    """Shade the total surplus: the area between the curves, up to the traded volume."""
     outline = _corners(book.demand, book.first_stage_wh)
     outline += reversed(_corners(book.supply, book.first_stage_wh))
     return {
@@ -135,7 +135,7 @@ def _meeting_point(book: OrderBook, height: float) -> Spec:
 
 
 def _second_stage(book: OrderBook) -> list[Spec]:
-    """Draw trades at the reference price after the curves had crossed; often none."""
+    """Draw the second-stage trades at the reference price, if there are any."""
     state = book.slot.state
     if not state.second_stage_wh:
         return []
@@ -155,7 +155,7 @@ def _second_stage(book: OrderBook) -> list[Spec]:
 
 
 def _drawn_wh(book: OrderBook) -> int:
-    """How far the axis goes: the longer side, but not so far that what was traded gets lost."""
+    """Return the end of the energy axis: the longer curve, at most 3 times the traded volume."""
     longest = max(queue[-1].until_wh for queue in (book.demand, book.supply) if queue)
     traded = book.slot.state.traded_wh
     return min(longest, 3 * traded) if traded else longest
@@ -181,7 +181,7 @@ def _traded_note(book: OrderBook, currency: str) -> Spec:
 
 
 def _traded_line(book: OrderBook, height: float) -> Spec:
-    """How far trading went: from the axis up to the last price."""
+    """Draw a vertical line at the traded volume, from the axis up to the last price."""
     at = book.first_stage_wh / WH_PER_KWH
     return {
         "type": "line",
@@ -194,7 +194,7 @@ def _traded_line(book: OrderBook, height: float) -> Spec:
 
 
 def _book_csv(book: OrderBook) -> str:
-    """List the queues without names, which only their senders may see."""
+    """Return both curves as CSV, without the senders' names, which are private."""
     rows: list[list[int | float | str]] = [
         [side, step.price_micro_per_kwh, step.energy_wh, step.until_wh]
         for side, queue in (("bid", book.demand), ("offer", book.supply))

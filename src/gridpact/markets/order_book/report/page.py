@@ -1,4 +1,4 @@
-"""The parts of a page that markets with an order book add."""
+"""Report sections of order-book markets."""
 
 from __future__ import annotations
 
@@ -25,50 +25,50 @@ NAME, TITLE = "order-book", "One order book"
 
 
 class OrderBookReport(MarketReport):
-    """Prices, and one book among the details; a market says in `pricing` what its trades cost."""
+    """Report with prices and one order book; subclasses explain their price rule in `pricing`."""
 
     queues = (
         "Bids queue from the highest price down, offers from the lowest up. They trade as long as "
         "the bid is at least the offer; the shaded area is what both sides gain together."
     )
-    """What the drawn curves mean."""
+    """Caption that explains the supply and demand curves."""
     at_the_curves = True
-    """Whether members trade as far as the curves overlap."""
+    """Whether the traded volume is given by the intersection of the curves."""
 
     @property
     def rules(self) -> str:
-        """Say by what rule it clears, and who is served first."""
+        """Description of the clearing rule and the priority rule."""
         return f"{super().rules}; {self.served_first}"
 
     @property
     def served_first(self) -> str:
-        """Say who is served first where energy is short."""
+        """Description of the priority rule for rationing."""
         return f"at equal prices {TIE_TEXTS[self.tie]}"
 
     @property
     def tie(self) -> TieRule:
-        """Who is served first among equal prices."""
+        """Tie-break rule among orders with equal prices."""
         return self.result.scenario.tie
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write one order book, and the gates where slots have several."""
+        """Return the order-book section, and the gate section if slots have several gates."""
         return [self.book(), *self.gates()]
 
     def pricing(self, state: SlotState) -> str:
-        """Explain in sentences what the trades of the drawn book cost."""
+        """Return the caption that explains the trade prices of the plotted book."""
         return ""
 
     def book(self) -> Section:
-        """Draw the fullest order book with its clearing."""
+        """Plot the busiest order book with its clearing result."""
         result = self.result
         book = order_book(result)
         if book is None:
             return Section(NAME, TITLE, tag("p", "Nobody placed an order."))
         figure = order_book_figure(book, self.currency, at_the_curves=self.at_the_curves)
-        return plotted(NAME, TITLE, self._words(book), figure, result.scenario.name)
+        return plotted(NAME, TITLE, self._write_caption(book), figure, result.scenario.name)
 
     def gates(self) -> list[Section]:
-        """Write what first gates came to, second gates, and so on; nothing where slots have one."""
+        """Return a table of totals by gate number, or no section if slots have one gate."""
         gates = self.result.fullest_book.gates if self.result.fullest_book else ()
         if not gates:
             return []
@@ -89,28 +89,30 @@ class OrderBookReport(MarketReport):
             )
             for number, gate in enumerate(gates, start=1)
         ]
-        words = (
+        caption = (
             "Of all slots together. Members come one after the other. What is left of an order "
             "rests, and counts at its first gate."
         )
         return [
-            Section("gates", "Gates", joined(tag("p", words), wide_table("Gates", headings, rows)))
+            Section(
+                "gates", "Gates", joined(tag("p", caption), wide_table("Gates", headings, rows))
+            )
         ]
 
     def summary(self) -> dict[str, object]:
-        """Give the gates where slots have several."""
+        """Return the totals by gate if slots have several gates."""
         book = self.result.fullest_book
         return {"gates": [asdict(gate) for gate in book.gates]} if book and book.gates else {}
 
-    def _words(self, book: OrderBook) -> str:
+    def _write_caption(self, book: OrderBook) -> str:
         state = book.slot.state
         when = slot_text(book.slot.slot, zone_of(self.result.scenario.time_zone))
         sides = f"{counted(len(book.demand), 'bid')} and {counted(len(book.supply), 'offer')}"
         if state.trades:
-            made = f"{sides} made {counted(state.trades, 'trade')}"
-            what = "gate" if self.gates() else "slot"
-            most = f"{when}, the {what} that traded most"
-            return f"{most}: {made}. {self.queues} {self.pricing(state)}"
+            result = f"{sides} made {counted(state.trades, 'trade')}"
+            period = "gate" if self.gates() else "slot"
+            subject = f"{when}, the {period} that traded most"
+            return f"{subject}: {result}. {self.queues} {self.pricing(state)}"
         if book.demand and book.supply:
             return f"{when}: {sides} found no price in common."
         return f"{when}: {sides}, so nobody could trade."

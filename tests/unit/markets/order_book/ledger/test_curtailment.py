@@ -378,7 +378,7 @@ def test_the_same_numbers_in_another_market_are_another_slot(bench: Bench) -> No
 def one_side_only(patch: pytest.MonkeyPatch) -> None:
     honest = curtailment.copies_of
 
-    def copies(draft: Draft, body: Curtail) -> dict[int, list[curtailment.Copy]]:
+    def copies(draft: Draft, body: Curtail) -> dict[int, list[curtailment.ContractCopy]]:
         return {trade: sides[:1] for trade, sides in honest(draft, body).items()}
 
     patch.setattr(curtailment, "copies_of", copies)
