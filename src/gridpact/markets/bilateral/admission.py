@@ -1,4 +1,4 @@
-"""Slots, prices and members that contracts and published offers may name."""
+"""Admission checks of slots, prices and members for contracts and public offers."""
 
 from __future__ import annotations
 
@@ -11,35 +11,35 @@ from gridpact.markets.bilateral.rules import price_band
 
 
 def metering_of(draft: Draft, name: str) -> Metering | None:
-    """Return the meters of a member; None of who is none, or not any more."""
+    """Return a member's meters, or None if the party is not, or no longer, a member."""
     party = draft.get(party_key(name), Party)
     if party is None or Role.MEMBER not in Role(party.roles):
         return None
     return draft.get(metering_key(name), Metering)
 
 
-def slot_faults(
+def check_slot(
     draft: Draft,
     market: str,
     start_s: int,
     price_micro_per_kwh: int,
     metered: Collection[Metering | None],
 ) -> set[Verdict]:
-    """Return why these members cannot trade in a slot at a price; nothing where they can.
+    """Return the reasons why these members cannot trade in a slot at a price, if any.
 
-    Refusals: UNKNOWN_SLOT, GATE_CLOSED, PRICE_OUT_OF_BAND, METER_MISSING.
+    Rejections: UNKNOWN_SLOT, GATE_CLOSED, PRICE_OUT_OF_BAND, METER_MISSING.
     """
     slot = draft.get(slot_key(market, start_s), SlotState)
     if slot is None:
         return {Verdict.UNKNOWN_SLOT}
-    found = set()
+    rejections = set()
     if slot.phase != Phase.OPEN:
-        found.add(Verdict.GATE_CLOSED)
+        rejections.add(Verdict.GATE_CLOSED)
     if price_micro_per_kwh not in price_band(slot.tariff):
-        found.add(Verdict.PRICE_OUT_OF_BAND)
-    if not all(held is None or _is_metered(held, slot) for held in metered):
-        found.add(Verdict.METER_MISSING)
-    return found
+        rejections.add(Verdict.PRICE_OUT_OF_BAND)
+    if not all(metering is None or _is_metered(metering, slot) for metering in metered):
+        rejections.add(Verdict.METER_MISSING)
+    return rejections
 
 
 def _is_metered(metering: Metering, slot: SlotState) -> bool:

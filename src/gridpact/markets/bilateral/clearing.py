@@ -1,6 +1,6 @@
-"""At `cleared` the deals of a slot get numbers and public sums.
+"""The step to `cleared`, which numbers a slot's deals and publishes their totals.
 
-From then on they are contracts as in any market, which the grid may curtail.
+From then on the deals are contracts as in any other market, and the grid may curtail them.
 """
 
 from __future__ import annotations
@@ -24,25 +24,25 @@ def clear_slot(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
     Returns:
         The slot with its public totals, in phase `cleared`.
     """
-    held = {
+    deals_by_owner = {
         owner_of(key): draft.require(key, SlotDeals).deals
         for key in draft.group(position_group("deals", market.market, start_s))
     }
-    sold = [deal for deals in held.values() for deal in deals if deal.side == Side.OFFER]
+    sold = [deal for deals in deals_by_owner.values() for deal in deals if deal.side == Side.OFFER]
     sold.sort(key=lambda deal: (deal.phase, deal.submitted_ms, deal.contract))
     numbers = {deal.contract: number for number, deal in enumerate(sold)}
     fee = slot.tariff.network_fee_micro_per_kwh
     contracts: dict[str, list[Contract]] = defaultdict(list)
-    for owner, deals in held.items():
+    for owner, deals in deals_by_owner.items():
         for deal in sorted(deals, key=lambda deal: numbers[deal.contract]):
             number, price = numbers[deal.contract], deal.price_micro_per_kwh
             contracts[owner].append(
-                contract_of(number, deal.side, deal.counterparty, deal.energy_wh, price, fee)
+                build_contract(number, deal.side, deal.counterparty, deal.energy_wh, price, fee)
             )
-    for owner, mine in contracts.items():
-        escrow = sum(deal.escrow_nano for deal in held[owner])
+    for owner, own_contracts in contracts.items():
+        escrow = sum(deal.escrow_nano for deal in deals_by_owner[owner])
         key = position_key("contracts", owner, market.market, start_s)
-        draft.put(key, SlotContracts(escrow, mine))
+        draft.put(key, SlotContracts(escrow, own_contracts))
     sold_wh = sum(deal.energy_wh for deal in sold)
     turnover_nano = sum(money_nano(deal.price_micro_per_kwh, deal.energy_wh) for deal in sold)
     return msgspec.structs.replace(
@@ -56,7 +56,7 @@ def clear_slot(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
     )
 
 
-def contract_of(
+def build_contract(
     trade: int, side: Side, counterparty: str, energy_wh: int, price: int, fee: int
 ) -> Contract:
     """Return one side's copy of a contract; price and fee in micro-currency per kWh."""

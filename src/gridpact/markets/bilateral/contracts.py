@@ -1,4 +1,4 @@
-"""Contracts: signed by both sides, in force from the next barrier on, ended by both sides."""
+"""Signing and terminating contracts; both need two signatures and apply at the next barrier."""
 
 from __future__ import annotations
 
@@ -26,8 +26,12 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.markets.bilateral.admission import metering_of, slot_faults
-from gridpact.markets.bilateral.defaults import loss_micro_per_kwh, missing_pledges, most_nano
+from gridpact.markets.bilateral.admission import check_slot, metering_of
+from gridpact.markets.bilateral.defaults import (
+    loss_micro_per_kwh,
+    max_penalty_nano,
+    missing_pledges,
+)
 from gridpact.markets.bilateral.pairs import add_to_pair
 from gridpact.markets.bilateral.rules import BilateralRules, PenaltyRules, bilateral_rules
 from gridpact.markets.bilateral.terms import (
@@ -44,7 +48,7 @@ NO_DEALS = SlotDeals([], [], [])
 
 
 class _Delivery(NamedTuple):
-    """One slot in which a contract has energy delivered."""
+    """One slot in which a contract has a delivery."""
 
     start_s: int
     slot: SlotState
@@ -57,18 +61,18 @@ class _Delivery(NamedTuple):
 
 
 def deals_of(draft: Draft, owner: str, market: str, start_s: int) -> SlotDeals:
-    """Return what a member has contracted in a slot."""
+    """Return a member's deals in a slot."""
     return draft.get(position_key("deals", owner, market, start_s), SlotDeals) or NO_DEALS
 
 
 def sign_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict:
-    """Ask for a contract that the other side has signed too.
+    """Validate a contract that the counterparty has countersigned.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, RANGE_WRONG, GATE_CLOSED,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, RANGE_WRONG, GATE_CLOSED,
     PRICE_OUT_OF_BAND, METER_MISSING, MECHANISM_WRONG, CONTRACT_PARTIES_WRONG, CONTRACT_EMPTY,
     COUNTERSIGNATURE_WRONG.
     """
-    verdict = _judge_terms(call, body, signed.terms)
+    verdict = _validate_terms(call, body, signed.terms)
     if verdict != Verdict.ACCEPTED:
         return verdict
     if not _is_countersigned(
@@ -78,37 +82,37 @@ def sign_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdic
     return Verdict.ACCEPTED
 
 
-def _judge_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Verdict:
-    """Judge all but the signature: of several reasons the one with the smallest number."""
+def _validate_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Verdict:
+    """Validate everything except the signature; the lowest rejection code wins."""
     draft, market = call.draft, call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
-    found = set()
+    rejections = set()
     starts = slots_of_range(call.rules, market, body.first_start_s, len(terms.energy_wh))
     if starts is None:
-        found.add(Verdict.RANGE_WRONG)
+        rejections.add(Verdict.RANGE_WRONG)
     metered = [metering_of(draft, name) for name in (terms.seller, terms.buyer)]
     if None in metered:
-        found.add(Verdict.UNKNOWN_PARTY)
+        rejections.add(Verdict.UNKNOWN_PARTY)
     for start_s, energy_wh in zip(starts or (), terms.energy_wh, strict=False):
         if energy_wh:
             price = terms.price_micro_per_kwh
-            found |= slot_faults(draft, body.market, start_s, price, metered)
+            rejections |= check_slot(draft, body.market, start_s, price, metered)
     if not isinstance(market.rules, BilateralRules):
-        found.add(Verdict.MECHANISM_WRONG)
-    if not _is_a_side(call.sender, terms):
-        found.add(Verdict.CONTRACT_PARTIES_WRONG)
+        rejections.add(Verdict.MECHANISM_WRONG)
+    if not _is_party(call.sender, terms):
+        rejections.add(Verdict.CONTRACT_PARTIES_WRONG)
     if not terms.energy_wh[0]:
-        found.add(Verdict.CONTRACT_EMPTY)
-    return min(found, default=Verdict.ACCEPTED)
+        rejections.add(Verdict.CONTRACT_EMPTY)
+    return min(rejections, default=Verdict.ACCEPTED)
 
 
-def _is_a_side(sender: str, terms: ContractTerms) -> bool:
+def _is_party(sender: str, terms: ContractTerms) -> bool:
     return terms.seller != terms.buyer and sender in (terms.seller, terms.buyer)
 
 
 def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool:
-    """Tell whether the side that is not the sender has signed a statement."""
+    """Return whether the sender's counterparty has signed a statement."""
     terms = signed.terms
     other = call.draft.get(
         party_key(terms.buyer if call.sender == terms.seller else terms.seller), Party
@@ -119,9 +123,9 @@ def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool
 
 
 def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:
-    """Put a contract in force: hold the worst case of both sides, charge the handling fee.
+    """Put a contract in force: escrow both parties' worst case and charge the handling fee.
 
-    Refusals: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS of either side, CONTRACT_KNOWN,
+    Rejections: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS of either side, CONTRACT_KNOWN,
     BEYOND_DEVICES of either side.
     """
     draft, terms = claimed.draft, signed.terms
@@ -131,78 +135,78 @@ def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) ->
     sides = ((terms.seller, Side.OFFER, terms.buyer), (terms.buyer, Side.BID, terms.seller))
     accounts = [draft.get(account_key(owner), Account) for owner, _, _ in sides]
     entries: dict[str, Wire] = {}
-    found = set()
-    held_nano = {}
+    rejections = set()
+    escrows_nano = {}
     for (owner, side, other), account in zip(sides, accounts, strict=True):
         if account is None:
             return Verdict.UNKNOWN_PARTY
-        held_nano[owner] = 0
+        escrows_nano[owner] = 0
         for start_s, slot, energy_wh in deliveries:
-            held = deals_of(draft, owner, body.market, start_s)
+            stored = deals_of(draft, owner, body.market, start_s)
             price = terms.price_micro_per_kwh
-            escrow = _worst_nano(rules.penalties, side, price, energy_wh, slot.tariff)
-            held_nano[owner] += escrow
+            escrow = _worst_case_nano(rules.penalties, side, price, energy_wh, slot.tariff)
+            escrows_nano[owner] += escrow
             deal = Deal(
                 contract, draft.phase, body.submitted_ms, side, other, energy_wh, price, escrow
             )
-            found |= _slot_refusals(draft, market, owner, start_s, deal)
+            rejections |= _check_slot_limits(draft, market, owner, start_s, deal)
             key = position_key("deals", owner, body.market, start_s)
-            entries[key] = msgspec.structs.replace(held, deals=[*held.deals, deal])
+            entries[key] = msgspec.structs.replace(stored, deals=[*stored.deals, deal])
         pledges = missing_pledges(
-            draft, rules.penalties, owner, body.market, {each.day for each in deliveries}
+            draft, rules.penalties, owner, body.market, {delivery.day for delivery in deliveries}
         )
         entries |= pledges
-        held_nano[owner] += sum(pledge.escrow_nano for pledge in pledges.values())
-        if not account.can_hold(held_nano[owner] + rules.handling_fee_nano):
-            found.add(Verdict.INSUFFICIENT_FUNDS)
-    if found:
-        return min(found)
-    for owner, amount in held_nano.items():
+        escrows_nano[owner] += sum(pledge.escrow_nano for pledge in pledges.values())
+        if not account.can_hold(escrows_nano[owner] + rules.handling_fee_nano):
+            rejections.add(Verdict.INSUFFICIENT_FUNDS)
+    if rejections:
+        return min(rejections)
+    for owner, amount in escrows_nano.items():
         draft.post(Leg(account_key(owner), -amount, amount))
     for key, entry in entries.items():
         draft.put(key, entry)
-    _note_pair(draft, body.market, terms, deliveries, 1)
+    _update_pair_totals(draft, body.market, terms, deliveries, 1)
     if rules.handling_fee_nano:
         _charge(draft, deliveries[0], contract, (terms.seller, terms.buyer), rules)
     return Verdict.ACCEPTED
 
 
-def _slot_refusals(
+def _check_slot_limits(
     draft: Draft, market: Market, owner: str, start_s: int, new: Deal
 ) -> set[Verdict]:
-    """Return why a member cannot have one more deal in a slot, whatever money it has."""
-    held = deals_of(draft, owner, market.market, start_s)
-    found = set()
-    if len(held.deals) >= bilateral_rules(market).contracts_per_slot:
-        found.add(Verdict.TOO_MANY_ORDERS)
-    if new.contract in held.ended or any(deal.contract == new.contract for deal in held.deals):
-        found.add(Verdict.CONTRACT_KNOWN)
-    sold_wh = new.energy_wh + sum(deal.energy_wh for deal in held.deals if deal.side == new.side)
+    """Return the reasons, other than funds, why a member cannot add a deal to a slot."""
+    stored = deals_of(draft, owner, market.market, start_s)
+    rejections = set()
+    if len(stored.deals) >= bilateral_rules(market).contracts_per_slot:
+        rejections.add(Verdict.TOO_MANY_ORDERS)
+    if new.contract in stored.ended or any(deal.contract == new.contract for deal in stored.deals):
+        rejections.add(Verdict.CONTRACT_KNOWN)
+    sold_wh = new.energy_wh + sum(deal.energy_wh for deal in stored.deals if deal.side == new.side)
     if not can_do(draft, market, owner, start_s, new.side, sold_wh):
-        found.add(Verdict.BEYOND_DEVICES)
-    return found
+        rejections.add(Verdict.BEYOND_DEVICES)
+    return rejections
 
 
-def _note_pair(
+def _update_pair_totals(
     draft: Draft, market: str, terms: ContractTerms, deliveries: Sequence[_Delivery], sign: int
 ) -> None:
-    """Add a contract to what its sides trade with each other, or with -1 take it off."""
+    """Add a contract to the pair's daily totals, or subtract it if `sign` is -1."""
     by_day: dict[str, int] = defaultdict(int)
-    for each in deliveries:
-        by_day[each.day] += sign * each.energy_wh
+    for delivery in deliveries:
+        by_day[delivery.day] += sign * delivery.energy_wh
     add_to_pair(draft, market, (terms.seller, terms.buyer), by_day)
 
 
-def _worst_nano(
+def _worst_case_nano(
     rules: PenaltyRules, side: Side, price_micro_per_kwh: int, energy_wh: int, tariff: SlotTariff
 ) -> int:
-    """Return the most that one slot of a contract can cost a side.
+    """Return one party's worst-case cost of one slot of a contract.
 
-    A seller delivers nothing and pays for it; a buyer does that or pays for all it takes. In
-    between is dearer for neither.
+    A seller's worst case is a full default. A buyer's is a full default or full payment, whichever
+    costs more. Partial delivery never costs more than these extremes.
     """
     loss = loss_micro_per_kwh(side, price_micro_per_kwh, tariff)
-    default_nano = most_nano(rules, money_nano(loss, energy_wh))
+    default_nano = max_penalty_nano(rules, money_nano(loss, energy_wh))
     if side == Side.OFFER:
         return default_nano
     paid = price_micro_per_kwh + tariff.network_fee_micro_per_kwh
@@ -231,9 +235,9 @@ def _charge(
 
 
 def end_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict:
-    """Ask to take a contract back, which the other side has signed too.
+    """Validate the termination of a contract, which the counterparty has countersigned.
 
-    Refusals: UNKNOWN_MARKET, GATE_CLOSED of any of its slots, CONTRACT_PARTIES_WRONG,
+    Rejections: UNKNOWN_MARKET, GATE_CLOSED of any of its slots, CONTRACT_PARTIES_WRONG,
     COUNTERSIGNATURE_WRONG, UNKNOWN_CONTRACT.
     """
     terms, draft = signed.terms, call.draft
@@ -244,7 +248,7 @@ def end_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict
     slots = [draft.get(slot_key(body.market, start_s), SlotState) for start_s in starts]
     if any(slot is not None and slot.phase != Phase.OPEN for slot in slots):
         return Verdict.GATE_CLOSED
-    if not _is_a_side(call.sender, terms):
+    if not _is_party(call.sender, terms):
         return Verdict.CONTRACT_PARTIES_WRONG
     contract = contract_id(body.market, body.first_start_s, terms)
     if not _is_countersigned(call, signed, end_of(contract)):
@@ -255,14 +259,14 @@ def end_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict
 
 
 def _is_in_force(draft: Draft, body: ContractBody, owner: str, contract: bytes) -> bool:
-    held = deals_of(draft, owner, body.market, body.first_start_s)
-    return any(deal.contract == contract for deal in held.deals)
+    stored = deals_of(draft, owner, body.market, body.first_start_s)
+    return any(deal.contract == contract for deal in stored.deals)
 
 
 def apply_end(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:
-    """End a contract in all its slots and free what was held; the handling fee stays paid.
+    """Terminate a contract in all its slots and release its escrow, but not the handling fee.
 
-    Refusals: UNKNOWN_CONTRACT, when it was ended twice.
+    Rejections: UNKNOWN_CONTRACT, when it was ended twice.
     """
     draft, terms = claimed.draft, signed.terms
     contract = contract_id(body.market, body.first_start_s, terms)
@@ -271,20 +275,20 @@ def apply_end(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verd
     market = claimed.rules.markets[body.market]
     ended = list(_deliveries(draft, market, body.first_start_s, terms))
     for owner in (terms.seller, terms.buyer):
-        freed = 0
+        released = 0
         for start_s, _, _ in ended:
-            held = deals_of(draft, owner, body.market, start_s)
-            kept = [deal for deal in held.deals if deal.contract != contract]
-            freed += sum(deal.escrow_nano for deal in held.deals if deal.contract == contract)
+            stored = deals_of(draft, owner, body.market, start_s)
+            remaining = [deal for deal in stored.deals if deal.contract != contract]
+            released += sum(deal.escrow_nano for deal in stored.deals if deal.contract == contract)
             key = position_key("deals", owner, body.market, start_s)
-            draft.put(key, SlotDeals(kept, sorted([*held.ended, contract]), []))
-        draft.post(Leg(account_key(owner), freed, -freed))
-    _note_pair(draft, body.market, terms, ended, -1)
+            draft.put(key, SlotDeals(remaining, sorted([*stored.ended, contract]), []))
+        draft.post(Leg(account_key(owner), released, -released))
+    _update_pair_totals(draft, body.market, terms, ended, -1)
     return Verdict.ACCEPTED
 
 
 def _starts(market: Market, first_start_s: int, terms: ContractTerms) -> Iterator[int]:
-    """Return the starts of the slots in which something is to be delivered."""
+    """Yield the start of each slot with a delivery."""
     for number, energy_wh in enumerate(terms.energy_wh):
         if energy_wh:
             yield first_start_s + number * market.slot_length_s

@@ -1,7 +1,7 @@
-"""Who did not keep a contract in a slot, what that cost the other side, and money held for it.
+"""Contract defaults of a slot, the counterparty's losses, and the escrow for penalties.
 
-What a default costs is known when its slot is settled, and held until the settlement round ends:
-only then is it known what it costs in credit, and with that the fine.
+The loss is known when the slot is settled. The money stays in escrow until the settlement round
+ends, because the fine depends on the credit that the member loses in the whole round.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from gridpact.markets.bilateral.delivery import Delivery
 from gridpact.markets.bilateral.rules import FineMode, PenaltyRules, bilateral_rules
 
 PLEDGE = "pledge"
-"""In the place of a slot's start: what fines by points alone may cost in the whole round."""
+"""Replaces the slot start in the key of the escrow for a round's fines in `POINTS` mode."""
 
 
 class Default(Wire, frozen=True):
-    """One slot of a contract that a side did not keep."""
+    """One party's shortfall on a contract in one slot."""
 
     trade: Natural
     counterparty: Name
     missing_wh: PositiveQuantity
-    """Contracted and carried by the grid, and not given or not taken."""
+    """Contracted energy, net of curtailment, that the party did not supply or consume."""
     loss_micro_per_kwh: Quantity
-    """Of the other side."""
+    """The counterparty's loss per kWh of shortfall."""
     joint: Natural
-    """1 when the other side did not keep it either."""
+    """1 if the counterparty defaulted too."""
 
     @property
     def loss_nano(self) -> int:
-        """What it cost the other side; of a joint default, what it would have cost."""
+        """The counterparty's loss; in a joint default, the loss that it would have had."""
         return money_nano(self.loss_micro_per_kwh, self.missing_wh)
 
 
@@ -45,7 +45,7 @@ class SlotDefaults(Wire, frozen=True):
     """A member's defaults of a slot, until the settlement round ends."""
 
     escrow_nano: Natural
-    """Held for the most that they can cost."""
+    """Escrow for the maximum cost of these defaults."""
     defaults: list[Default]
 
 
@@ -60,13 +60,13 @@ def defaults_group(market: str, billing_day: str) -> str:
 
 
 def of_day(key: str) -> str:
-    """Name the set that a key is in."""
+    """Return the group of a defaults key."""
     _, _, market, billing_day, _ = key.split("/")
     return defaults_group(market, billing_day)
 
 
 def loss_micro_per_kwh(side: Side, price_micro_per_kwh: int, tariff: SlotTariff) -> int:
-    """Return what each kWh costs the other side that this one does not give, or not take.
+    """Return the counterparty's loss for each kWh that this side fails to supply or consume.
 
     Source: [XIONG23], (32)-(33): B - U - G for a seller, U - S for a buyer.
     """
@@ -76,18 +76,18 @@ def loss_micro_per_kwh(side: Side, price_micro_per_kwh: int, tariff: SlotTariff)
     return highest - price_micro_per_kwh
 
 
-def most_nano(rules: PenaltyRules, loss_nano: int) -> int:
-    """Return the most that a loss can cost who caused it, without fines by points."""
-    most_permille = rules.floor_permille
+def max_penalty_nano(rules: PenaltyRules, loss_nano: int) -> int:
+    """Return the maximum damages and fine for a loss, excluding fines in `POINTS` mode."""
+    max_permille = rules.floor_permille
     if rules.fine is FineMode.SCALED:
-        most_permille = max(most_permille, rules.fine_permille)
-    return loss_nano + ceil_divide(loss_nano * most_permille, PERMILLE)
+        max_permille = max(max_permille, rules.fine_permille)
+    return loss_nano + ceil_divide(loss_nano * max_permille, PERMILLE)
 
 
 def missing_pledges(
     draft: Draft, rules: PenaltyRules, owner: str, market: str, days: Collection[str]
 ) -> dict[str, SlotDefaults]:
-    """Return what has to be held before a member's first contract of each billing day."""
+    """Return the pledges to escrow before a member's first contract of each billing day."""
     if rules.fine is FineMode.SCALED:
         return {}
     keys = [defaults_key(owner, market, day, PLEDGE) for day in sorted(days)]
@@ -95,22 +95,27 @@ def missing_pledges(
     return {key: pledge for key in keys if draft.entry(key) is None}
 
 
-def defaults_in(
+def find_defaults(
     deliveries: Collection[Delivery], tariff: SlotTariff
 ) -> Mapping[str, list[Default]]:
-    """Return who did not keep which contracts of a slot; what the grid took is no default."""
-    found = defaultdict(list)
-    for each in deliveries:
-        contracted_wh = deliverable_wh(each.contract)
-        price = each.contract.price_sum_micro_per_kwh // 2  # exact: it is twice the price
-        short_wh = contracted_wh - each.given_wh, contracted_wh - each.taken_wh
-        sides = (each.seller, Side.OFFER, each.buyer), (each.buyer, Side.BID, each.seller)
+    """Return a slot's defaults by member; curtailed energy is not a default."""
+    defaults = defaultdict(list)
+    for delivery in deliveries:
+        contracted_wh = deliverable_wh(delivery.contract)
+        price = delivery.contract.price_sum_micro_per_kwh // 2  # exact: it is twice the price
+        short_wh = contracted_wh - delivery.given_wh, contracted_wh - delivery.taken_wh
+        sides = (
+            (delivery.seller, Side.OFFER, delivery.buyer),
+            (delivery.buyer, Side.BID, delivery.seller),
+        )
         for (owner, side, other), missing_wh in zip(sides, short_wh, strict=True):
             if missing_wh:
                 loss = loss_micro_per_kwh(side, price, tariff)
-                default = Default(each.contract.trade, other, missing_wh, loss, int(all(short_wh)))
-                found[owner].append(default)
-    return found
+                default = Default(
+                    delivery.contract.trade, other, missing_wh, loss, int(all(short_wh))
+                )
+                defaults[owner].append(default)
+    return defaults
 
 
 def hold_for_defaults(
@@ -120,16 +125,16 @@ def hold_for_defaults(
     slot: SlotState,
     deliveries: Collection[Delivery],
 ) -> None:
-    """Note the defaults of a slot, in place of those noted before, and hold what they may cost."""
+    """Replace the recorded defaults of a slot, and escrow their maximum cost."""
     rules = bilateral_rules(market).penalties
-    found = defaults_in(deliveries, slot.tariff)
-    owners = {owner for each in deliveries for owner in (each.seller, each.buyer)}
+    by_owner = find_defaults(deliveries, slot.tariff)
+    owners = {owner for delivery in deliveries for owner in (delivery.seller, delivery.buyer)}
     for owner in sorted(owners):
         key = defaults_key(owner, market.market, slot.tariff.billing_day, start_s)
         before = draft.get(key, SlotDefaults)
-        mine = found.get(owner, [])
-        held = before.escrow_nano if before is not None else 0
-        needed = sum(most_nano(rules, default.loss_nano) for default in mine)
-        if needed != held:
-            draft.post(Leg(account_key(owner), held - needed, needed - held))
-        draft.put_or_delete(key, SlotDefaults(needed, mine) if mine else None)
+        defaults = by_owner.get(owner, [])
+        escrowed = before.escrow_nano if before is not None else 0
+        needed = sum(max_penalty_nano(rules, default.loss_nano) for default in defaults)
+        if needed != escrowed:
+            draft.post(Leg(account_key(owner), escrowed - needed, needed - escrowed))
+        draft.put_or_delete(key, SlotDefaults(needed, defaults) if defaults else None)

@@ -1,7 +1,7 @@
-"""What the meters of both sides gave each contract of a slot, and what that comes to.
+"""Allocation of metered energy to a slot's contracts, and the resulting bill lines.
 
-A contract's energy is the least of what was contracted, what the seller's export register gave it
-and what the buyer's import register took of it. The rest of both registers is with the grid.
+A contract's delivered energy is the minimum of the contracted energy, its share of the seller's
+export and its share of the buyer's import. The rest of both registers is settled with the grid.
 """
 
 from __future__ import annotations
@@ -27,28 +27,28 @@ from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 
 
 class Delivery(NamedTuple):
-    """A contract after its slot."""
+    """Metered delivery of a contract in one slot."""
 
     contract: Contract
     """The seller's copy."""
     seller: str
     given_wh: int
-    """Of the seller's export register; at most what was contracted and could be carried."""
+    """Share of the seller's export; at most the contracted energy net of curtailment."""
     taken_wh: int
-    """Of the buyer's import register; the same."""
+    """Share of the buyer's import, with the same bound."""
 
     @property
     def buyer(self) -> str:
-        """The other side."""
+        """The seller's counterparty."""
         return self.contract.counterparty
 
     @property
     def counted_wh(self) -> int:
-        """What was delivered."""
+        """Delivered energy, which both meters confirm."""
         return min(self.given_wh, self.taken_wh)
 
     def for_scores(self, *, failed: bool = False) -> scores.Delivery:
-        """Return what scores follow from; `failed` when a line failed under it."""
+        """Return the delivery as input to the scores; `failed` marks a line fault."""
         due_wh = deliverable_wh(self.contract)
         return scores.Delivery(
             self.seller, self.buyer, due_wh, self.given_wh, self.taken_wh, failed
@@ -56,7 +56,7 @@ class Delivery(NamedTuple):
 
 
 def split_register(split: Split, register_wh: int, wanted_wh: Mapping[int, int]) -> dict[int, int]:
-    """Split what one register saw among contracts, by trade; none gets more than it wants.
+    """Split one register's energy among contracts, by trade; none exceeds `wanted_wh`.
 
     >>> split_register(Split.FIRST, 8, {0: 5, 1: 5})
     {0: 5, 1: 3}
@@ -80,26 +80,37 @@ def split_register(split: Split, register_wh: int, wanted_wh: Mapping[int, int])
 def deliver(
     split: Split, contracts: Mapping[str, Sequence[Contract]], registers: Mapping[str, Registers]
 ) -> list[Delivery]:
-    """Return what came of each contract of a slot, in order of the trades.
+    """Return the delivery of each contract of a slot, in trade order.
 
     `contracts` has the copies of both sides, by member.
     """
     sold: dict[int, tuple[str, Contract]] = {}
     metered: dict[Side, dict[int, int]] = {Side.OFFER: {}, Side.BID: {}}
-    for owner, held in contracts.items():
-        seen = registers[owner]
-        for side, register_wh in ((Side.OFFER, seen.surplus_wh), (Side.BID, seen.need_wh)):
-            mine = {one.trade: deliverable_wh(one) for one in held if one.side == side}
-            metered[side] |= split_register(split, register_wh, mine)
-        sold |= {one.trade: (owner, one) for one in held if one.side == Side.OFFER}
+    for owner, own_contracts in contracts.items():
+        own_registers = registers[owner]
+        for side, register_wh in (
+            (Side.OFFER, own_registers.surplus_wh),
+            (Side.BID, own_registers.need_wh),
+        ):
+            due_wh = {
+                contract.trade: deliverable_wh(contract)
+                for contract in own_contracts
+                if contract.side == side
+            }
+            metered[side] |= split_register(split, register_wh, due_wh)
+        sold |= {
+            contract.trade: (owner, contract)
+            for contract in own_contracts
+            if contract.side == Side.OFFER
+        }
     return [
-        Delivery(one, seller, metered[Side.OFFER][trade], metered[Side.BID][trade])
-        for trade, (seller, one) in sorted(sold.items())
+        Delivery(contract, seller, metered[Side.OFFER][trade], metered[Side.BID][trade])
+        for trade, (seller, contract) in sorted(sold.items())
     ]
 
 
 def deliveries_of(draft: Draft, market: Market, start_s: int, readings: Readings) -> list[Delivery]:
-    """Return what came of each contract of a slot on the ledger by these readings."""
+    """Return the deliveries of a slot's contracts on the ledger, given these readings."""
     contracts = contracts_of(draft, market, start_s)
     registers = {owner: registers_of(readings[owner]) for owner in contracts}
     return deliver(bilateral_rules(market).split, contracts, registers)
@@ -108,13 +119,13 @@ def deliveries_of(draft: Draft, market: Market, start_s: int, readings: Readings
 def divide(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Divide a slot among the two sides of each contract.
+    """Return the bill lines of both parties for each contract's delivered energy.
 
     Source: [XIONG23], (26)-(31).
     """
     counted_wh = {
-        each.contract.trade: each.counted_wh
-        for each in deliveries_of(draft, market, start_s, readings)
+        delivery.contract.trade: delivery.counted_wh
+        for delivery in deliveries_of(draft, market, start_s, readings)
     }
     lines: dict[str, list[BillLine]] = defaultdict(list)
     for owner, contracts in contracts_of(draft, market, start_s).items():

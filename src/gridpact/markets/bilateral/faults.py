@@ -1,6 +1,6 @@
-"""Lines that failed while energy was delivered: what they took is no side's default.
+"""Line faults during delivery; the energy lost to them is not a default of either party.
 
-Only the grid company says so, under its signature, trade by trade and before the slot is settled.
+Only the grid operator can report a fault, trade by trade and before the slot is settled.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from gridpact.markets.order_book.ledger.curtailment import copies_of, record_cur
 
 
 def apply_fault(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
-    """Note the energy and the line on both sides' contracts, and the fault with the seller.
+    """Record the lost energy and the line in both contracts, and the fault in the seller's deals.
 
-    Refusals: as of `report_fault`.
+    Rejections are those of `report_fault`.
     """
     draft = claimed.draft
     verdict = report_fault(claimed, body, payload)
@@ -32,20 +32,20 @@ def apply_fault(claimed: Claimed, body: Curtail, payload: CurtailmentPayload) ->
     for cut in payload.trades:
         for copy in copies[cut.trade]:
             if copy.contract.side == Side.OFFER:
-                _note(draft, owner_of(copy.key), body, cut.trade)
+                _mark_failed(draft, owner_of(copy.key), body, cut.trade)
     return Verdict.ACCEPTED
 
 
-def _note(draft: Draft, seller: str, body: Curtail, trade: int) -> None:
+def _mark_failed(draft: Draft, seller: str, body: Curtail, trade: int) -> None:
     deals = deals_of(draft, seller, body.market, body.slot_start_s)
     key = position_key("deals", seller, body.market, body.slot_start_s)
     draft.put(key, msgspec.structs.replace(deals, failed=sorted([*deals.failed, trade])))
 
 
 def report_fault(call: Call | Claimed, body: Curtail, payload: CurtailmentPayload) -> Verdict:
-    """Ask to take what a line failed to carry off contracts.
+    """Validate a request to curtail contracts by the energy that a failed line did not carry.
 
-    Refusals: UNKNOWN_SLOT, NOT_DELIVERED, READING_CLOSED once the slot is settled, UNKNOWN_TRADE,
+    Rejections: UNKNOWN_SLOT, NOT_DELIVERED, READING_CLOSED once the slot is settled, UNKNOWN_TRADE,
     CURTAILMENT_WRONG, MECHANISM_WRONG.
     """
     draft = call.draft
@@ -59,7 +59,7 @@ def report_fault(call: Call | Claimed, body: Curtail, payload: CurtailmentPayloa
     copies = copies_of(draft, body)
     if any(cut.trade not in copies for cut in payload.trades):
         return Verdict.UNKNOWN_TRADE
-    known = isinstance(call.rules.markets[body.market].rules, BilateralRules)
+    is_bilateral = isinstance(call.rules.markets[body.market].rules, BilateralRules)
     named = [cut.trade for cut in payload.trades]
     for cut in payload.trades:
         seller, contract = next(
@@ -67,8 +67,10 @@ def report_fault(call: Call | Claimed, body: Curtail, payload: CurtailmentPayloa
             for copy in copies[cut.trade]
             if copy.contract.side == Side.OFFER
         )
-        failed = deals_of(draft, seller, body.market, body.slot_start_s).failed if known else []
-        again = cut.trade in failed or named.count(cut.trade) > 1
-        if again or cut.curtailed_wh > deliverable_wh(contract):
+        failed = (
+            deals_of(draft, seller, body.market, body.slot_start_s).failed if is_bilateral else []
+        )
+        is_duplicate = cut.trade in failed or named.count(cut.trade) > 1
+        if is_duplicate or cut.curtailed_wh > deliverable_wh(contract):
             return Verdict.CURTAILMENT_WRONG
-    return Verdict.ACCEPTED if known else Verdict.MECHANISM_WRONG
+    return Verdict.ACCEPTED if is_bilateral else Verdict.MECHANISM_WRONG

@@ -1,7 +1,7 @@
-"""Contracts between two members as a mechanism of the ledger.
+"""Bilateral contracts as a market mechanism of the ledger.
 
-Members agree beside the ledger while slots are open, one of the two sends what both have signed,
-and meters decide what it comes to.
+Members negotiate off the ledger while slots are open. One party submits the terms that both have
+signed, and the meter readings determine the settlement.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ from gridpact.markets.bilateral.offers import (
     OpenOffers,
     close_gate,
     publish_offer,
-    take_back,
+    withdraw_offer,
 )
-from gridpact.markets.bilateral.pairs import Partners, end_pairs, pair_wh, scored
+from gridpact.markets.bilateral.pairs import Partners, cap_for_scores, end_pairs, pair_wh
 from gridpact.markets.bilateral.penalties import end_round
 from gridpact.markets.bilateral.rules import BilateralRules, bilateral_rules, market_problems
 from gridpact.markets.bilateral.terms import SignedTerms, SlotDeals
@@ -45,52 +45,52 @@ def _sides(signed: SignedTerms) -> tuple[str, str]:
     return signed.terms.seller, signed.terms.buyer
 
 
-def _dealt_nano(held: SlotDeals, phase: Phase) -> int:
-    return sum(deal.escrow_nano for deal in held.deals) if phase < Phase.CLEARED else 0
+def _dealt_nano(slot_deals: SlotDeals, phase: Phase) -> int:
+    return sum(deal.escrow_nano for deal in slot_deals.deals) if phase < Phase.CLEARED else 0
 
 
-def _delivered(
+def _list_scored_deliveries(
     draft: Draft, market: Market, start_s: int, slot: SlotState
 ) -> list[scores.Delivery]:
-    """Return what came of each contract, as far as it counts in scores."""
-    most_wh, day = bilateral_rules(market).scored_pair_wh, slot.tariff.billing_day
-    found = []
-    for one in deliveries_of(draft, market, start_s, latest_readings(draft, market, start_s)):
-        failed = deals_of(draft, one.seller, market.market, start_s).failed
-        contracted_wh = pair_wh(draft, one.seller, one.buyer, market.market, day)
-        delivery = one.for_scores(failed=one.contract.trade in failed)
-        found.append(scored(delivery, contracted_wh, most_wh))
-    return found
+    """Return the part of each contract's delivery that counts towards scores."""
+    cap_wh, day = bilateral_rules(market).scored_pair_wh, slot.tariff.billing_day
+    deliveries = []
+    for metered in deliveries_of(draft, market, start_s, latest_readings(draft, market, start_s)):
+        failed = deals_of(draft, metered.seller, market.market, start_s).failed
+        contracted_wh = pair_wh(draft, metered.seller, metered.buyer, market.market, day)
+        delivery = metered.for_scores(failed=metered.contract.trade in failed)
+        deliveries.append(cap_for_scores(delivery, contracted_wh, cap_wh))
+    return deliveries
 
 
 def _end_round(draft: Draft, market: Market, ended: interfaces.EndedRound) -> None:
-    """Settle what defaults of a billing day cost, and forget who traded with whom."""
+    """Settle a billing day's penalties, and delete its totals by trading pair."""
     end_round(draft, market, ended)
     end_pairs(draft, market.market, ended.tariff.billing_day)
 
 
-class _Contracted(MeteredMarket):
-    """Holds what those owe who did not keep a contract."""
+class _BilateralSettlement(MeteredMarket):
+    """Metered settlement that also escrows the penalties of defaulting parties."""
 
     def settle(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Settle a slot, and hold what defaults in it cost."""
+        """Settle a slot, and escrow the cost of its defaults."""
         settled = super().settle(draft, market, start_s, slot)
-        _hold(draft, market, start_s, slot)
+        _escrow_defaults(draft, market, start_s, slot)
         return settled
 
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """End corrections, which may have changed who kept what."""
-        _hold(draft, market, start_s, slot)
+        """Update the defaults from corrected readings, then finalize the slot."""
+        _escrow_defaults(draft, market, start_s, slot)
         return super().finalize(draft, market, start_s, slot)
 
 
-def _hold(draft: Draft, market: Market, start_s: int, slot: SlotState) -> None:
+def _escrow_defaults(draft: Draft, market: Market, start_s: int, slot: SlotState) -> None:
     readings = latest_readings(draft, market, start_s)
     deliveries = deliveries_of(draft, market, start_s, readings)
     hold_for_defaults(draft, market, start_s, slot, deliveries)
 
 
-_METERED = _Contracted(
+_METERED = _BilateralSettlement(
     divide, archived=("deals", "contracts", "readings", "parts"), held_nano=escrow_nano
 )
 _STEPS = _METERED.steps(
@@ -101,11 +101,11 @@ BILATERAL = Mechanism(
     name="bilateral",
     rules=BilateralRules,
     steps=lambda _: _STEPS,
-    cancel=take_back,
+    cancel=withdraw_offer,
     residual_wh=contracts_residual_wh,
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,
-    deliveries=_delivered,
+    deliveries=_list_scored_deliveries,
     end_round=_end_round,
     any_tariff=lambda _: True,
     problems=market_problems,
@@ -130,7 +130,7 @@ BILATERAL = Mechanism(
             SlotDefaults,
             Privacy.OWNED,
             of_day,
-            held_nano=lambda held, _: held.escrow_nano,
+            held_nano=lambda defaults, _: defaults.escrow_nano,
         ),
         Leaf(OFFERS, OpenOffers, Privacy.PUBLIC, of_slot, of_a_slot=True),
         Leaf("pairs", Partners, Privacy.OWNED, of_slot, of_a_slot=True),

@@ -1,4 +1,4 @@
-"""What a run of contracts between two members came to beyond what every market has."""
+"""Results of a run that are specific to the bilateral market."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Signed:
+class SignedContract:
     """A contract that took effect."""
 
     seller: str
     buyer: str
     first_start_s: int
     slots: int
-    """In which something was to be delivered."""
+    """Number of slots with a delivery."""
     energy_wh: int
     price_micro_per_kwh: int
     offer_start_s: int
@@ -21,8 +21,8 @@ class Signed:
 
 
 @dataclass(frozen=True, slots=True)
-class Published:
-    """An offer to sell, by which buyers found the seller."""
+class PublishedOffer:
+    """A published offer to sell."""
 
     seller: str
     first_start_s: int
@@ -33,9 +33,9 @@ class Published:
 
 @dataclass(frozen=True, slots=True)
 class BilateralOutcome:
-    """A whole run."""
+    """Contracts and offers of a whole run."""
 
-    contracts: tuple[Signed, ...]
+    contracts: tuple[SignedContract, ...]
     """In the order in which they were signed."""
-    offers: tuple[Published, ...]
+    offers: tuple[PublishedOffer, ...]
     """In the order in which they were published."""

@@ -1,7 +1,7 @@
-"""What two members contract with each other in a billing day, and how much of it moves scores.
+"""Daily contract volume of each pair of members, and the cap on its effect on scores.
 
-Who sells to itself under two names gains credit without a trade. Refusing such contracts would also
-refuse those of honest members who trade much with one neighbour, so only scores are bounded.
+A member that trades with itself under two names (wash trading) would gain credit for free.
+Rejecting large volumes would also hit honest neighbours, so only the effect on scores is capped.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from gridpact.ledger.settlement.scores import Delivery
 
 
 class Partner(Wire, frozen=True):
-    """Another member with what was contracted, in both directions."""
+    """A counterparty and the energy contracted with it, in both directions."""
 
     counterparty: Name
     energy_wh: Natural
 
 
 class Partners(Wire, frozen=True):
-    """All with whom a member has contracts for a day, by id."""
+    """A member's counterparties on one billing day, sorted by id."""
 
     partners: list[Partner]
 
@@ -33,25 +33,29 @@ def pairs_key(owner: str, market: str, billing_day: str) -> str:
 
 
 def pair_wh(draft: Draft, owner: str, other: str, market: str, billing_day: str) -> int:
-    """Return what two members have contracted with each other for a day."""
-    return _known(draft, pairs_key(owner, market, billing_day)).get(other, 0)
+    """Return the energy that two members have contracted with each other for a day."""
+    return _read_totals(draft, pairs_key(owner, market, billing_day)).get(other, 0)
 
 
-def _known(draft: Draft, key: str) -> dict[str, int]:
-    held = draft.get(key, Partners)
-    return {} if held is None else {one.counterparty: one.energy_wh for one in held.partners}
+def _read_totals(draft: Draft, key: str) -> dict[str, int]:
+    stored = draft.get(key, Partners)
+    return (
+        {}
+        if stored is None
+        else {partner.counterparty: partner.energy_wh for partner in stored.partners}
+    )
 
 
 def add_to_pair(
     draft: Draft, market: str, sides: tuple[str, str], energy_wh: Mapping[str, int]
 ) -> None:
-    """Note with both sides of a contract what it adds to each billing day; its end takes it off."""
+    """Add a contract's energy by billing day to both parties' totals; negative on termination."""
     for owner, other in (sides, sides[::-1]):
         for day, wh in energy_wh.items():
             key = pairs_key(owner, market, day)
-            known = _known(draft, key)
-            known[other] = known.get(other, 0) + wh
-            partners = [Partner(*one) for one in sorted(known.items()) if one[1]]
+            totals = _read_totals(draft, key)
+            totals[other] = totals.get(other, 0) + wh
+            partners = [Partner(*item) for item in sorted(totals.items()) if item[1]]
             draft.put_or_delete(key, Partners(partners) if partners else None)
 
 
@@ -61,22 +65,22 @@ def end_pairs(draft: Draft, market: str, billing_day: str) -> None:
         draft.delete(key)
 
 
-def scored(delivery: Delivery, contracted_wh: int, most_wh: int) -> Delivery:
-    """Return the part of a delivery that moves scores.
+def cap_for_scores(delivery: Delivery, contracted_wh: int, cap_wh: int) -> Delivery:
+    """Return the part of a delivery that counts towards scores.
 
-    Of two who contract more than they may count all contracts of the day count in proportion, also
-    what is missing. Parts are rounded up, so no default vanishes. `contracted_wh` is between these
-    two on that day, and `most_wh` of it counts.
+    Of the pair's daily volume `contracted_wh`, at most `cap_wh` counts. Above the cap, every
+    contract and shortfall of the day is scaled down pro rata and rounded up, so that no default
+    vanishes.
     """
-    if contracted_wh <= most_wh:
+    if contracted_wh <= cap_wh:
         return delivery
 
     def part(energy_wh: int) -> int:
-        return ceil_divide(energy_wh * most_wh, contracted_wh)
+        return ceil_divide(energy_wh * cap_wh, contracted_wh)
 
-    whole = part(delivery.contracted_wh)
+    counted_wh = part(delivery.contracted_wh)
     return delivery._replace(
-        contracted_wh=whole,
-        given_wh=whole - part(delivery.contracted_wh - delivery.given_wh),
-        taken_wh=whole - part(delivery.contracted_wh - delivery.taken_wh),
+        contracted_wh=counted_wh,
+        given_wh=counted_wh - part(delivery.contracted_wh - delivery.given_wh),
+        taken_wh=counted_wh - part(delivery.contracted_wh - delivery.taken_wh),
     )

@@ -1,7 +1,7 @@
-"""At the end of a settlement round, who did not keep a contract pays.
+"""Damages and fines for defaults, charged at the end of a settlement round.
 
-The other side gets what it lost, to the unit. A fine comes on top and goes to members who kept
-their contracts of the round, in proportion to their credit.
+The counterparty is compensated exactly for its loss. An additional fine is shared among the members
+who fulfilled their contracts in the round, in proportion to their credit.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from gridpact.markets.bilateral.rules import (
 )
 
 
-class Noted(NamedTuple):
-    """A default with the slot it was in."""
+class SlotDefault(NamedTuple):
+    """A default with the start of its slot."""
 
     start_s: int
     default: Default
@@ -38,11 +38,11 @@ def fine_nano(rules: PenaltyRules, loss_nano: int, lost_credit_micro: int) -> in
     """Return a member's fine for all its defaults of a round.
 
     Args:
-        loss_nano: what all of them cost the other sides.
-        lost_credit_micro: by how much its credit fell, in millionths of a point.
+        loss_nano: the counterparties' total loss.
+        lost_credit_micro: decrease of the member's credit, in millionths of a point.
 
-    Source: [XIONG23], (32)-(33), second summand. Ours: the mode that scales it with the loss, and
-    the floor.
+    Source: [XIONG23], (32)-(33), second summand. Ours: the mode that scales the fine with the loss,
+    and the floor.
     """
     if rules.fine is FineMode.POINTS:
         fine = rules.fine_permille * lost_credit_micro  # 10^9 nano for 10^6, in thousandths
@@ -53,74 +53,77 @@ def fine_nano(rules: PenaltyRules, loss_nano: int, lost_credit_micro: int) -> in
 
 
 def end_round(draft: Draft, market: Market, ended: EndedRound) -> None:
-    """Free what was held for the defaults of a round, and put what they cost on credit notes."""
+    """Release the escrow for a round's defaults, and post the penalties on credit notes."""
     rules = bilateral_rules(market).penalties
-    noted = _released(draft, market.market, ended.tariff.billing_day)
+    defaults = _release_defaults(draft, market.market, ended.tariff.billing_day)
     postings = SlotPostings(draft, ended.tariff)
-    for owner, lines in penalties(rules, market.market, noted, ended).items():
+    for owner, lines in penalties(rules, market.market, defaults, ended).items():
         postings.correct(owner, lines)  # bills have been issued
     postings.close()
 
 
 def penalties(
-    rules: PenaltyRules, market: str, noted: Mapping[str, Sequence[Noted]], ended: EndedRound
+    rules: PenaltyRules,
+    market: str,
+    defaults: Mapping[str, Sequence[SlotDefault]],
+    ended: EndedRound,
 ) -> dict[str, list[BillLine]]:
-    """Return the lines of damages, fines and shares of fines, by member in id order.
+    """Return the lines of damages, fines and fine shares, by member in id order.
 
     Args:
-        noted: defaults of the round by member, in order of slots and trades.
+        defaults: the round's defaults by member, sorted by slot and trade.
 
-    Source: [XIONG23], (32)-(34). Ours: who defaulted itself in the round gets no share; where
-    nobody who may has credit, the market fund gets the fine.
+    Source: [XIONG23], (32)-(34). Ours: a member that defaulted in the round gets no share; if no
+    eligible member has credit, the fine goes to the market fund.
     """
-    if not noted:
+    if not defaults:
         return {}
-    first_s = min(each.start_s for mine in noted.values() for each in mine)
-    page = _Page(market, ended, first_s)
-    for owner in sorted(noted):
-        to_share = _fines(rules, owner, noted[owner], ended)
-        page.of_round(owner, LineKind.FINE, -sum(to_share.values()))
-        for each in noted[owner]:
-            other = each.default.counterparty
-            if not each.default.joint:
-                page.of_trade(owner, LineKind.DAMAGES, each, -1)
-                page.of_trade(other, LineKind.DAMAGES, each, 1)
+    first_s = min(record.start_s for records in defaults.values() for record in records)
+    lines = _PenaltyLines(market, ended, first_s)
+    for owner in sorted(defaults):
+        to_share = _fines(rules, owner, defaults[owner], ended)
+        lines.add_round_line(owner, LineKind.FINE, -sum(to_share.values()))
+        for record in defaults[owner]:
+            other = record.default.counterparty
+            if not record.default.joint:
+                lines.add_trade_line(owner, LineKind.DAMAGES, record, -1)
+                lines.add_trade_line(other, LineKind.DAMAGES, record, 1)
             elif rules.joint_default is JointDefault.SHARED:
-                page.of_trade(owner, LineKind.FINE, each, -1)
-                to_share[other] += each.default.loss_nano
+                lines.add_trade_line(owner, LineKind.FINE, record, -1)
+                to_share[other] += record.default.loss_nano
         for other in sorted(to_share):
-            page.share(to_share[other], {owner, other})
-    return page.close()
+            lines.share(to_share[other], {owner, other})
+    return lines.close()
 
 
-def _released(draft: Draft, market: str, billing_day: str) -> dict[str, list[Noted]]:
-    """Free what is held for the defaults of a round and return them by member, in order."""
-    noted: dict[str, list[Noted]] = {}
+def _release_defaults(draft: Draft, market: str, billing_day: str) -> dict[str, list[SlotDefault]]:
+    """Release the escrow for a round's defaults, and return them sorted, by member."""
+    defaults: dict[str, list[SlotDefault]] = {}
     for key in draft.group(defaults_group(market, billing_day)):
-        held = draft.require(key, SlotDefaults)
+        stored = draft.require(key, SlotDefaults)
         owner, start = owner_of(key), key.rpartition("/")[2]
-        draft.post(Leg(account_key(owner), held.escrow_nano, -held.escrow_nano))
+        draft.post(Leg(account_key(owner), stored.escrow_nano, -stored.escrow_nano))
         draft.delete(key)
         if start != PLEDGE:
-            mine = noted.setdefault(owner, [])
-            mine += [Noted(int(start), default) for default in held.defaults]
-    return {owner: sorted(mine, key=_place) for owner, mine in noted.items()}
+            records = defaults.setdefault(owner, [])
+            records += [SlotDefault(int(start), default) for default in stored.defaults]
+    return {owner: sorted(records, key=_sort_key) for owner, records in defaults.items()}
 
 
-def _place(noted: Noted) -> tuple[int, int]:
-    return noted.start_s, noted.default.trade
+def _sort_key(record: SlotDefault) -> tuple[int, int]:
+    return record.start_s, record.default.trade
 
 
 def _fines(
-    rules: PenaltyRules, owner: str, noted: Sequence[Noted], ended: EndedRound
+    rules: PenaltyRules, owner: str, records: Sequence[SlotDefault], ended: EndedRound
 ) -> dict[str, int]:
-    """Return a member's fine in parts, by the other side of the contracts that it did not keep.
+    """Return a member's fine, split by the counterparties of its defaulted contracts.
 
-    None where the tolerance excuses it: the other side is made whole all the same.
+    The fine is 0 if the shortfall is within the tolerance; damages are still due.
     """
     losses: dict[str, int] = defaultdict(int)
-    for each in noted:
-        losses[each.default.counterparty] += each.default.loss_nano
+    for record in records:
+        losses[record.default.counterparty] += record.default.loss_nano
     others = sorted(losses)
     if owner not in ended.defaulters:
         return dict.fromkeys(others, 0)
@@ -130,7 +133,7 @@ def _fines(
     return dict(zip(others, parts, strict=True))
 
 
-class _Page:
+class _PenaltyLines:
     """Bill lines of one round's penalties, by member."""
 
     def __init__(self, market: str, ended: EndedRound, first_start_s: int) -> None:
@@ -138,39 +141,39 @@ class _Page:
         self._lines: dict[str, list[BillLine]] = defaultdict(list)
         self._shares: dict[str, int] = defaultdict(int)
         after = ended.after
-        self._keepers = {
+        self._compliant_credit = {
             name: after[name].credit_micro
             for name in sorted(set(ended.traders) - set(ended.defaulters))
         }
 
     def share(self, amount_nano: int, sides: Collection[str]) -> None:
-        """Share a fine among members who kept their contracts and are no side of this one.
+        """Share a fine among the members who fulfilled their contracts, except `sides`.
 
         Source: [XIONG23], (34).
         """
-        names = [name for name in self._keepers if name not in sides]
-        weights = [self._keepers[name] for name in names]
+        names = [name for name in self._compliant_credit if name not in sides]
+        weights = [self._compliant_credit[name] for name in names]
         if not any(weights):
             return  # the market fund is the other side of what nobody gets
         for name, part in zip(names, split_by_largest_remainder(amount_nano, weights), strict=True):
             self._shares[name] += part
 
     def close(self) -> dict[str, list[BillLine]]:
-        """Add what members get of fines, and return all lines."""
+        """Add the fine shares, and return all lines."""
         for name, amount_nano in self._shares.items():
-            self.of_round(name, LineKind.FINE_SHARE, amount_nano)
+            self.add_round_line(name, LineKind.FINE_SHARE, amount_nano)
         return {owner: self._lines[owner] for owner in sorted(self._lines)}
 
-    def of_trade(self, owner: str, kind: LineKind, noted: Noted, sign: int) -> None:
-        """Add a line with the loss of one default; `sign` is 1 for who gets it."""
-        start_s, default = noted
+    def add_trade_line(self, owner: str, kind: LineKind, record: SlotDefault, sign: int) -> None:
+        """Add a line with the loss of one default; `sign` is 1 to receive it, -1 to pay it."""
+        start_s, default = record
         reference = trade_id(self._market, start_s, default.trade)
         price_sum, amount = 2 * default.loss_micro_per_kwh, sign * default.loss_nano
         self._lines[owner].append(
             BillLine(start_s, kind, 0, reference, default.missing_wh, price_sum, amount)
         )
 
-    def of_round(self, owner: str, kind: LineKind, amount_nano: int) -> None:
+    def add_round_line(self, owner: str, kind: LineKind, amount_nano: int) -> None:
         """Add a line for the whole round, unless it is 0."""
         if amount_nano:
             reference = f"{self._market}.{self._ended.tariff.billing_day}"

@@ -1,4 +1,4 @@
-"""What a genesis file fixes about a market of contracts between two members."""
+"""Genesis parameters of the bilateral market."""
 
 from __future__ import annotations
 
@@ -18,52 +18,51 @@ class Split(IntEnum):
     """How a member's one reading is split among its contracts of a slot."""
 
     FIRST = 1
-    """Those contracted first are served first."""
+    """Earlier contracts are served first."""
     PRO_RATA = 2
-    """All in proportion to what was contracted."""
+    """All contracts are served in proportion to their energy."""
 
 
 class FineMode(IntEnum):
-    """What a fine is reckoned from. In both it grows with the credit that a default costs."""
+    """Basis of a fine. In both modes the fine grows with the credit lost through defaults."""
 
     SCALED = 1
-    """The other side's loss: all of it for 100 points."""
+    """The counterparty's loss, scaled so that 100 lost points cost the full loss."""
     POINTS = 2
-    """The points alone, one of the currency for each, as the paper's formula has it."""
+    """One currency unit per lost point, as in the paper's formula."""
 
 
 class JointDefault(IntEnum):
-    """What two sides pay that both did not keep a contract, beside their fines."""
+    """Payment, in addition to fines, when both parties default on a contract."""
 
     SHARED = 1
-    """The other's loss, to the members who kept theirs."""
+    """Each pays the other's loss to the members who fulfilled their contracts."""
     FREE = 2
-    """Nothing, as in the paper: two who agree on a contract that neither keeps lose little."""
+    """No payment, as in the paper; two parties that collude to default lose little."""
 
 
 class PenaltyRules(Wire, frozen=True):
-    """What a member pays who does not keep a contract, beside the other side's loss."""
+    """Penalties that a defaulting member pays in addition to the counterparty's loss."""
 
     fine: FineMode
     fine_permille: Quantity
     """kappa, in thousandths."""
     floor_permille: Quantity
-    """Least fine, in thousandths of the loss: who has no credit left pays it all the same."""
+    """Minimum fine, in thousandths of the loss; it applies even with no credit left to lose."""
     joint_default: JointDefault
 
 
 class BilateralRules(Wire, frozen=True):
-    """How contracts are taken and what becomes of them."""
+    """Rules for accepting, settling and scoring contracts."""
 
     contracts_per_slot: PositiveQuantity
-    """Most contracts of a member in one slot."""
+    """Maximum number of a member's contracts in one slot."""
     handling_fee_nano: Annotated[int, Meta(ge=0, le=2**50)]
     """Paid to the operator by each side of a contract, once."""
     split: Split
     penalties: PenaltyRules
     scored_pair_wh: PositiveQuantity
-    """Most energy that counts in scores of what two members contract with each other in a billing
-    day."""
+    """Maximum contracted energy of one pair of members per billing day that counts in scores."""
 
 
 PENALTIES = PenaltyRules(FineMode.SCALED, 1000, 100, JointDefault.SHARED)
@@ -79,11 +78,11 @@ DEFAULT_RULES = BilateralRules(
 PAPER_RULES = msgspec.structs.replace(
     DEFAULT_RULES, penalties=PAPER_PENALTIES, scored_pair_wh=QUANTITY_MAX
 )
-"""As [XIONG23] has them, which bounds no pair."""
+"""The rules of [XIONG23], which has no cap per pair."""
 
 
 def price_band(tariff: SlotTariff | SlotPrices) -> range:
-    """Return the prices at which both sides gain and a default costs the other something.
+    """Return the prices at which both parties gain and a default causes the other a loss.
 
     Source: [XIONG23], (26)-(31) hold for S < U < B - G.
     """
@@ -92,7 +91,7 @@ def price_band(tariff: SlotTariff | SlotPrices) -> range:
 
 
 def bilateral_rules(market: Market) -> BilateralRules:
-    """Return the market's rules of contracts."""
+    """Return the rules of a bilateral market."""
     if not isinstance(market.rules, BilateralRules):
         raise TypeError(market.market)
     return market.rules
@@ -101,12 +100,12 @@ def bilateral_rules(market: Market) -> BilateralRules:
 def bilateral_market(
     market: str, slot_length_s: int, rules: BilateralRules = DEFAULT_RULES
 ) -> Market:
-    """Return a market of contracts between two members, for a genesis file."""
+    """Return the definition of a bilateral market for a genesis file."""
     return Market(market, slot_length_s, "bilateral", rules, scores=PAPER_SCORING)
 
 
 def market_problems(market: Market) -> list[str]:
-    """Return what does not fit together in a market's rules."""
+    """Return the inconsistencies in a market's rules."""
     if market.scores is None:
         return [f"market {market.market}: penalties follow scores; add the register scores"]
     return []

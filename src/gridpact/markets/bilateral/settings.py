@@ -1,4 +1,4 @@
-"""What a scenario says of contracts between two members."""
+"""Scenario settings of the bilateral market."""
 
 from __future__ import annotations
 
@@ -14,14 +14,16 @@ CONTRACT_PERCENT = 80
 
 
 @dataclass(frozen=True, slots=True)
-class Dealing:
-    """`Scenario.settings` where members sign contracts."""
+class BilateralConfig:
+    """`Scenario.settings` of a bilateral market."""
 
     rules: BilateralRules = DEFAULT_RULES
     contract_percent: int = CONTRACT_PERCENT
-    """How much of what it expects a simulated member dares to contract."""
+    """Share of its forecast that a simulated member is willing to contract."""
 
 
-def dealing_of(scenario: Scenario) -> Dealing:
-    """Return the settings of a scenario; the usual ones for one of another market."""
-    return scenario.settings if isinstance(scenario.settings, Dealing) else Dealing()
+def get_bilateral_config(scenario: Scenario) -> BilateralConfig:
+    """Return a scenario's bilateral settings, or the defaults if it uses another market."""
+    return (
+        scenario.settings if isinstance(scenario.settings, BilateralConfig) else BilateralConfig()
+    )

@@ -1,7 +1,7 @@
-"""Terms of a contract, as two members sign them beside the ledger and one of them sends them.
+"""Contract terms, which two members sign off the ledger and one of them submits.
 
-Who deals with whom, how much and at what price is in payloads and in entries of these two members.
-A signature counts until the gate of any slot of the contract closes, whoever of the two sends it.
+The parties, energy and price appear only in private payloads and in the two members' state entries.
+Either party can submit a signature until the gate of any of the contract's slots closes.
 """
 
 from __future__ import annotations
@@ -24,28 +24,28 @@ from gridpact.core.model import Side
 
 
 class ContractBody(Wire, frozen=True):
-    """What everybody sees of a contract, or of its end, when it is sent."""
+    """Public part of a transaction that signs or terminates a contract."""
 
     market: Name
     first_start_s: Natural
-    """Of the contract's first slot."""
+    """Start of the contract's first slot, in Unix seconds."""
     submitted_ms: Natural
 
 
 class ContractTerms(Wire, frozen=True):
-    """What two members agree on."""
+    """The terms that both parties sign."""
 
     number: Natural
-    """Tells contracts apart whose other terms are the same; any that the two have not used."""
+    """Any number that the pair has not used; it distinguishes otherwise identical contracts."""
     seller: Name
     buyer: Name
     price_micro_per_kwh: Quantity
     energy_wh: Annotated[list[Quantity], Meta(min_length=1)]
-    """Slot by slot, from the first one on."""
+    """Energy of each slot, starting with the first."""
 
 
 class SignedTerms(Wire, frozen=True):
-    """Terms with the signature of the side that does not send them."""
+    """Terms with the signature of the party that does not submit them."""
 
     terms: ContractTerms
     signature: Annotated[bytes, Meta(min_length=64, max_length=64)]
@@ -59,17 +59,17 @@ class _Contract(Wire, frozen=True):
 
 
 def contract_id(market: str, first_start_s: int, terms: ContractTerms) -> bytes:
-    """Name a contract by all that it says: what the other side signs."""
+    """Return the hash of all terms, which identifies the contract and is countersigned."""
     return tagged_hash(b"gridpact/contract/v1", encode(_Contract(market, first_start_s, terms)))
 
 
 def end_of(contract: bytes) -> bytes:
-    """Return what the other side signs to end a contract, given its id."""
+    """Return the statement that the counterparty signs to terminate a contract with this id."""
     return tagged_hash(b"gridpact/contract-end/v1", contract)
 
 
 class Deal(Wire, frozen=True):
-    """One slot of a contract, as one of its two sides holds it."""
+    """One party's record of one slot of a contract."""
 
     contract: Hash
     """`contract_id`."""
@@ -89,6 +89,6 @@ class SlotDeals(Wire, frozen=True):
     deals: list[Deal]
     """In the order in which they took effect."""
     ended: list[Hash]
-    """Contracts that both sides took back: their signatures are worth nothing any more."""
+    """Ids of terminated contracts, kept so that their signatures cannot be replayed."""
     failed: list[Natural]
-    """Numbers of the trades that the member sold and under which a line failed."""
+    """Numbers of the member's sales that were affected by a line fault."""

@@ -1,4 +1,4 @@
-"""What contracts come to once meters have seen their slot; all else is with the grid."""
+"""Metered settlement of the request market; all other energy is settled with the grid."""
 
 from __future__ import annotations
 
@@ -15,42 +15,48 @@ from gridpact.ledger.settlement import contract_lines, deliverable_wh, registers
 from gridpact.ledger.settlement.scores import Delivery
 from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 from gridpact.markets.requests.rules import request_rules
-from gridpact.markets.requests.terms import WHAT, Asked
+from gridpact.markets.requests.terms import KEY_PREFIXES, Asked
 
 
-class _Borne(NamedTuple):
-    """One side's copy of a contract."""
+class _ConfirmedContract(NamedTuple):
+    """One party's contract with its metered volume."""
 
     owner: str
     contract: Contract
     energy_wh: int
-    """What its owner's meters allow of it."""
+    """The part of the contract that its owner's meters confirm."""
 
 
 def divide(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Divide a slot among those who have contracts, as far as the meters of both sides allow.
+    """Return the bill lines of each contract, for the energy that both sides' meters confirm.
 
     Ours.
     """
-    borne = list(_borne_out(draft, market, start_s, readings))
+    confirmed = list(_confirm_contracts(draft, market, start_s, readings))
     counted_wh: dict[int, int] = {}
-    for one in borne:
-        trade = one.contract.trade
-        counted_wh[trade] = min(one.energy_wh, counted_wh.get(trade, one.energy_wh))
+    for entry in confirmed:
+        trade = entry.contract.trade
+        counted_wh[trade] = min(entry.energy_wh, counted_wh.get(trade, entry.energy_wh))
     payer = request_rules(market).fee_payer
     lines: dict[str, list[BillLine]] = defaultdict(list)
-    for owner, contract, _ in borne:
+    for owner, contract, _ in confirmed:
         wh = counted_wh[contract.trade]
         lines[owner] += contract_lines(market.market, start_s, contract, wh, slot.tariff, payer)
     return Division(lines, sum(counted_wh.values()), None)
 
 
 def deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
-    """Return what came of each contract, by the latest readings."""
-    borne = list(_borne_out(draft, market, start_s, latest_readings(draft, market, start_s)))
-    taken_wh = {one.contract.trade: one.energy_wh for one in borne if one.contract.side == Side.BID}
+    """Return the delivery of each contract according to the latest readings."""
+    confirmed = list(
+        _confirm_contracts(draft, market, start_s, latest_readings(draft, market, start_s))
+    )
+    taken_wh = {
+        entry.contract.trade: entry.energy_wh
+        for entry in confirmed
+        if entry.contract.side == Side.BID
+    }
     return [
         Delivery(
             owner,
@@ -59,28 +65,32 @@ def deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list
             given_wh,
             taken_wh[contract.trade],
         )
-        for owner, contract, given_wh in borne
+        for owner, contract, given_wh in confirmed
         if contract.side == Side.OFFER
     ]
 
 
-def _borne_out(draft: Draft, market: Market, start_s: int, readings: Readings) -> Iterator[_Borne]:
-    """Hold each copy of a contract against its owner's registers.
+def _confirm_contracts(
+    draft: Draft, market: Market, start_s: int, readings: Readings
+) -> Iterator[_ConfirmedContract]:
+    """Compare each party's contracts with its registers.
 
-    A register that saw too little allows the same part of all contracts. Of a seller that is less
-    than it sold: what nobody bought may stay in its battery. Of a buyer it is less than it
-    requested, since requests share what is scarce: else requesting ten times too much would pay.
-    What the grid could not carry is taken off.
+    A shortfall reduces all of a member's contracts pro rata. A seller's shortfall is measured
+    against its sales, because unsold energy may stay in its battery. A buyer's is measured against
+    its requests, because requests share a scarce supply and it would otherwise pay to request ten
+    times too much. Curtailed energy is subtracted.
     """
     for owner, contracts in contracts_of(draft, market, start_s).items():
-        seen = registers_of(readings[owner])
-        for side, seen_wh in ((Side.BID, seen.need_wh), (Side.OFFER, seen.surplus_wh)):
-            mine = [one for one in contracts if one.side == side]
-            if not mine:
+        registers = registers_of(readings[owner])
+        for side, metered_wh in ((Side.BID, registers.need_wh), (Side.OFFER, registers.surplus_wh)):
+            own_contracts = [contract for contract in contracts if contract.side == side]
+            if not own_contracts:
                 continue
-            asked = draft.require(position_key(WHAT[side], owner, market.market, start_s), Asked)
-            due_wh = asked.most_wh if side == Side.BID else asked.agreed_wh
-            due_wh -= sum(one.curtailed_wh for one in mine)
-            for one in mine:
-                allowed_wh = deliverable_wh(one) * min(seen_wh, due_wh) // max(1, due_wh)
-                yield _Borne(owner, one, allowed_wh)
+            order = draft.require(
+                position_key(KEY_PREFIXES[side], owner, market.market, start_s), Asked
+            )
+            due_wh = order.most_wh if side == Side.BID else order.agreed_wh
+            due_wh -= sum(contract.curtailed_wh for contract in own_contracts)
+            for contract in own_contracts:
+                allowed_wh = deliverable_wh(contract) * min(metered_wh, due_wh) // max(1, due_wh)
+                yield _ConfirmedContract(owner, contract, allowed_wh)

@@ -1,4 +1,4 @@
-"""Who serves whom: offers are accepted from the cheapest until no request is left."""
+"""Merit-order acceptance of offers until all requests are served."""
 
 from __future__ import annotations
 

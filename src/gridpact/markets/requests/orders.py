@@ -1,7 +1,7 @@
-"""Requests while a slot is open, offers once its requests are known.
+"""Requests in an open slot, and offers once the slot's requests are known.
 
-Nothing is held for either. A request replaces energy that its sender would buy from the grid at a
-higher price, and an offer energy that the grid would pay less for.
+Neither needs escrow. A request replaces energy that its sender would buy from the grid at a higher
+price, and an offer replaces energy that the grid would pay less for.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from gridpact.ledger.rules.transactions import CancelOrder
 from gridpact.markets.requests.rules import RequestRules
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import (
-    WHAT,
+    KEY_PREFIXES,
     Asked,
     RequestBody,
     RequestPayload,
@@ -28,24 +28,24 @@ from gridpact.markets.requests.terms import (
 
 
 def place_request(call: Call, body: RequestBody, payload: RequestPayload) -> Verdict:
-    """Request energy in an open slot, in place of the sender's earlier request.
+    """Request energy in an open slot, replacing the sender's earlier request.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING.
     """
     admitted = admit(call, body.market, body.slot_start_s)
     if isinstance(admitted, Verdict):
         return admitted
-    verdict = _judge(call, body, payload, admitted.slot, Side.BID)
+    verdict = _validate(call, body, payload, admitted.slot, Side.BID)
     if verdict == Verdict.ACCEPTED:
-        _keep(call, "requests", body, payload)
+        _store_order(call, "requests", body, payload)
     return verdict
 
 
 def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdict:
-    """Offer energy to those who request it, in place of the sender's earlier offer.
+    """Offer energy to the requesting members, replacing the sender's earlier offer.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, METER_MISSING,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, METER_MISSING,
     MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST.
     """
     if body.market not in call.rules.markets:
@@ -55,7 +55,7 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
         return Verdict.UNKNOWN_SLOT
     if call.draft.get(account_key(call.sender), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    verdict = _judge(call, body, payload, slot, Side.OFFER)
+    verdict = _validate(call, body, payload, slot, Side.OFFER)
     if verdict != Verdict.ACCEPTED:
         return verdict
     if call.draft.get(call_key(body.market, body.slot_start_s), SupplyCall) is None:
@@ -63,25 +63,25 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
     requested = call.draft.get(_key(call, "requests", body), Asked)
     if requested is not None and requested.energy_wh:
         return Verdict.OWN_REQUEST
-    _keep(call, "supplies", body, payload)
+    _store_order(call, "supplies", body, payload)
     return Verdict.ACCEPTED
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:
-    """Take back a request, by its nonce; False when there is none. Offers bind."""
+    """Cancel a request by its nonce; return False if there is none. Offers are binding."""
     key = position_key("requests", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, Asked)
-    if held is None or not held.energy_wh or held.nonce != body.order_nonce:
+    stored = call.draft.get(key, Asked)
+    if stored is None or not stored.energy_wh or stored.nonce != body.order_nonce:
         return False
-    over = msgspec.structs.replace(held, energy_wh=0) if held.most_wh else None
-    call.draft.put_or_delete(key, over)
+    closed = msgspec.structs.replace(stored, energy_wh=0) if stored.most_wh else None
+    call.draft.put_or_delete(key, closed)
     return True
 
 
-def _judge(
+def _validate(
     call: Call, body: RequestBody, payload: RequestPayload, slot: SlotState, side: Side
 ) -> Verdict:
-    """Judge what requests and offers have in common."""
+    """Run the checks that requests and offers share."""
     market = call.rules.markets[body.market]
     rules = market.rules
     payer = rules.fee_payer if isinstance(rules, RequestRules) else FeePayer.BUYER
@@ -91,27 +91,27 @@ def _judge(
         return Verdict.METER_MISSING
     if not isinstance(rules, RequestRules):
         return Verdict.MECHANISM_WRONG
-    held = call.draft.get(_key(call, WHAT[side], body), Asked)
-    asked_wh = payload.energy_wh + (0 if held is None else held.agreed_wh)
+    stored = call.draft.get(_key(call, KEY_PREFIXES[side], body), Asked)
+    asked_wh = payload.energy_wh + (0 if stored is None else stored.agreed_wh)
     if not can_do(call.draft, market, call.sender, body.slot_start_s, side, asked_wh):
         return Verdict.BEYOND_DEVICES
     return Verdict.ACCEPTED if payload.energy_wh else Verdict.ENERGY_MISSING
 
 
-def _key(call: Call, what: str, body: RequestBody) -> str:
-    return position_key(what, call.sender, body.market, body.slot_start_s)
+def _key(call: Call, prefix: str, body: RequestBody) -> str:
+    return position_key(prefix, call.sender, body.market, body.slot_start_s)
 
 
-def _keep(call: Call, what: str, body: RequestBody, payload: RequestPayload) -> None:
-    """Write what the sender asks for at this gate; what it agreed at earlier ones stays."""
-    key = _key(call, what, body)
-    held = call.draft.get(key, Asked)
-    asked = Asked(
+def _store_order(call: Call, prefix: str, body: RequestBody, payload: RequestPayload) -> None:
+    """Store the sender's order for this gate, keeping its totals from earlier gates."""
+    key = _key(call, prefix, body)
+    stored = call.draft.get(key, Asked)
+    order = Asked(
         call.envelope.nonce,
         payload.energy_wh,
         payload.price_micro_per_kwh,
         payload.submitted_ms,
-        0 if held is None else held.agreed_wh,
-        0 if held is None else held.most_wh,
+        0 if stored is None else stored.agreed_wh,
+        0 if stored is None else stored.most_wh,
     )
-    call.draft.put(key, asked)
+    call.draft.put(key, order)

@@ -1,4 +1,4 @@
-"""What a run of requests came to beyond what every market has."""
+"""Results of a run that are specific to the request market."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class GateResult:
-    """One gate at which something was requested, by the keys of `run.json`."""
+    """Result of one gate with requests; the fields are keys of `run.json`."""
 
     slot_start_s: int
     requests: int
@@ -20,7 +20,7 @@ class GateResult:
 
 @dataclass(frozen=True, slots=True)
 class RequestOutcome:
-    """A whole run."""
+    """Gate results of a whole run."""
 
     gates: tuple[GateResult, ...]
-    """In the order of time."""
+    """In chronological order."""

@@ -1,4 +1,4 @@
-"""What a genesis file fixes about a market of requests."""
+"""Genesis parameters of the request market."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ GATES_MAX = 1000
 
 
 class RequestRules(Wire, frozen=True):
-    """Who is served first among equal prices, and what the suggested price follows."""
+    """Tie-break rule, fee payer and parameters of the suggested price."""
 
     tie: TieRule
     recent_gates: Annotated[int, Meta(ge=1, le=GATES_MAX)]
-    """Gates with trades whose mean prices make the suggested price."""
+    """Number of recent gates with trades whose mean prices form the suggested price."""
     scarcity_percent: Annotated[int, Meta(ge=0, le=100)]
-    """How far missing energy raises the suggested price, and spare energy lowers it, in percent of
-    half the band; 0 leaves it to recent prices alone."""
+    """Effect of a deficit (up) or surplus (down) on the suggested price, in percent of half the
+    price band. With 0, only recent prices count."""
     fee_payer: FeePayer
 
 
@@ -31,12 +31,12 @@ DEFAULT_RULES = RequestRules(
 
 
 def request_rules(market: Market) -> RequestRules:
-    """Return the market's rules of requests."""
+    """Return the rules of a request market."""
     if not isinstance(market.rules, RequestRules):
         raise TypeError(market.market)
     return market.rules
 
 
 def request_market(market: str, slot_length_s: int, rules: RequestRules = DEFAULT_RULES) -> Market:
-    """Return a market of requests, for a genesis file."""
+    """Return the definition of a request market for a genesis file."""
     return Market(market, slot_length_s, "requests", rules)

@@ -1,4 +1,4 @@
-"""What a scenario says of a market of requests."""
+"""Scenario settings of the request market."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ SPREAD_PERMILLE = 50
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Requesting:
-    """`Scenario.settings` where members request energy. Besides the rules it is for simulations."""
+class RequestConfig:
+    """`Scenario.settings` of a request market: the rules and the agents' parameters."""
 
     rules: RequestRules = DEFAULT_RULES
     """`tie` and `fee_payer` are those of the scenario."""
     offer_spread_permille: int = SPREAD_PERMILLE
     """Standard deviation of offers around the suggested price."""
     spill: bool = False
-    """Whether a plant is turned down for what it offered and nobody bought."""
+    """Whether generation that was offered but not sold is curtailed."""
 
 
-def requesting_of(scenario: Scenario) -> Requesting:
-    """Return the settings of a scenario; the usual ones for one of another market."""
-    return scenario.settings if isinstance(scenario.settings, Requesting) else Requesting()
+def get_request_config(scenario: Scenario) -> RequestConfig:
+    """Return a scenario's request settings, or the defaults if it uses another market."""
+    return scenario.settings if isinstance(scenario.settings, RequestConfig) else RequestConfig()

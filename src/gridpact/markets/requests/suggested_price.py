@@ -1,4 +1,4 @@
-"""The suggested price: where suppliers begin, from recent trades and, if wanted, from scarcity."""
+"""The price suggested to suppliers, derived from recent trades and optionally from scarcity."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> i
 
 
 def call_for_offers(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-    """Publish what is requested together, and the suggested price; return the slot `closed`."""
+    """Publish the total requested energy and the suggested price; return the `closed` slot."""
     group = position_group("requests", market.market, start_s)
     requested_wh = sum(draft.require(key, Asked).energy_wh for key in draft.group(group))
     if requested_wh:

@@ -1,74 +1,73 @@
-"""Requests and offers as they are sent, and what the state holds of them."""
+"""Transaction types and state entries of requests and offers."""
 
 from __future__ import annotations
 
 from gridpact.core.codec import Name, Natural, Quantity, Wire
 from gridpact.core.model import Side
 
-WHAT = {Side.BID: "requests", Side.OFFER: "supplies"}
-"""State entries of each side."""
+KEY_PREFIXES = {Side.BID: "requests", Side.OFFER: "supplies"}
+"""State key prefix of each side."""
 
 
 class RequestBody(Wire, frozen=True):
-    """What everybody sees of a request or an offer."""
+    """Public part of a request or an offer."""
 
     market: Name
     slot_start_s: Natural
 
 
 class RequestPayload(Wire, frozen=True):
-    """Energy at a price."""
+    """Private part of a request or an offer: energy and price."""
 
     energy_wh: Quantity
     price_micro_per_kwh: Quantity
-    """Of a request the most that its sender pays, before the network fee; of an offer what its
-    sender gets, before it too."""
+    """A request's maximum price or an offer's asking price, both before the network fee."""
     submitted_ms: Natural
-    """Decides among equal prices where the market serves the earlier first."""
+    """Submission time, which breaks price ties under time priority."""
 
 
 class Asked(Wire, frozen=True):
-    """What a member requests in a slot, or what it offers."""
+    """A member's request or offer in one slot."""
 
     nonce: Natural
     energy_wh: Natural
-    """At the gate that is open; 0 when the gate is over."""
+    """Energy at the open gate; 0 once the gate has cleared."""
     price_micro_per_kwh: Natural
     submitted_ms: Natural
     agreed_wh: Natural
-    """Traded at earlier gates of the slot."""
+    """Energy traded at earlier gates of the slot."""
     most_wh: Natural
-    """The most that was agreed and asked for at once, over all gates that are over. Contracts of a
-    buyer count in proportion to it, so requesting more than is needed gains nothing."""
+    """Peak of traded plus ordered energy over all cleared gates. A buyer's contracts are settled
+    relative to it, so requesting more than is needed gains nothing."""
 
 
 class SupplyCall(Wire, frozen=True):
-    """What suppliers answer between the gate of requests and the clearing."""
+    """Call for offers, which is open between gate closure for requests and clearing."""
 
     requested_wh: Natural
-    """By all members together."""
+    """Total energy requested by all members."""
     suggested_micro_per_kwh: Natural
 
 
 class RecentTrades(Wire, frozen=True):
-    """What the next suggested price follows from."""
+    """Inputs of the next suggested price."""
 
     prices_micro_per_kwh: list[Natural]
     """Mean prices of the last gates with trades, the latest last."""
     requested_wh: Natural
-    """At the last gate with a request."""
+    """Energy requested at the last gate that had a request."""
     offered_wh: Natural
-    """The same."""
+    """Energy offered at that gate."""
 
 
 NOTHING_RECENT = RecentTrades([], 0, 0)
 
 
 def call_key(market: str, start_s: int) -> str:
-    """Demand and suggested price of a slot while offers are taken."""
+    """Return the state key of a slot's open call for offers."""
     return f"call/{market}/{start_s}"
 
 
 def recent_key(market: str) -> str:
-    """RecentTrades prices of a market; absent before its first gate."""
+    """Return the state key of a market's recent trades; absent before its first gate."""
     return f"recent/{market}"

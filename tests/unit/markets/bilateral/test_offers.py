@@ -9,7 +9,7 @@ from gridpact.core.model import Phase, Side, Verdict
 from gridpact.ledger.rules.transactions import CancelOrder, CloseAccount, Kind
 from gridpact.markets.bilateral.offers import (
     OFFERS_MAX,
-    Listed,
+    OfferRow,
     OpenOffer,
     OpenOffers,
     open_offers,
@@ -18,7 +18,7 @@ from gridpact.markets.bilateral.offers import (
 KEY = f"contract-offers/sol/{MARKET}/{SLOT}"
 
 
-def listed(bench: DealBench) -> list[Listed]:
+def listed(bench: DealBench) -> list[OfferRow]:
     return open_offers((key, one.value) for key, one in bench.application.state.entries.items())
 
 
@@ -31,8 +31,8 @@ def test_an_offer_is_public_at_once_and_holds_no_money() -> None:
     bench.accept(contract_offer(bench, "sol", 3_000, slots=2))
     bench.accept(contract_offer(bench, "bea", 2_000, side=Side.BID, price=500_000))
     assert listed(bench) == [
-        Listed(MARKET, SLOT, 1, "bea", "buy", 2_000, 500_000, 1),
-        Listed(MARKET, SLOT, 2, "sol", "sell", 3_000, 550_000, 1),
+        OfferRow(MARKET, SLOT, 1, "bea", "buy", 2_000, 500_000, 1),
+        OfferRow(MARKET, SLOT, 2, "sol", "sell", 3_000, 550_000, 1),
     ]
     assert bench.entry(KEY).salt == b""
     assert bench.account("sol")[1] == bench.account("bea")[1] == 0

@@ -9,7 +9,7 @@ from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, SLOT
 
 from gridpact.core.model import LineKind, Phase
 from gridpact.ledger.settlement.scores import Delivery
-from gridpact.markets.bilateral.pairs import Partner, Partners, scored
+from gridpact.markets.bilateral.pairs import Partner, Partners, cap_for_scores
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules
 
 CAPPED = msgspec.structs.replace(DEFAULT_RULES, scored_pair_wh=20_000)
@@ -50,7 +50,7 @@ def test_a_wh_that_is_missing_beyond_the_limit_is_still_a_default() -> None:
     ("pair_wh", "counted"), [(10, (10, 9, 10)), (20, (5, 4, 5)), (10**6, (1, 0, 1))]
 )
 def test_all_of_a_day_counts_in_proportion(pair_wh: int, counted: tuple[int, int, int]) -> None:
-    found = scored(Delivery("ann", "bob", 10, 9, 10, failed=True), pair_wh, 10)
+    found = cap_for_scores(Delivery("ann", "bob", 10, 9, 10, failed=True), pair_wh, 10)
     assert found == Delivery("ann", "bob", *counted, failed=True)
 
 

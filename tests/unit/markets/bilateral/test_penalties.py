@@ -20,7 +20,7 @@ from gridpact.core.model import LineKind
 from gridpact.ledger.rules.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.markets.bilateral.io.contracts import FileContract
-from gridpact.markets.bilateral.io.settlement import Round, Settled
+from gridpact.markets.bilateral.io.settlement import FileSettlement, Round
 from gridpact.markets.bilateral.penalties import fine_nano
 from gridpact.markets.bilateral.rules import (
     DEFAULT_RULES,
@@ -134,7 +134,7 @@ def test_a_greater_shortfall_never_costs_less() -> None:
     paid_nano = []
     for missing_wh in range(0, 1_001, 50):
         parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=60_000_000)
-        found = Settled(scores={"sol": parts, "bea": parts})
+        found = FileSettlement(scores={"sol": parts, "bea": parts})
         day = Round(found, PAPER, DEFAULT_RULES)
         contract = FileContract("", "", 0, "sol", "bea", 1_000, PRICE, 0)
         day.slot(

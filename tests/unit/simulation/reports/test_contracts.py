@@ -21,7 +21,7 @@ from gridpact.core.model import (
     RoundScores,
     RunResult,
 )
-from gridpact.markets.bilateral.outcome import BilateralOutcome, Published, Signed
+from gridpact.markets.bilateral.outcome import BilateralOutcome, PublishedOffer, SignedContract
 from gridpact.simulation.reports.commands import checking_commands
 from gridpact.simulation.reports.erasure import file_names, write_without
 from gridpact.simulation.reports.export.bill_columns import BILLS, MEMBERS
@@ -57,8 +57,8 @@ def deals_run(trading_run: RunResult) -> RunResult:
         trading_run,
         scenario=dataclasses.replace(trading_run.scenario, mechanism="bilateral"),
         own=BilateralOutcome(
-            (Signed("ann", "ben", START_S, 1, 800, 190_000, START_S),),
-            (Published("ann", START_S, 1, 1_000, 190_000),),
+            (SignedContract("ann", "ben", START_S, 1, 800, 190_000, START_S),),
+            (PublishedOffer("ann", START_S, 1, 1_000, 190_000),),
         ),
         bills=(
             dataclasses.replace(ann, lines=(sale,)),

@@ -27,9 +27,9 @@ from gridpact.core.model import (
 from gridpact.core.model.assets import DailyWindow, FlexibleLoad, Planning
 from gridpact.lab.studies.community.homes import neighbourhood, sydney
 from gridpact.markets.requests.agents import price_expectation
-from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.outcome import RequestOutcome
-from gridpact.markets.requests.settings import Requesting
+from gridpact.markets.requests.settings import RequestConfig
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.simulation.reports.markdown import write_markdown
 from gridpact.simulation.reports.page.report import write_report
@@ -96,7 +96,7 @@ def test_plants_are_turned_down_for_what_nobody_buys(tmp_path: Path) -> None:
     spilled_wh, metered_wh = [], []
     for spill in (False, True):
         folder = tmp_path / str(spill)
-        scenario = scenario_in(folder, mechanism="requests", settings=Requesting(spill=spill))
+        scenario = scenario_in(folder, mechanism="requests", settings=RequestConfig(spill=spill))
         result = run(replace(scenario, members=scenario.members[1:]), folder).result
         spilled_wh.append(sum(slot.spilled_wh for slot in result.slots))
         metered_wh.append(sum(slot.metered_net_wh for slot in result.slots))
@@ -165,7 +165,7 @@ def test_batteries_and_carbon_go_with_requests(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("gates", "percent"), [(1, 100), (4, 41), (12, 16)])
 def test_members_request_all_they_need_at_gates_of_their_own(gates: int, percent: int) -> None:
-    members = [Turns(7, f"home-{number}", gates) for number in range(200)]
+    members = [RequestSchedule(7, f"home-{number}", gates) for number in range(200)]
     together = [0] * gates
     for slot in range(20):
         need_wh = 501 + slot

@@ -15,8 +15,8 @@ from gridpact.core.model import LineKind, SlotTariff
 if TYPE_CHECKING:
     from datetime import tzinfo
 
-    from gridpact.markets.bilateral.io.settlement import Settled
-    from gridpact.markets.bilateral.offers import Listed
+    from gridpact.markets.bilateral.io.settlement import FileSettlement
+    from gridpact.markets.bilateral.offers import OfferRow
     from gridpact.markets.bilateral.rules import BilateralRules
 
 MICRO_PER_CURRENCY = 10**6
@@ -64,7 +64,7 @@ def clear_bilateral(
     0.40 --network-fee 0.04`
     """
     from gridpact.markets.bilateral.io.contracts import read_contracts
-    from gridpact.markets.bilateral.io.lengths import MINUTE_S, added_up
+    from gridpact.markets.bilateral.io.lengths import MINUTE_S, aggregate_readings
     from gridpact.markets.bilateral.io.settlement import settle, write_settled
     from gridpact.markets.sharing.io.allocations import read_metered
 
@@ -80,7 +80,7 @@ def clear_bilateral(
     rules = _rules(split, penalties)
     contracts = read_contracts(file, tariff, zone)
     length_s = None if contract_minutes is None else contract_minutes * MINUTE_S
-    metered, added = added_up(contracts, read_metered(readings, zone), length_s)
+    metered, added = aggregate_readings(contracts, read_metered(readings, zone), length_s)
     found = settle(contracts, metered, tariff, rules, zone)
     if output is not None:
         write_settled(output, found)
@@ -125,7 +125,7 @@ def _rules(split: str, penalties: str) -> BilateralRules:
     return msgspec.structs.replace(known[penalties], split=SPLITS[split])
 
 
-def _members(found: Settled) -> dict[str, dict[str, Any]]:
+def _members(found: FileSettlement) -> dict[str, dict[str, Any]]:
     """Return sums by member."""
     return {
         name: {key: found.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
@@ -134,7 +134,7 @@ def _members(found: Settled) -> dict[str, dict[str, Any]]:
     }
 
 
-def _print_members(found: Settled) -> None:
+def _print_members(found: FileSettlement) -> None:
     """Print a line for each member, + is what it gets."""
     from gridpact.core.text.amounts import counted, kwh_text, money_digits, money_text
 
@@ -176,7 +176,7 @@ def offers(
         typer.echo("no offer is open")
 
 
-def _print_offers(found: list[Listed], currency: str, zone: tzinfo) -> None:
+def _print_offers(found: list[OfferRow], currency: str, zone: tzinfo) -> None:
     from gridpact.core.text.amounts import kwh_text, price_text
     from gridpact.core.text.times import start_text
 

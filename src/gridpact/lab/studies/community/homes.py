@@ -27,7 +27,7 @@ from gridpact.core.model import (
 from gridpact.core.model.assets import Battery, Planning
 from gridpact.core.model.scenario import HomePattern
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.markets.requests.settings import Requesting
+from gridpact.markets.requests.settings import RequestConfig
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:
@@ -157,7 +157,7 @@ def neighbourhood(
         profiles=profiles,
         members=tuple(_member(number, number < generators) for number in range(homes)),
         mechanism="requests",
-        settings=Requesting(),
+        settings=RequestConfig(),
     )
 
 

@@ -7,7 +7,7 @@ from random import Random
 import msgspec
 
 from gridpact.ledger.orderbook.orders import Orders
-from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.matching import accept_offers
 from gridpact.markets.requests.rules import DEFAULT_RULES
 from gridpact.markets.requests.suggested_price import suggested_price
@@ -46,7 +46,7 @@ def requests_by_minute(homes: int, seed: int = 1) -> list[int]:
     """Count the requests in each minute of a day on which every household always needs energy."""
     counts = [0] * (MINUTES * HOURS_COUNTED)
     for home in range(homes):
-        turns = Turns(seed, f"home-{home}", MINUTES)
+        turns = RequestSchedule(seed, f"home-{home}", MINUTES)
         for minute in range(len(counts)):
             counts[minute] += turns.part_wh(minute % MINUTES, MINUTES) > 0
     return counts

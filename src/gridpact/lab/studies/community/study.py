@@ -37,7 +37,7 @@ from gridpact.lab.studies.community.homes import (
 from gridpact.lab.studies.community.price import requests_by_minute
 from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points
 from gridpact.lab.studies.plots import Plot
-from gridpact.markets.requests.settings import Requesting
+from gridpact.markets.requests.settings import RequestConfig
 
 HOMES = 30
 GATES = 12
@@ -192,7 +192,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
             generators = round(number * share / 100)
             homes = neighbourhood(types, number, generators, seed, trading=trading)
             sample.append(
-                simulate_day(replace(homes, gates=gates, settings=Requesting(spill=spill)))
+                simulate_day(replace(homes, gates=gates, settings=RequestConfig(spill=spill)))
             )
             progress(next(done), total)
         return sample

@@ -21,7 +21,7 @@ from gridpact.ledger.settlement.score_parts import (
     score_micro,
 )
 from gridpact.markets.bilateral.io.contracts import FileContract
-from gridpact.markets.bilateral.io.settlement import Round, Settled
+from gridpact.markets.bilateral.io.settlement import FileSettlement, Round
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES, BilateralRules
 
 CAPPED_KWH = 500
@@ -95,7 +95,7 @@ def cheats() -> list[Cheat]:
 def joint_default(rules: BilateralRules, credit: int) -> float:
     """Return the joint cost, in yuan, of two members that sign a contract and both default."""
     parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=credit * POINT_MICRO)
-    settled = Settled(scores={"a": parts, "b": parts})
+    settled = FileSettlement(scores={"a": parts, "b": parts})
     day = Round(settled, TARIFF, rules)
     day.slot(0, [agree("a", "b", ENERGY_WH, PRICE)], {"a": Registers(0, 0), "b": Registers(0, 0)})
     day.end(1)
@@ -126,18 +126,18 @@ def _split(agreed: list[FileContract]) -> list[FileContract]:
     return contracts
 
 
-def _simulate_wash_trading(rules: BilateralRules) -> Settled:
+def _simulate_wash_trading(rules: BilateralRules) -> FileSettlement:
     """Simulate the season with an additional member that wash-trades with itself."""
     more = agree(*WASHERS, WASHED_KWH * WH_PER_KWH, PRICE)
     return simulate_season(rules, lambda agreed: [*agreed, more]).settled
 
 
-def _sum(settled: Settled, kind: LineKind) -> float:
+def _sum(settled: FileSettlement, kind: LineKind) -> float:
     """Return the wash trader's total of one kind of bill line, in yuan."""
     return sum(settled.sum_nano(name, kind) for name in WASHERS) / NANO_PER_CURRENCY
 
 
-def mean_score(settled: Settled, names: Sequence[str] = TRADERS) -> float:
+def mean_score(settled: FileSettlement, names: Sequence[str] = TRADERS) -> float:
     """Return the mean score of the given participants, in points."""
     factors = {WASHERS[0]: GENERATOR_FACTORS, WASHERS[1]: CONSUMER_FACTORS}
     total = sum(

@@ -20,7 +20,7 @@ from gridpact.ledger.rules.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.io.contracts import FileContract
-from gridpact.markets.bilateral.io.settlement import Round, Settled
+from gridpact.markets.bilateral.io.settlement import FileSettlement, Round
 from gridpact.markets.bilateral.rules import BilateralRules
 
 ROUNDS = 200
@@ -40,7 +40,7 @@ Change = Callable[[list[FileContract]], list[FileContract]]
 class Season:
     """Results of all days."""
 
-    settled: Settled
+    settled: FileSettlement
     credit: list[dict[str, float]]
     """Each participant's credit after each day, in points."""
     last_day: dict[str, list[BillLine]]
@@ -55,7 +55,7 @@ def simulate_season(
     """Simulate daily trading; every second day, 17 and 29 consume only 70 % of their purchases."""
     rng = np.random.default_rng([0, 51])
     means = mean_volumes_kwh(rng)
-    settled = Settled()
+    settled = FileSettlement()
     credit: list[dict[str, float]] = []
     before: dict[str, int] = {}
     agreed: list[FileContract] = []

@@ -1,4 +1,4 @@
-"""Homes that sign contracts with each other for the next day."""
+"""Household agents that sign day-ahead bilateral contracts."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from gridpact.ledger.rules.keys import position_key, power_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.agents import negotiation
 from gridpact.markets.bilateral.offers import OFFERS, ContractOffer, OpenOffers
-from gridpact.markets.bilateral.outcome import BilateralOutcome, Published, Signed
+from gridpact.markets.bilateral.outcome import BilateralOutcome, PublishedOffer, SignedContract
 from gridpact.markets.bilateral.rules import bilateral_market
-from gridpact.markets.bilateral.settings import dealing_of
+from gridpact.markets.bilateral.settings import get_bilateral_config
 from gridpact.markets.bilateral.terms import (
     ContractBody,
     ContractTerms,
@@ -41,45 +41,45 @@ if TYPE_CHECKING:
 
 
 class _Run(NamedTuple):
-    """Slots in a row with the same prices, for which members agree together."""
+    """Consecutive slots with the same tariff, which members negotiate together."""
 
     prices: SlotPrices
     first: Slot
-    dared_wh: IntArray
-    """Shape (members, slots): what each would contract, + to sell."""
+    target_wh: IntArray
+    """Energy that each member is willing to contract, shape (members, slots); + is to sell."""
 
 
 class BilateralPlayers(HomePlayers):
-    """Members that forecast, plan their homes and agree."""
+    """Agents that forecast, schedule their households and negotiate contracts."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
         super().__init__(scenario, profiles, prices, outbox)
         self._names = sorted(self._rows)
-        self._dares_percent = dealing_of(scenario).contract_percent
-        self._sent: dict[bytes, Signed] = {}
-        """By contract, until it is known whether they took effect."""
-        self._numbers = self._refused = 0
-        self._signed: list[Signed] = []
-        self._offers: list[Published] = []
+        self._contract_percent = get_bilateral_config(scenario).contract_percent
+        self._sent: dict[bytes, SignedContract] = {}
+        """Submitted contracts by id, until it is known whether they took effect."""
+        self._numbers = self._rejected_count = 0
+        self._signed: list[SignedContract] = []
+        self._offers: list[PublishedOffer] = []
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         return bilateral_market(
             scenario.market_id,
             scenario.slot_length_s,
-            dealing_of(scenario).rules,
+            get_bilateral_config(scenario).rules,
         )
 
     async def trade(self, index: int) -> Agreed:
-        """With the first slot of a day sign contracts for all of it, and close all its gates."""
+        """Return a slot's trades; the first slot of a day signs and clears the whole day."""
         if index == self._today.start:
             await self._sign()
             slots = self._slots[self._today.start : self._today.stop]
             await self._outbox.move(slots, Phase.CLOSED, Phase.CLEARED)
-            await self._note_signed()
+            await self._record_signed()
         self._expected_wh = self._population.orders_wh(index)
         market, start_s = self._scenario.market_id, self._slots[index].start_s
         engine, rows, names = self._outbox.engine, self._rows, self._names
@@ -87,108 +87,112 @@ class BilateralPlayers(HomePlayers):
         return Agreed(self._expected_wh, trades)
 
     async def _sign(self) -> None:
-        """Let members find each other by offers, agree, and send what they signed."""
+        """Publish offers, negotiate, and submit the signed contracts."""
         expected_wh = self._population.planned_wh(self._today.start, self._today.stop)
-        dared_wh = np.sign(expected_wh) * (np.abs(expected_wh) * self._dares_percent // 100)
-        await self._keep_within_limits(dared_wh)
+        target_wh = np.sign(expected_wh) * (np.abs(expected_wh) * self._contract_percent // 100)
+        await self._keep_within_limits(target_wh)
         runs = []
-        for prices, alike in groupby(self._today, key=self._prices.__getitem__):
-            places = list(alike)
-            offset = places[0] - self._today.start
-            mine_wh = dared_wh[:, offset : offset + len(places)]
-            runs.append(_Run(prices, self._slots[places[0]], mine_wh))
+        for prices, group in groupby(self._today, key=self._prices.__getitem__):
+            indexes = list(group)
+            offset = indexes[0] - self._today.start
+            run_wh = target_wh[:, offset : offset + len(indexes)]
+            runs.append(_Run(prices, self._slots[indexes[0]], run_wh))
         await self._publish(runs)
         sent = []
-        for run, offers in zip(runs, await self._published(runs), strict=True):
+        for run, offers in zip(runs, await self._read_offers(runs), strict=True):
             arguments = (run.prices, run.first, self._scenario.seed)
             sent += [
-                self._contract(agreed, run)
-                for agreed in negotiation.negotiate(self._members, run.dared_wh, offers, *arguments)
+                self._contract(agreement, run)
+                for agreement in negotiation.negotiate(
+                    self._members, run.target_wh, offers, *arguments
+                )
             ]
         await self._outbox.send_sound(sent)
 
     async def _publish(self, runs: Sequence[_Run]) -> None:
-        """Let members with energy to sell tell everybody."""
+        """Publish an offer for each member with energy to sell."""
         offers = [
-            Published(
+            PublishedOffer(
                 self._members[row].participant_id,
                 run.first.start_s,
-                run.dared_wh.shape[1],
-                int(np.maximum(run.dared_wh[row], 0).sum()),
+                run.target_wh.shape[1],
+                int(np.maximum(run.target_wh[row], 0).sum()),
                 price,
             )
             for run in runs
-            for row, price in negotiation.asked_prices(
-                self._members, run.dared_wh, run.prices, run.first, self._scenario.seed
+            for row, price in negotiation.quote_asking_prices(
+                self._members, run.target_wh, run.prices, run.first, self._scenario.seed
             ).items()
         ]
         market = self._scenario.market_id
         await self._outbox.send_sound(
             self._outbox.by(
-                one.seller,
+                offer.seller,
                 Kind.CONTRACT_OFFER,
                 ContractOffer(
                     market,
-                    one.first_start_s,
-                    one.slots,
+                    offer.first_start_s,
+                    offer.slots,
                     Side.OFFER,
-                    one.price_micro_per_kwh,
-                    one.energy_wh,
+                    offer.price_micro_per_kwh,
+                    offer.energy_wh,
                 ),
-                expiry_s=one.first_start_s,
+                expiry_s=offer.first_start_s,
             )
-            for one in offers
+            for offer in offers
         )
         self._offers += offers
 
-    async def _published(self, runs: Sequence[_Run]) -> list[dict[int, int]]:
-        """Read what sellers ask, by row, for each run of slots."""
+    async def _read_offers(self, runs: Sequence[_Run]) -> list[dict[int, int]]:
+        """Read the sellers' asking prices by member row, for each run of slots."""
         market, names = self._scenario.market_id, self._names
-        found = []
+        prices = []
         for run in runs:
             keys = [position_key(OFFERS, name, market, run.first.start_s) for name in names]
-            held = zip(names, await self._outbox.engine.values(keys), strict=True)
-            found.append(
+            stored = zip(names, await self._outbox.engine.values(keys), strict=True)
+            prices.append(
                 {
-                    self._rows[name]: each.offers[-1].price_micro_per_kwh
-                    for name, each in held
-                    if isinstance(each, OpenOffers)
+                    self._rows[name]: entry.offers[-1].price_micro_per_kwh
+                    for name, entry in stored
+                    if isinstance(entry, OpenOffers)
                 }
             )
-        return found
+        return prices
 
-    async def _keep_within_limits(self, dared_wh: IntArray) -> None:
-        """Lower what members would contract to what their registered devices can do."""
+    async def _keep_within_limits(self, target_wh: IntArray) -> None:
+        """Clip the target energies, in place, to the power limits of the registered devices."""
         names = [member.participant_id for member in self._members]
         known = await self._outbox.engine.values([power_key(name) for name in names])
         lengths_s = [slot.length_s for slot in self._slots[self._today.start : self._today.stop]]
-        for mine_wh, limits in zip(dared_wh, known, strict=True):
+        for member_wh, limits in zip(target_wh, known, strict=True):
             if not isinstance(limits, PowerLimits):
                 continue
-            for place, length_s in enumerate(lengths_s):
-                side = Side.OFFER if mine_wh[place] > 0 else Side.BID
-                most = most_wh(limits, side, length_s)
-                if most is not None:
-                    mine_wh[place] = min(max(mine_wh[place], -most), most)
+            for index, length_s in enumerate(lengths_s):
+                side = Side.OFFER if member_wh[index] > 0 else Side.BID
+                limit_wh = most_wh(limits, side, length_s)
+                if limit_wh is not None:
+                    member_wh[index] = min(max(member_wh[index], -limit_wh), limit_wh)
 
-    def _contract(self, agreed: negotiation.Agreed, run: _Run) -> tuple[bytes, bytes]:
-        """Write a contract that the buyer has signed, as its seller sends it."""
-        first_start_s = run.first.start_s + agreed.first * self._scenario.slot_length_s
-        seller, buyer = (self._members[row].participant_id for row in (agreed.seller, agreed.buyer))
+    def _contract(self, agreement: negotiation.Agreement, run: _Run) -> tuple[bytes, bytes]:
+        """Build the seller's transaction for a contract that the buyer has countersigned."""
+        first_start_s = run.first.start_s + agreement.first * self._scenario.slot_length_s
+        seller, buyer = (
+            self._members[row].participant_id for row in (agreement.seller, agreement.buyer)
+        )
         self._numbers += 1
         terms = ContractTerms(
-            self._numbers, seller, buyer, agreed.price_micro_per_kwh, list(agreed.energy_wh)
+            self._numbers, seller, buyer, agreement.price_micro_per_kwh, list(agreement.energy_wh)
         )
         market, wallet = self._scenario.market_id, self._outbox.wallet
         contract = contract_id(market, first_start_s, terms)
         signature = countersign(wallet.genesis_hash, wallet.keys.pair(buyer)[1], contract)
-        self._sent[contract] = Signed(
+        self._sent[contract] = SignedContract(
             seller,
             buyer,
             first_start_s,
-            sum(wh > 0 for wh in agreed.energy_wh),
-            sum(agreed.energy_wh),
-            agreed.price_micro_per_kwh,
+            sum(wh > 0 for wh in agreement.energy_wh),
+            sum(agreement.energy_wh),
+            agreement.price_micro_per_kwh,
             run.first.start_s,
         )
         return self._outbox.by(
@@ -199,25 +203,25 @@ class BilateralPlayers(HomePlayers):
             expiry_s=first_start_s,
         )
 
-    async def _note_signed(self) -> None:
-        """Keep the contracts that took effect; accounts that ran dry refuse some at the barrier."""
+    async def _record_signed(self) -> None:
+        """Record the contracts that took effect; the barrier rejects those without funds."""
         market = self._scenario.market_id
         keys = {
-            position_key("deals", one.seller, market, one.first_start_s)
-            for one in self._sent.values()
+            position_key("deals", signed.seller, market, signed.first_start_s)
+            for signed in self._sent.values()
         }
         in_force = {
             deal.contract
-            for held in await self._outbox.engine.values(sorted(keys))
-            if isinstance(held, SlotDeals)
-            for deal in held.deals
+            for stored in await self._outbox.engine.values(sorted(keys))
+            if isinstance(stored, SlotDeals)
+            for deal in stored.deals
         }
-        self._refused += len(self._sent.keys() - in_force)
-        self._signed += [one for contract, one in self._sent.items() if contract in in_force]
+        self._rejected_count += len(self._sent.keys() - in_force)
+        self._signed += [signed for contract, signed in self._sent.items() if contract in in_force]
         self._sent = {}
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let homes do what they planned, as far as lines allow."""
+        """Execute the households' schedules, as far as the line limits allow."""
         positions = [
             Position(expected, expected, cut_wh)
             for expected, cut_wh in zip(self._expected_wh, self._cut_wh(cuts), strict=True)
@@ -225,12 +229,12 @@ class BilateralPlayers(HomePlayers):
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> Outcome:
-        """Give the contracts, what homes did, and how good forecasts were."""
-        remarks = []
-        if self._refused:
-            refused = number_of(self._refused, "contract was", "contracts were")
-            remarks.append(
+        """Return the contracts, the households' results and the forecast accuracy."""
+        warnings = []
+        if self._rejected_count:
+            refused = number_of(self._rejected_count, "contract was", "contracts were")
+            warnings.append(
                 f"{refused} refused because an account could not hold the worst case; "
                 'raise deposit in [accounts], or set mode = "postpaid"'
             )
-        return self._outcome(BilateralOutcome(tuple(self._signed), tuple(self._offers)), remarks)
+        return self._outcome(BilateralOutcome(tuple(self._signed), tuple(self._offers)), warnings)

@@ -1,7 +1,8 @@
-"""How simulated members find each other and agree, the day before delivery.
+"""Day-ahead negotiation between simulated members.
 
-Sellers publish what they ask. Those who ask least and buyers who bid most talk first. Both give way
-by the same amount, so they meet in the middle, and contract what both expect in the same slots.
+Sellers publish asking prices. The cheapest sellers and the highest bidders negotiate first. Both
+concede equally, so they agree on the midpoint, and they contract the overlap of their forecasts in
+each slot.
 """
 
 from __future__ import annotations
@@ -20,32 +21,32 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 BUYERS_MAX, SELLERS_MAX = 32, 5
-"""Contracts that a seller, and that a buyer, signs for the same slots."""
+"""Maximum number of contracts of a seller, and of a buyer, for the same slots."""
 CONTRACT_MIN_WH = 100
-"""Nobody signs for less."""
+"""Minimum energy of a contract."""
 
 
-class Agreed(NamedTuple):
-    """Terms that two members have come to."""
+class Agreement(NamedTuple):
+    """Terms that two members have agreed on."""
 
     seller: int
     """Row of the member."""
     buyer: int
     price_micro_per_kwh: int
     first: int
-    """Place of the first slot in which something is delivered, among those talked about."""
+    """Index of the first slot with a delivery, within the negotiated slots."""
     energy_wh: tuple[int, ...]
-    """From that slot on."""
+    """Energy of each slot, starting with `first`."""
 
 
-def asked_prices(
+def quote_asking_prices(
     members: Sequence[Member],
     expected_wh: IntArray,
     prices: SlotPrices,
     slot: Slot,
     seed: int,
 ) -> dict[int, int]:
-    """Return what members with energy to sell ask for it, by row; arguments as of `negotiate`."""
+    """Return the sellers' asking prices by member row; the arguments are those of `negotiate`."""
     band = price_band(prices)
     offers = _quotes(members, np.maximum(expected_wh, 0), 1, prices, slot, seed)
     return {row: min(max(price, band.start), band.stop - 1) for row, price in offers.items()}
@@ -58,14 +59,14 @@ def negotiate(
     prices: SlotPrices,
     slot: Slot,
     seed: int,
-) -> Iterator[Agreed]:
-    """Yield the contracts that members sign for slots with the same prices.
+) -> Iterator[Agreement]:
+    """Yield the contracts that members sign for slots with the same tariff.
 
     Args:
-        expected_wh: shape (M, slots), what each dares to contract, + to sell.
-        offers: prices that sellers have published, by row.
-        prices: of all these slots.
-        slot: the first of them; chance is drawn for it.
+        expected_wh: energy that each member is willing to contract, shape (M, slots); + to sell.
+        offers: the sellers' published prices, by member row.
+        prices: tariff of all these slots.
+        slot: the first slot, which seeds the random quotes.
     """
     offered_wh, wanted_wh = np.maximum(expected_wh, 0), np.maximum(-expected_wh, 0)
     bids = _quotes(members, wanted_wh, -1, prices, slot, seed)
@@ -90,7 +91,9 @@ def negotiate(
             partners[buyer] += 1
             slots = np.flatnonzero(energy_wh)
             first, last = int(slots[0]), int(slots[-1])
-            yield Agreed(seller, buyer, price, first, tuple(energy_wh[first : last + 1].tolist()))
+            yield Agreement(
+                seller, buyer, price, first, tuple(energy_wh[first : last + 1].tolist())
+            )
 
 
 def _quotes(
@@ -101,7 +104,7 @@ def _quotes(
     slot: Slot,
     seed: int,
 ) -> dict[int, int]:
-    """Return what those with energy to sell want, or those with a need bid, by row."""
+    """Return the sellers' (`sign` 1) or buyers' (`sign` -1) quoted prices, by member row."""
     rows = np.flatnonzero(energy_wh.sum(axis=1) >= CONTRACT_MIN_WH).tolist()
     made = quotes([members[row] for row in rows], [sign] * len(rows), prices, slot, seed)
     by_name = {quote.participant_id: quote.price_micro_per_kwh for quote in made}

@@ -1,1 +1,1 @@
-"""What people bring to a market of contracts between two members."""
+"""Input and output files of the bilateral market."""

@@ -1,4 +1,4 @@
-"""Contracts between two members from CSV: who sells how much to whom, when, and at what price."""
+"""Reading bilateral contracts from a CSV file."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ INTERVAL_S = 3600
 
 @dataclass(frozen=True, slots=True)
 class FileContract:
-    """One row."""
+    """One row of a contract file."""
 
     where: str
-    """File and line, for people."""
+    """File and line, for messages."""
     label: str
     """The start as the file writes it."""
     start_s: int
@@ -39,17 +39,18 @@ class FileContract:
     price_micro_per_kwh: int
     curtailed_wh: int
     number: str = ""
-    """Tells contracts apart that are otherwise the same."""
+    """Distinguishes contracts that are otherwise identical."""
 
 
 def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileContract]:
     """Read a file of contracts.
 
     Args:
-        tariff: outside the market; both sides must gain by each price.
-        zone: of times without an offset.
+        tariff: grid tariff; each price must leave both parties better off than with it.
+        zone: time zone of times without an offset.
+
     Raises:
-        InputError: all that is wrong with the file, by line.
+        InputError: all problems of the file, by line.
     """
     table = open_table(path, landmarks=NAMES)
     columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, OPTIONAL)
@@ -58,15 +59,18 @@ def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileCon
     frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], complaints)
     rows = _Rows(complaints, texts, columns, tariff, zone)
     times = rows.clock.times(frame["0"]).tolist()
-    found = [
+    contracts = [
         rows.read(line, time_s, [text.strip() for text in fields])
         for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
     ]
-    if not found:
+    if not contracts:
         complaints.note_file("has no rows; give one for each contract and interval")
     if complaints.count:
         raise InputError(complaints.problems())
-    return sorted((one for one in found if one is not None), key=lambda one: one.start_s)
+    return sorted(
+        (contract for contract in contracts if contract is not None),
+        key=lambda contract: contract.start_s,
+    )
 
 
 class _Rows(RowReader):
@@ -83,10 +87,10 @@ class _Rows(RowReader):
         self._zone = zone
         self.clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
         self._lines: dict[tuple[object, ...], int] = {}
-        """By all that a contract says, the line that said it first."""
+        """First line of each distinct set of terms, to detect duplicates."""
 
     def read(self, line: int, time_s: int, fields: Sequence[str]) -> FileContract | None:
-        """Return one contract, or None; `time_s` is its start or a mark of the clock."""
+        """Return a contract, or None if invalid; `time_s` is its start or a clock mark (< 0)."""
         texts = dict(zip(self._texts, fields, strict=False))
         numbers = dict(zip(self.columns, fields[len(texts) :], strict=True))
         label, seller, buyer = (texts[name] for name in NAMES)
@@ -118,7 +122,7 @@ class _Rows(RowReader):
         )
 
     def _start_s(self, line: int, label: str, mark: int) -> int:
-        """Return the one instant that a label near a change of clocks can be."""
+        """Resolve a local time near a clock change to a unique instant, or report a problem."""
         if mark == NOT_A_TIME:
             self.note(line, f"start {shown(label)} is no time; write 2024-06-01 00:15")
             return 0

@@ -1,6 +1,6 @@
-"""How long contracts of a file last, and readings added up to that.
+"""Inference of the contract length in a file, and aggregation of readings to that length.
 
-Neither file says how long its intervals are; times from one start to the next do.
+Neither file states its interval length, so it is derived from the gaps between start times.
 """
 
 from __future__ import annotations
@@ -20,25 +20,27 @@ if TYPE_CHECKING:
     from gridpact.markets.sharing.io.energies import Energies
 
 LONGEST_S = 3600
-"""A contract of several hours has a row for each."""
+"""Maximum contract length; a contract of several hours has one row per hour."""
 MINUTE_S = 60
 OPTION = "--contract-minutes"
 
 
-def added_up(
+def aggregate_readings(
     contracts: Sequence[FileContract], metered: Energies, length_s: int | None
 ) -> tuple[Energies, int]:
-    """Add up readings that are shorter than contracts.
+    """Aggregate readings that are shorter than the contracts.
 
     Args:
-        contracts: of one file, at least one, by start.
-        metered: what each member's meters saw.
-        length_s: of each contract; None to find it from their starts.
+        contracts: the contracts of one file, sorted by start; not empty.
+        metered: the members' readings.
+        length_s: length of each contract, or None to infer it from the starts.
+
     Returns:
-        energies of intervals as long as the contracts, and how many readings each has. Who lacks
-        one of them counts as not metered in that interval.
+        The energies per contract interval, and the number of readings per interval. A member that
+        lacks one of those readings counts as unmetered in the interval.
+
     Raises:
-        InputError: the lengths do not fit, or contracts do not say theirs.
+        InputError: the lengths are incompatible, or the contract length is ambiguous.
     """
     if len(metered.starts_s) < 2:
         return metered, 1  # nothing tells how long a lone reading is
@@ -62,12 +64,12 @@ def added_up(
 
 
 def _length_s(contracts: Sequence[FileContract], reading_s: int) -> int:
-    """Return how long contracts last, if two of them follow each other or readings leave no doubt.
+    """Infer the contract length from two consecutive contracts, or from the reading length.
 
     Raises:
-        InputError: they may last as long as a reading, or as several.
+        InputError: a contract could span either one reading or several.
     """
-    starts_s = np.unique(np.array([one.start_s for one in contracts], dtype=np.int64))
+    starts_s = np.unique(np.array([contract.start_s for contract in contracts], dtype=np.int64))
     length_s = _step_s(starts_s)
     if length_s in (reading_s, *np.diff(starts_s).tolist()):
         return length_s
@@ -83,13 +85,13 @@ def _step_s(starts_s: IntArray) -> int:
 
 
 def _check_starts(
-    contracts: Sequence[FileContract], first_s: int, length_s: int, what: str, remedy: str
+    contracts: Sequence[FileContract], first_s: int, length_s: int, interval: str, remedy: str
 ) -> None:
-    """Refuse contracts that start inside one of the intervals that follow each other."""
-    for one in contracts:
-        if (one.start_s - first_s) % length_s:
-            message = f"starts at {one.label}, inside {what}; {remedy}"
-            raise InputError([Problem(one.where, message)])
+    """Reject contracts whose start is not aligned to the intervals."""
+    for contract in contracts:
+        if (contract.start_s - first_s) % length_s:
+            message = f"starts at {contract.label}, inside {interval}; {remedy}"
+            raise InputError([Problem(contract.where, message)])
 
 
 def _minutes(seconds: int) -> str:

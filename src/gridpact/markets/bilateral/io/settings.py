@@ -1,4 +1,4 @@
-"""Keys of a scenario file that contracts between two members have."""
+"""Reading the scenario keys of the bilateral market."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from gridpact.markets.bilateral.rules import (
     PenaltyRules,
     Split,
 )
-from gridpact.markets.bilateral.settings import CONTRACT_PERCENT, Dealing
+from gridpact.markets.bilateral.settings import CONTRACT_PERCENT, BilateralConfig
 from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
 
 if TYPE_CHECKING:
@@ -30,19 +30,21 @@ PERMILLE_MAX = 100_000
 
 
 class BilateralSettings(SettingsReader):
-    """[market] with split, fees and penalties."""
+    """Reader of the `[market]` keys for reading splits, fees and penalties."""
 
     scored = True
     any_prices = True
 
-    def market(self, market: TableReader, agents: TableReader) -> Dealing:
-        """Read how contracts are taken, and what becomes of those that nobody keeps."""
+    def market(self, market: TableReader, agents: TableReader) -> BilateralConfig:
+        """Read the rules for accepting contracts and penalising defaults."""
         market.refuse(OF_ORDERS, "members sign contracts with each other and place no orders")
-        most = DEFAULT_RULES.contracts_per_slot
+        default_contracts = DEFAULT_RULES.contracts_per_slot
         fee_micro = market.integer("handling_fee_micro", 0, FEE_MAX_MICRO, default=0)
-        return Dealing(
+        return BilateralConfig(
             BilateralRules(
-                contracts_per_slot=market.integer("contracts_per_slot", 1, 1000, default=most),
+                contracts_per_slot=market.integer(
+                    "contracts_per_slot", 1, 1000, default=default_contracts
+                ),
                 handling_fee_nano=fee_micro * NANO_PER_MICRO,
                 split=market.choice("split", SPLITS, default="first"),
                 penalties=PenaltyRules(

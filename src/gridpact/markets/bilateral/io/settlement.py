@@ -1,4 +1,4 @@
-"""Contracts and readings from files, settled as a ledger settles them, day after day."""
+"""Daily settlement of contracts and readings from files, by the same rules as the ledger."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import PAPER_RULES, after_round
 from gridpact.ledger.settlement.sharing import grid_lines
-from gridpact.markets.bilateral.clearing import contract_of
-from gridpact.markets.bilateral.defaults import defaults_in
+from gridpact.markets.bilateral.clearing import build_contract
+from gridpact.markets.bilateral.defaults import find_defaults
 from gridpact.markets.bilateral.delivery import Delivery, deliver
 from gridpact.markets.bilateral.io.contracts import FileContract
-from gridpact.markets.bilateral.pairs import scored
-from gridpact.markets.bilateral.penalties import Noted, penalties
+from gridpact.markets.bilateral.pairs import cap_for_scores
+from gridpact.markets.bilateral.penalties import SlotDefault, penalties
 from gridpact.markets.bilateral.rules import BilateralRules
 from gridpact.markets.sharing.io.allocations import EXPORT, IMPORT
 
@@ -34,24 +34,24 @@ if TYPE_CHECKING:
     from gridpact.markets.sharing.io.energies import Energies
 
 MARKET = "file"
-"""Stands for the market's id in references."""
+"""Placeholder for the market id in references."""
 
 
 @dataclass(slots=True)
-class Settled:
-    """What a file came to."""
+class FileSettlement:
+    """Settlement result of a contract file."""
 
     contracts: list[tuple[FileContract, Delivery]] = field(default_factory=list)
-    """By start, then as in the file."""
+    """Contracts with their deliveries, sorted by start and then in file order."""
     lines: dict[str, list[BillLine]] = field(default_factory=lambda: defaultdict(list))
-    """By member."""
+    """Bill lines by member."""
     scores: dict[str, ScoreParts] = field(default_factory=dict)
-    """After the last day."""
+    """Scores by member after the last day."""
     charges_nano: Counter[tuple[str, str, LineKind]] = field(default_factory=Counter)
-    """Damages and fines by trade id and member; + is what it gets."""
+    """Damages and fines by trade id, member and kind; + is received by the member."""
 
     def sum_nano(self, member: str, *kinds: LineKind) -> int:
-        """Add up a member's lines of some kinds, or all; + is what it gets."""
+        """Sum a member's lines of the given kinds, or of all kinds; + is received."""
         return sum(
             line.amount_nano for line in self.lines[member] if not kinds or line.kind in kinds
         )
@@ -63,176 +63,196 @@ def settle(
     tariff: SlotTariff,
     rules: BilateralRules,
     zone: tzinfo,
-) -> Settled:
-    """Settle all intervals that were metered, and penalties at the end of each local day.
+) -> FileSettlement:
+    """Settle every metered interval, and charge penalties at the end of each local day.
 
     Args:
-        metered: what each member's meters saw; everybody in a contract must be there.
-        zone: whose days are settlement rounds. Everybody begins without credit.
+        metered: the members' readings, which must cover every party to a contract.
+        zone: time zone whose days are the settlement rounds. All members start without credit.
+
     Raises:
-        InputError: contracts of which a side was not metered.
+        InputError: a party to a contract has no reading.
     """
-    places = {start_s: place for place, start_s in enumerate(metered.starts_s.tolist())}
+    rows = {start_s: row for row, start_s in enumerate(metered.starts_s.tolist())}
     columns = {name: column for column, name in enumerate(metered.meters)}
-    _check(contracts, metered, places, columns)
+    _check(contracts, metered, rows, columns)
     by_start: dict[int, list[FileContract]] = defaultdict(list)
-    for one in contracts:
-        by_start[one.start_s].append(one)
-    found = Settled(scores=dict.fromkeys(metered.meters, NEW_MEMBER))
+    for contract in contracts:
+        by_start[contract.start_s].append(contract)
+    result = FileSettlement(scores=dict.fromkeys(metered.meters, NEW_MEMBER))
     days: dict[str, list[int]] = defaultdict(list)
-    for start_s in places:
+    for start_s in rows:
         days[datetime.fromtimestamp(start_s, zone).date().isoformat()].append(start_s)
     for number, (day, starts) in enumerate(days.items(), start=1):
-        round_ = Round(found, msgspec.structs.replace(tariff, billing_day=day), rules)
+        round_ = Round(result, msgspec.structs.replace(tariff, billing_day=day), rules)
         for start_s in starts:
-            seen = {
+            registers = {
                 name: Registers(
-                    int(metered.amounts[EXPORT][places[start_s], column]),
-                    int(metered.amounts[IMPORT][places[start_s], column]),
+                    int(metered.amounts[EXPORT][rows[start_s], column]),
+                    int(metered.amounts[IMPORT][rows[start_s], column]),
                 )
                 for name, column in columns.items()
             }
-            round_.slot(start_s, by_start[start_s], seen)
+            round_.slot(start_s, by_start[start_s], registers)
         round_.end(number)
-    return found
+    return result
 
 
 def _check(
     contracts: Sequence[FileContract],
     metered: Energies,
-    places: Mapping[int, int],
+    rows: Mapping[int, int],
     columns: Mapping[str, int],
 ) -> None:
-    """Refuse contracts of which a side has no reading: nothing counts as zero."""
-    complaints: dict[tuple[str, str], Problem] = {}
-    """By member and what it lacks, each told of its first contract."""
-    for one in contracts:
-        for name, register, does in ((one.seller, EXPORT, "sells"), (one.buyer, IMPORT, "buys")):
+    """Reject contracts of a party without a reading; a missing reading never counts as zero."""
+    problems: dict[tuple[str, str], Problem] = {}
+    """One problem per member and kind of missing reading, located at the first contract."""
+    for contract in contracts:
+        for name, register, verb in (
+            (contract.seller, EXPORT, "sells"),
+            (contract.buyer, IMPORT, "buys"),
+        ):
             column = columns.get(name)
             if column is None:
-                lacks = "all"
+                missing = "all"
                 hint = closest(name, columns) or f"; its members: {shown(', '.join(columns))}"
                 message = f"no member is called {name!r} in {metered.file}{hint}"
             elif not metered.registers[register][column]:
-                lacks = register
-                message = f"{name} {does}, and has no {register} reading in {metered.file}; give "
+                missing = register
+                message = f"{name} {verb}, and has no {register} reading in {metered.file}; give "
                 message += "what its meter saw, with 0 for nothing"
-            elif one.start_s not in places or not metered.present[places[one.start_s], column]:
-                lacks = "interval"
-                message = f"{name} has no reading of all of the interval from {one.label} on in "
+            elif (
+                contract.start_s not in rows or not metered.present[rows[contract.start_s], column]
+            ):
+                missing = "interval"
+                message = (
+                    f"{name} has no reading of all of the interval from {contract.label} on in "
+                )
                 message += f"{metered.file}; give what its meter saw"
             else:
                 continue
-            complaints.setdefault((name, lacks), Problem(one.where, message))
-    if complaints:
-        raise InputError(list(complaints.values()))
+            problems.setdefault((name, missing), Problem(contract.where, message))
+    if problems:
+        raise InputError(list(problems.values()))
 
 
 class Round:
-    """One billing day, whose lines and scores go to `found`."""
+    """Settlement round of one billing day, which adds its lines and scores to `result`."""
 
-    def __init__(self, found: Settled, tariff: SlotTariff, rules: BilateralRules) -> None:
-        self._found, self._tariff, self._rules = found, tariff, rules
+    def __init__(self, result: FileSettlement, tariff: SlotTariff, rules: BilateralRules) -> None:
+        self._result, self._tariff, self._rules = result, tariff, rules
         self._deliveries: list[scores.Delivery] = []
-        self._noted: dict[str, list[Noted]] = defaultdict(list)
+        self._defaults: dict[str, list[SlotDefault]] = defaultdict(list)
         self._pairs_wh: dict[frozenset[str], int] = defaultdict(int)
 
     def slot(
-        self, start_s: int, signed: Sequence[FileContract], seen: Mapping[str, Registers]
+        self, start_s: int, signed: Sequence[FileContract], metered: Mapping[str, Registers]
     ) -> None:
-        """Settle one interval, given its contracts and what meters saw."""
+        """Settle one interval from its contracts and meter registers."""
         contracts: dict[str, list[Contract]] = defaultdict(list)
         fee = self._tariff.network_fee_micro_per_kwh
-        for trade, one in enumerate(signed):
-            price, bound_by = one.price_micro_per_kwh, "the grid" if one.curtailed_wh else ""
-            sides = (one.seller, Side.OFFER, one.buyer), (one.buyer, Side.BID, one.seller)
+        for trade, contract in enumerate(signed):
+            price, bound_by = (
+                contract.price_micro_per_kwh,
+                "the grid" if contract.curtailed_wh else "",
+            )
+            sides = (
+                (contract.seller, Side.OFFER, contract.buyer),
+                (contract.buyer, Side.BID, contract.seller),
+            )
             for owner, side, other in sides:
-                copy = contract_of(trade, side, other, one.energy_wh, price, fee)
+                copy = build_contract(trade, side, other, contract.energy_wh, price, fee)
                 contracts[owner].append(
-                    msgspec.structs.replace(copy, curtailed_wh=one.curtailed_wh, bound_by=bound_by)
+                    msgspec.structs.replace(
+                        copy, curtailed_wh=contract.curtailed_wh, bound_by=bound_by
+                    )
                 )
-            self._pairs_wh[frozenset((one.seller, one.buyer))] += one.energy_wh
-        deliveries = deliver(self._rules.split, contracts, seen)
-        self._found.contracts += zip(signed, deliveries, strict=True)
-        for owner, registers in seen.items():
+            self._pairs_wh[frozenset((contract.seller, contract.buyer))] += contract.energy_wh
+        deliveries = deliver(self._rules.split, contracts, metered)
+        self._result.contracts += zip(signed, deliveries, strict=True)
+        for owner, registers in metered.items():
             lines = [
                 line
-                for one in contracts[owner]
+                for contract in contracts[owner]
                 for line in contract_lines(
-                    MARKET, start_s, one, deliveries[one.trade].counted_wh, self._tariff
+                    MARKET, start_s, contract, deliveries[contract.trade].counted_wh, self._tariff
                 )
             ]
             reading = Reading(
                 owner, owner, 1, Quality.MEASURED, registers.need_wh, registers.surplus_wh
             )
-            self._found.lines[owner] += [
+            self._result.lines[owner] += [
                 *lines,
                 *grid_lines(start_s, [reading], lines, self._tariff),
             ]
-        for owner, defaults in defaults_in(deliveries, self._tariff).items():
-            self._noted[owner] += [Noted(start_s, default) for default in defaults]
-        self._deliveries += [each.for_scores() for each in deliveries]
+        for owner, defaults in find_defaults(deliveries, self._tariff).items():
+            self._defaults[owner] += [SlotDefault(start_s, default) for default in defaults]
+        self._deliveries += [delivery.for_scores() for delivery in deliveries]
 
     def end(self, number: int) -> None:
-        """Move scores, and charge penalties; `number` counts rounds from 1."""
-        most_wh = self._rules.scored_pair_wh
+        """Update the scores and charge penalties; `number` counts rounds from 1."""
+        cap_wh = self._rules.scored_pair_wh
         dealt = aggregate_deals(
-            scored(each, self._pairs_wh[frozenset((each.seller, each.buyer))], most_wh)
-            for each in self._deliveries
+            cap_for_scores(
+                delivery, self._pairs_wh[frozenset((delivery.seller, delivery.buyer))], cap_wh
+            )
+            for delivery in self._deliveries
         )
-        ended = evaluate_round(self._tariff, self._found.scores, dealt, PAPER_RULES)
-        for owner, lines in penalties(self._rules.penalties, MARKET, self._noted, ended).items():
-            self._found.lines[owner] += lines
+        ended = evaluate_round(self._tariff, self._result.scores, dealt, PAPER_RULES)
+        for owner, lines in penalties(self._rules.penalties, MARKET, self._defaults, ended).items():
+            self._result.lines[owner] += lines
             self._charge(owner, lines)
-        self._found.scores = after_round(
+        self._result.scores = after_round(
             ended.after, round_number=number, leader="", acknowledged=()
         )
 
     def _charge(self, owner: str, lines: Sequence[BillLine]) -> None:
-        """Say which contracts a member's penalties are for; its fine of the day by their losses."""
+        """Attribute a member's penalties to contracts; the daily fine is split pro rata by loss."""
         fine_nano = 0
         for line in lines:
             if line.kind is LineKind.DAMAGES or (line.kind is LineKind.FINE and line.energy_wh):
-                self._found.charges_nano[line.reference, owner, line.kind] += line.amount_nano
+                self._result.charges_nano[line.reference, owner, line.kind] += line.amount_nano
             elif line.kind is LineKind.FINE:
                 fine_nano -= line.amount_nano
-        noted = self._noted.get(owner, ())
-        parts = split_by_largest_remainder(fine_nano, [each.default.loss_nano for each in noted])
-        for each, part_nano in zip(noted, parts, strict=True):
-            trade = trade_id(MARKET, each.start_s, each.default.trade)
-            self._found.charges_nano[trade, owner, LineKind.FINE] -= part_nano
+        records = self._defaults.get(owner, ())
+        parts = split_by_largest_remainder(
+            fine_nano, [record.default.loss_nano for record in records]
+        )
+        for record, part_nano in zip(records, parts, strict=True):
+            trade = trade_id(MARKET, record.start_s, record.default.trade)
+            self._result.charges_nano[trade, owner, LineKind.FINE] -= part_nano
 
 
-def write_settled(path: Path, found: Settled) -> None:
-    """Write a row for each contract.
+def write_settled(path: Path, result: FileSettlement) -> None:
+    """Write one row per contract.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the file cannot be written.
     """
     import polars as pl
 
-    def charged(one: FileContract, delivery: Delivery, owner: str, kind: LineKind) -> int:
-        trade = trade_id(MARKET, one.start_s, delivery.contract.trade)
-        return found.charges_nano[trade, owner, kind]
+    def charged(contract: FileContract, delivery: Delivery, owner: str, kind: LineKind) -> int:
+        trade = trade_id(MARKET, contract.start_s, delivery.contract.trade)
+        return result.charges_nano[trade, owner, kind]
 
     rows = [
         {
-            "start": one.label,
-            "seller": cell_text(one.seller),
-            "buyer": cell_text(one.buyer),
-            "number": cell_text(one.number),
-            "contracted_wh": one.energy_wh,
-            "curtailed_wh": one.curtailed_wh,
+            "start": contract.label,
+            "seller": cell_text(contract.seller),
+            "buyer": cell_text(contract.buyer),
+            "number": cell_text(contract.number),
+            "contracted_wh": contract.energy_wh,
+            "curtailed_wh": contract.curtailed_wh,
             "given_wh": delivery.given_wh,
             "taken_wh": delivery.taken_wh,
             "delivered_wh": delivery.counted_wh,
-            "price_micro_per_kwh": one.price_micro_per_kwh,
-            "paid_nano": money_nano(one.price_micro_per_kwh, delivery.counted_wh),
-            "seller_damages_nano": charged(one, delivery, one.seller, LineKind.DAMAGES),
-            "buyer_damages_nano": charged(one, delivery, one.buyer, LineKind.DAMAGES),
-            "seller_fine_nano": charged(one, delivery, one.seller, LineKind.FINE),
-            "buyer_fine_nano": charged(one, delivery, one.buyer, LineKind.FINE),
+            "price_micro_per_kwh": contract.price_micro_per_kwh,
+            "paid_nano": money_nano(contract.price_micro_per_kwh, delivery.counted_wh),
+            "seller_damages_nano": charged(contract, delivery, contract.seller, LineKind.DAMAGES),
+            "buyer_damages_nano": charged(contract, delivery, contract.buyer, LineKind.DAMAGES),
+            "seller_fine_nano": charged(contract, delivery, contract.seller, LineKind.FINE),
+            "buyer_fine_nano": charged(contract, delivery, contract.buyer, LineKind.FINE),
         }
-        for one, delivery in found.contracts
+        for contract, delivery in result.contracts
     ]
     write_atomically(path, pl.DataFrame(rows).write_csv().encode())

@@ -1,1 +1,1 @@
-"""What reports say of contracts between two members."""
+"""Reports of the bilateral market."""

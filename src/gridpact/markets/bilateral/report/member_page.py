@@ -1,6 +1,6 @@
-"""What a member's page says of its own contracts: with whom, what came of them, what they cost.
+"""The section of a member's page on its own contracts: counterparties, deliveries and costs.
 
-It shows terms that the member has signed and lines of its own bills, and of others only the name.
+It shows terms that the member signed and lines of its own bills. Of others it shows only the name.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from gridpact.core.model import BillLine, BillResult, CreditResult, RunResult
-    from gridpact.markets.bilateral.outcome import Signed
+    from gridpact.markets.bilateral.outcome import SignedContract
 
 DEALS_SHOWN = 100
-"""Rows on a member's page."""
+"""Maximum number of rows on a member's page."""
 
 
 @dataclass(slots=True)
 class Deals:
-    """All contracts of a member with one other for a billing day. Amounts are + when it gets them.
+    """Totals of a member's contracts with one counterparty on one billing day.
 
-    Both may sell to each other on one day.
+    Amounts are + when the member receives them. Both parties may sell to each other on one day.
     """
 
     sells: bool = False
@@ -47,60 +47,62 @@ class Deals:
     agreed_wh: int = 0
     delivered_wh: int = 0
     energy_nano: int = 0
-    """For what was delivered, without network fees."""
+    """Payment for the delivered energy, without network fees."""
     damages_nano: int = 0
-    """For what was not; where neither side kept to it, what the member pays for its own part."""
+    """Damages for undelivered energy; in a joint default, the member's payment for its own part."""
 
 
 @dataclass(slots=True)
-class Own:
+class MemberContracts:
     """One member's contracts of a run."""
 
     deals: dict[tuple[str, str], Deals]
-    """By billing day and other member."""
+    """Totals by billing day and counterparty."""
     fines_nano: int = 0
-    """On top of damages, <= 0."""
+    """Fines paid in addition to damages, <= 0."""
     shares_nano: int = 0
-    """Of others' fines, >= 0."""
+    """Share of other members' fines, >= 0."""
 
 
 OF_TRADES = frozenset({LineKind.PURCHASE, LineKind.SALE, LineKind.DAMAGES, LineKind.FINE})
-"""Lines that name a trade when they have energy; both of its sides have one."""
+"""Kinds of line that refer to a trade if they have energy; both parties have such a line."""
 
 
-def own_by_member(result: RunResult, contracts: Sequence[Signed]) -> dict[str, Own]:
-    """Add up contracts and bill lines, by member; only those with contracts are in it."""
-    found: dict[str, Own] = defaultdict(lambda: Own(defaultdict(Deals)))
+def own_by_member(
+    result: RunResult, contracts: Sequence[SignedContract]
+) -> dict[str, MemberContracts]:
+    """Sum contracts and bill lines by member; members without contracts are omitted."""
+    by_member: dict[str, MemberContracts] = defaultdict(lambda: MemberContracts(defaultdict(Deals)))
     days = {slot.slot.start_s: slot.state.tariff.billing_day for slot in result.slots}
-    for one in contracts:
-        day = days[one.first_start_s]
-        for name, other in ((one.seller, one.buyer), (one.buyer, one.seller)):
-            deals = found[name].deals[day, other]
-            deals.agreed_wh += one.energy_wh
-            deals.sells |= name == one.seller
-            deals.buys |= name == one.buyer
-    papers: tuple[BillResult | CreditResult, ...] = (*result.bills, *result.credits)
-    sides = _sides(papers)
-    for paper in papers:
-        name = paper.participant_id
-        for line in paper.lines:
+    for contract in contracts:
+        day = days[contract.first_start_s]
+        for name, other in ((contract.seller, contract.buyer), (contract.buyer, contract.seller)):
+            deals = by_member[name].deals[day, other]
+            deals.agreed_wh += contract.energy_wh
+            deals.sells |= name == contract.seller
+            deals.buys |= name == contract.buyer
+    documents: tuple[BillResult | CreditResult, ...] = (*result.bills, *result.credits)
+    sides = _sides(documents)
+    for document in documents:
+        name = document.participant_id
+        for line in document.lines:
             if line.kind == LineKind.FINE_SHARE:
-                found[name].shares_nano += line.amount_nano
+                by_member[name].shares_nano += line.amount_nano
             elif line.kind in OF_TRADES and line.energy_wh:
                 for other in sides[line.reference] - {name}:
-                    _add(found[name].deals[paper.day, other], line)
+                    _add(by_member[name].deals[document.day, other], line)
             elif line.kind == LineKind.FINE:
-                found[name].fines_nano += line.amount_nano
-    return dict(found)
+                by_member[name].fines_nano += line.amount_nano
+    return dict(by_member)
 
 
-def _sides(papers: Sequence[BillResult | CreditResult]) -> dict[str, set[str]]:
+def _sides(documents: Sequence[BillResult | CreditResult]) -> dict[str, set[str]]:
     """Return the two members of each trade."""
     sides: dict[str, set[str]] = defaultdict(set)
-    for paper in papers:
-        for line in paper.lines:
+    for document in documents:
+        for line in document.lines:
             if line.kind in OF_TRADES and line.energy_wh:
-                sides[line.reference].add(paper.participant_id)
+                sides[line.reference].add(document.participant_id)
     return sides
 
 
@@ -112,15 +114,17 @@ def _add(deals: Deals, line: BillLine) -> None:
         deals.energy_nano += line.amount_nano
 
 
-def own_section(result: RunResult, own: Own | None, participant: str, digits: int) -> Html:
-    """Write a member's contracts, what they cost it beside the energy, and its credit."""
+def own_section(
+    result: RunResult, own: MemberContracts | None, participant: str, digits: int
+) -> Html:
+    """Render a member's contracts, penalties and credit."""
     body = _table(result, own, digits) if own else tag("p", "You had no contract.")
     title = tag("h2", "Your contracts")
     return tag("section", title, body, _credit(result, participant), class_="energy")
 
 
-def _table(result: RunResult, own: Own, digits: int) -> Html:
-    """Write a row for each other member and day, then what is paid for broken contracts."""
+def _table(result: RunResult, own: MemberContracts, digits: int) -> Html:
+    """Render one row per counterparty and day, followed by the penalty totals."""
     currency = result.scenario.currency
     heads = (
         ("With", ""),
@@ -139,29 +143,29 @@ def _table(result: RunResult, own: Own, digits: int) -> Html:
         tag("tfoot", *_sums(parts, fine_digits)),
         class_="deals",
     )
-    words = (
+    caption = (
         "Plus: you get it. Minus: you pay it. Who did not give, or did not take, what was agreed "
         "pays the damages: what that cost the other side. Network fees are not in this table."
     )
     return joined(
         tag("div", table, class_="scroll", tabindex="0", role="region", aria_label="Contracts"),
         rest_note(DEALS_SHOWN, len(own.deals), "gridpact export gives you all"),
-        tag("p", words, class_="note"),
+        tag("p", caption, class_="note"),
     )
 
 
 def _rows(
     result: RunResult, shown: Iterable[tuple[tuple[str, str], Deals]], digits: tuple[int, int]
 ) -> Iterator[Html]:
-    """Yield rows, with decimals for energy and damages.
+    """Yield table rows; `digits` gives the decimals of energy payments and of damages.
 
-    The other member's id is in the markup: by it `forget` finds the row.
+    The markup carries the counterparty's id, by which `forget` finds the row.
     """
     labels, several = labels_of(result), result.scenario.days > 1
     for (day, other), deals in shown:
-        way = "you sold" if deals.sells else "you bought"
-        way = "both sold" if deals.sells and deals.buys else way
-        beside = tag("small", f"{period_text(day)}, {way}" if several else way)
+        direction = "you sold" if deals.sells else "you bought"
+        direction = "both sold" if deals.sells and deals.buys else direction
+        beside = tag("small", f"{period_text(day)}, {direction}" if several else direction)
         yield tag(
             "tr",
             tag("td", member_name(other, labels), beside),
@@ -173,8 +177,8 @@ def _rows(
         )
 
 
-def _parts(own: Own) -> dict[str, int]:
-    """Return what a member pays and gets for contracts that were not kept, by its name."""
+def _parts(own: MemberContracts) -> dict[str, int]:
+    """Return a member's damages, fines and fine shares, by row label."""
     return {
         "Damages": sum(deals.damages_nano for deals in own.deals.values()),
         "Your fines on top": own.fines_nano,
@@ -183,21 +187,21 @@ def _parts(own: Own) -> dict[str, int]:
 
 
 def _sums(parts: Mapping[str, int], digits: int) -> Iterator[Html]:
-    """Yield parts and their sum, which add up as they are shown."""
+    """Yield the parts and their total, rounded so that the displayed amounts add up."""
     rounded = rounded_parts(list(parts.values()), digits)
-    for (words, exact_nano), nano in zip(parts.items(), rounded, strict=True):
+    for (label, exact_nano), nano in zip(parts.items(), rounded, strict=True):
         if exact_nano:
-            yield _sum(words, nano, digits)
+            yield _sum(label, nano, digits)
     yield _sum("Damages and fines", sum(rounded), digits)
 
 
-def _sum(words: str, nano: int, digits: int) -> Html:
+def _sum(label: str, nano: int, digits: int) -> Html:
     amount = money_fixed(nano, digits, signed=True)
-    return tag("tr", tag("td", words, colspan="4"), tag("td", amount))
+    return tag("tr", tag("td", label, colspan="4"), tag("td", amount))
 
 
 def _credit(result: RunResult, participant: str) -> Html:
-    """Say how well a member has kept its contracts, and what follows from it."""
+    """Describe a member's credit and score, and their effects."""
     if not result.scores or participant not in result.scores[-1].credit_micro:
         return Html()
     last = result.scores[-1]
@@ -205,11 +209,11 @@ def _credit(result: RunResult, participant: str) -> Html:
         fixed(points.get(participant, 0), POINT_MICRO, 1)
         for points in (last.credit_micro, last.score_micro)
     )
-    words = (
+    text = (
         f"After {period_text(last.day)} your credit is {credit} of 100 points. It rises with "
         "contracts that you keep and falls with others; who has more gets more of others' fines. "
         f"Your score, of which credit is a part, is {score} of 100 points"
     )
     if last.weights:
-        return tag("p", f"{words}; your weight in votes follows it.")
-    return tag("p", f"{words}.")
+        return tag("p", f"{text}; your weight in votes follows it.")
+    return tag("p", f"{text}.")

@@ -1,4 +1,4 @@
-"""What reports say of contracts: who signed what, who kept it, who paid for it."""
+"""Report of the bilateral market: contracts, defaults and penalties."""
 
 from __future__ import annotations
 
@@ -21,8 +21,17 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import start_text, zone_of
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.outcome import BilateralOutcome
-from gridpact.markets.bilateral.report.member_page import Own, own_by_member, own_section
-from gridpact.markets.bilateral.report.totals import Answered, Conduct, answers_to, conduct_of
+from gridpact.markets.bilateral.report.member_page import (
+    MemberContracts,
+    own_by_member,
+    own_section,
+)
+from gridpact.markets.bilateral.report.totals import (
+    Conduct,
+    OfferResponse,
+    total_by_member,
+    total_by_offer,
+)
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.names import labels_of, member_name
 from gridpact.simulation.reports.page.elements import Heading, Section, rest_note, wide_table
@@ -35,7 +44,7 @@ CONTRACTS_SHOWN = 100
 
 
 class BilateralReport(MarketReport):
-    """Contracts, what was not kept, penalties."""
+    """Report with offers, contracts, defaults and penalties."""
 
     placed = "contract"
     lost = "Damages and fines"
@@ -49,17 +58,19 @@ class BilateralReport(MarketReport):
         if not isinstance(result.own, BilateralOutcome):
             raise InvariantError("this run is of another market")
         self.contracts, self.labels = result.own.contracts, labels_of(result)
-        self.conduct = conduct_of(result, self.contracts)
-        self.offers = answers_to(result.own.offers, self.contracts)
-        self._own: dict[str, Own] | None = None
+        self.conduct = total_by_member(result, self.contracts)
+        self.offers = total_by_offer(result.own.offers, self.contracts)
+        self._own: dict[str, MemberContracts] | None = None
 
     def facts(self) -> dict[str, str]:
-        """Add what was not kept and what that cost."""
-        paid_nano = sum(one.damages_paid_nano + one.fines_nano for one in self.conduct.values())
-        contracted_wh = sum(one.energy_wh for one in self.contracts)
-        # Not the sum of what members missed: where both sides did, it is in there twice.
+        """Add the offered, contracted and undelivered energy, and the penalties."""
+        paid_nano = sum(
+            conduct.damages_paid_nano + conduct.fines_nano for conduct in self.conduct.values()
+        )
+        contracted_wh = sum(contract.energy_wh for contract in self.contracts)
+        # Do not sum the members' shortfalls: a joint default would count twice.
         missing_wh = contracted_wh - self.totals.curtailed_wh - self.totals.traded_wh
-        offered_wh = sum(one.offer.energy_wh for one in self.offers)
+        offered_wh = sum(response.offer.energy_wh for response in self.offers)
         return super().facts() | {
             "Offers": f"{counted(len(self.offers), 'offer')} to sell; "
             f"{percent_text(contracted_wh, offered_wh)} of their energy was contracted",
@@ -70,21 +81,21 @@ class BilateralReport(MarketReport):
         }
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write conduct and penalties, and the contracts."""
+        """Return the sections on penalties, offers and contracts."""
         return [
             Section("penalties", "Who kept contracts, and who paid", self._penalties()),
-            Section("offers", "Offers, and what came of them", self._published()),
+            Section("offers", "Offers, and what came of them", self._offers_table()),
             Section("contracts", "Contracts", self._contracts()),
         ]
 
     def own_contracts(self, participant: str, digits: int) -> Html:
-        """Show a member its contracts, what they came to, and its credit."""
+        """Return the section with a member's own contracts, their settlement and its credit."""
         if self._own is None:  # for the first of many pages
             self._own = own_by_member(self.result, self.contracts)
         return own_section(self.result, self._own.get(participant), participant, digits)
 
     def words(self) -> dict[str, str]:
-        """Explain what penalties are."""
+        """Add the glossary entries on penalties."""
         return super().words() | {
             "Damages": "What a side that did not keep a contract pays the other, which then has as "
             "much as if it had been kept.",
@@ -94,20 +105,20 @@ class BilateralReport(MarketReport):
         }
 
     def summary(self) -> dict[str, object]:
-        """Give each member's conduct, and the scores of each day."""
+        """Return the contract totals, and each member's performance and latest scores."""
         last = self.result.scores[-1] if self.result.scores else None
         return {
             "contracts": len(self.contracts),
             "offers": len(self.offers),
-            "offered_wh": sum(one.offer.energy_wh for one in self.offers),
+            "offered_wh": sum(response.offer.energy_wh for response in self.offers),
             "weights": {} if last is None else last.weights,
             "members": {
-                name: asdict(one)
+                name: asdict(conduct)
                 | {
                     "credit_micro": 0 if last is None else last.credit_micro.get(name, 0),
                     "score_micro": 0 if last is None else last.score_micro.get(name, 0),
                 }
-                for name, one in self.conduct.items()
+                for name, conduct in self.conduct.items()
             },
         }
 
@@ -125,33 +136,37 @@ class BilateralReport(MarketReport):
             Heading("Credit", "points"),
             Heading("Score", "points"),
         )
-        digits = money_digits(one.penalties_nano for one in self.conduct.values())
-        rows = [self._row(name, one, digits) for name, one in self.conduct.items() if one.contracts]
+        digits = money_digits(conduct.penalties_nano for conduct in self.conduct.values())
+        rows = [
+            self._row(name, conduct, digits)
+            for name, conduct in self.conduct.items()
+            if conduct.contracts
+        ]
         if not rows:
             return tag("p", "Nobody signed a contract.")
-        words = (
+        caption = (
             "Not kept is what a member's own meters did not give, or did not take, of what it "
             "contracted. What the grid could not carry does not count."
         )
-        return joined(tag("p", words), wide_table("Conduct by member", headings, rows))
+        return joined(tag("p", caption), wide_table("Conduct by member", headings, rows))
 
-    def _row(self, name: str, one: Conduct, digits: int) -> tuple[str, ...]:
+    def _row(self, name: str, conduct: Conduct, digits: int) -> tuple[str, ...]:
         last = self.result.scores[-1] if self.result.scores else None
         points = (last.credit_micro, last.score_micro) if last else ({}, {})
         return (
             member_name(name, self.labels),
-            str(one.contracts),
-            kwh_text(one.contracted_wh),
-            percent_text(one.missing_wh, one.contracted_wh),
-            money_text(one.damages_paid_nano, digits),
-            money_text(one.damages_received_nano, digits),
-            money_text(one.fines_nano, digits),
-            money_text(one.fine_shares_nano, digits),
-            money_text(one.penalties_nano, digits, signed=True),
-            *(fixed(each.get(name, 0), POINT_MICRO, 1) for each in points),
+            str(conduct.contracts),
+            kwh_text(conduct.contracted_wh),
+            percent_text(conduct.missing_wh, conduct.contracted_wh),
+            money_text(conduct.damages_paid_nano, digits),
+            money_text(conduct.damages_received_nano, digits),
+            money_text(conduct.fines_nano, digits),
+            money_text(conduct.fine_shares_nano, digits),
+            money_text(conduct.penalties_nano, digits, signed=True),
+            *(fixed(by_member.get(name, 0), POINT_MICRO, 1) for by_member in points),
         )
 
-    def _published(self) -> Html:
+    def _offers_table(self) -> Html:
         headings = (
             Heading("First slot", holds="time"),
             Heading("Seller", holds="words"),
@@ -162,24 +177,24 @@ class BilateralReport(MarketReport):
             Heading("Asked", f"{self.currency}/kWh"),
             Heading("Agreed, mean", f"{self.currency}/kWh"),
         )
-        words = (
+        caption = (
             "Sellers publish what they expect to have left, and what they ask for it. Buyers "
             "answer the cheapest first, and both meet halfway between what is asked and bid."
         )
-        rows = [self._answer(one) for one in self.offers[:CONTRACTS_SHOWN]]
+        rows = [self._offer_row(response) for response in self.offers[:CONTRACTS_SHOWN]]
         rest = rest_note(CONTRACTS_SHOWN, len(self.offers), "the ledger has all")
-        return joined(tag("p", words), wide_table("Offers", headings, rows), rest)
+        return joined(tag("p", caption), wide_table("Offers", headings, rows), rest)
 
-    def _answer(self, one: Answered) -> tuple[str, ...]:
-        agreed = one.price_micro_per_kwh
+    def _offer_row(self, response: OfferResponse) -> tuple[str, ...]:
+        agreed = response.price_micro_per_kwh
         return (
-            start_text(one.offer.first_start_s, zone_of(self.result.scenario.time_zone)),
-            member_name(one.offer.seller, self.labels),
-            str(one.offer.slots),
-            kwh_text(one.offer.energy_wh),
-            kwh_text(one.energy_wh),
-            str(one.contracts),
-            price_text(one.offer.price_micro_per_kwh),
+            start_text(response.offer.first_start_s, zone_of(self.result.scenario.time_zone)),
+            member_name(response.offer.seller, self.labels),
+            str(response.offer.slots),
+            kwh_text(response.offer.energy_wh),
+            kwh_text(response.energy_wh),
+            str(response.contracts),
+            price_text(response.offer.price_micro_per_kwh),
             "" if agreed is None else price_text(agreed),
         )
 
@@ -195,14 +210,14 @@ class BilateralReport(MarketReport):
         zone = zone_of(self.result.scenario.time_zone)
         rows = (
             (
-                start_text(one.first_start_s, zone),
-                member_name(one.seller, self.labels),
-                member_name(one.buyer, self.labels),
-                str(one.slots),
-                kwh_text(one.energy_wh),
-                price_text(one.price_micro_per_kwh),
+                start_text(contract.first_start_s, zone),
+                member_name(contract.seller, self.labels),
+                member_name(contract.buyer, self.labels),
+                str(contract.slots),
+                kwh_text(contract.energy_wh),
+                price_text(contract.price_micro_per_kwh),
             )
-            for one in self.contracts[:CONTRACTS_SHOWN]
+            for contract in self.contracts[:CONTRACTS_SHOWN]
         )
         rest = rest_note(CONTRACTS_SHOWN, len(self.contracts), "the ledger has all")
         return joined(wide_table("Contracts", headings, rows), rest)

@@ -1,1 +1,1 @@
-"""How simulated members request and offer."""
+"""Simulated members of the request market."""

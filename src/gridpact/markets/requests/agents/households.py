@@ -1,4 +1,4 @@
-"""Homes that request what they lack, and offer what they have to spare when others request."""
+"""Household agents that request their deficit and offer their surplus when others request."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.requests.agents.price_expectation import ExpectedPrices
-from gridpact.markets.requests.agents.request_times import Turns
+from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.outcome import GateResult, RequestOutcome
 from gridpact.markets.requests.rules import request_market
-from gridpact.markets.requests.settings import requesting_of
+from gridpact.markets.requests.settings import get_request_config
 from gridpact.markets.requests.suggested_price import band_of
 from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyCall, call_key
 from gridpact.simulation.runner.contract_totals import contracted_trades
@@ -36,7 +36,7 @@ MS_PER_S = 1000
 
 
 class RequestPlayers(HomePlayers):
-    """Members that forecast and plan their homes."""
+    """Agents that forecast and schedule their households, then request or offer energy."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -44,36 +44,36 @@ class RequestPlayers(HomePlayers):
         self._expected = ExpectedPrices(scenario, profiles, prices)
         super().__init__(scenario, profiles, self._expected.prices, outbox)
         self._tariffs = prices
-        self._acting = requesting_of(scenario)
+        self._config = get_request_config(scenario)
         self._gates_per_slot = scenario.gates or MARKETS[scenario.mechanism].gates
-        self._turns = [
-            Turns(scenario.seed, member.participant_id, self._gates_per_slot)
+        self._schedules = [
+            RequestSchedule(scenario.seed, member.participant_id, self._gates_per_slot)
             for member in scenario.members
         ]
         self._payer = scenario.fee_payer
         self._sold_wh: list[int] = []
-        """By member in the slot that is traded."""
+        """Energy that each member sold in the current slot."""
         self._gates: list[GateResult] = []
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         return request_market(
             scenario.market_id,
             scenario.slot_length_s,
             msgspec.structs.replace(
-                requesting_of(scenario).rules, tie=scenario.tie, fee_payer=scenario.fee_payer
+                get_request_config(scenario).rules, tie=scenario.tie, fee_payer=scenario.fee_payer
             ),
         )
 
     def begin_day(self, first: int, end: int) -> None:
-        """Forecast the day and let every home plan it."""
+        """Update the expected prices, then let every household schedule the day."""
         suggested = self._gates[-1].suggested_micro_per_kwh if self._gates else None
         self._expected.look_ahead(first, suggested)
         super().begin_day(first, end)
 
     async def trade(self, index: int) -> Agreed:
-        """Go through the gates of a slot: requests, the call, offers, clearing."""
+        """Run each gate of a slot: requests, call for offers, offers and clearing."""
         slot, start_s = self._slots[index : index + 1], self._slots[index].start_s
         self._expected_wh = self._population.orders_wh(index)
         trades: list[Trade] = []
@@ -110,12 +110,12 @@ class RequestPlayers(HomePlayers):
         return Agreed(self._expected_wh, trades)
 
     async def _request(self, index: int, gate: int) -> dict[int, int]:
-        """Send what members need, at the most that serves them; return energies by row."""
+        """Submit each member's demand at the top of the price band; return energies by row."""
         band = band_of(self._tariffs[index], self._payer)
         parts_wh = {
             row: turns.part_wh(gate, max(0, -expected))
             for row, (turns, expected) in enumerate(
-                zip(self._turns, self._expected_wh, strict=True)
+                zip(self._schedules, self._expected_wh, strict=True)
             )
         }
         if not band:
@@ -131,7 +131,7 @@ class RequestPlayers(HomePlayers):
         requested: Mapping[int, int],
         trades: Sequence[Trade],
     ) -> dict[int, int]:
-        """Answer a call with what is left to sell, each around the suggested price.
+        """Answer a call with each member's unsold surplus, priced around the suggested price.
 
         Source: [CESDT23], section 2, step 5. Ours: the normal distribution.
         """
@@ -146,14 +146,14 @@ class RequestPlayers(HomePlayers):
         return await self._send(Kind.SUPPLY_OFFER, index, gate, offered)
 
     def _price(self, index: int, gate: int, row: int, suggested: int) -> int:
-        """Draw a price, at least what the energy is worth to its owner.
+        """Draw an offer price that is at least the owner's reserve price.
 
-        That is the feed-in tariff, or for a home that sells from its battery the price that it
-        planned on. One member's draw does not depend on who else takes part.
+        The reserve price is the feed-in tariff or, for a household that sells from its battery, the
+        price that it planned with. A member's draw does not depend on the other participants.
         """
         name, start_s = self._members[row].participant_id, self._slots[index].start_s
-        chance = Random(f"{self._scenario.seed}/{name}/{start_s}/{gate}")
-        factor = 1 + chance.gauss(0, self._acting.offer_spread_permille / PERMILLE)
+        rng = Random(f"{self._scenario.seed}/{name}/{start_s}/{gate}")
+        factor = 1 + rng.gauss(0, self._config.offer_spread_permille / PERMILLE)
         band = band_of(self._tariffs[index], self._payer)
         home = self._members[row].home
         plans = home is not None and home.planning is not Planning.SELF_CONSUMPTION
@@ -162,9 +162,9 @@ class RequestPlayers(HomePlayers):
         return min(max(round(suggested * factor), reserve), band[-1])
 
     async def _send(
-        self, kind: Kind, index: int, gate: int, asked: Mapping[int, tuple[int, int]]
+        self, kind: Kind, index: int, gate: int, orders: Mapping[int, tuple[int, int]]
     ) -> dict[int, int]:
-        """Send (energy, price) of each row; return the energies that were taken."""
+        """Submit each row's (energy, price); return the energies of the accepted transactions."""
         start_s = self._slots[index].start_s
         body = RequestBody(self._scenario.market_id, start_s)
         verdicts = await self._outbox.send(
@@ -175,11 +175,11 @@ class RequestPlayers(HomePlayers):
                 RequestPayload(wh, price, start_s * MS_PER_S + gate),
                 expiry_s=start_s,
             )
-            for row, (wh, price) in asked.items()
+            for row, (wh, price) in orders.items()
         )
         return {
             row: wh
-            for (row, (wh, _)), verdict in zip(asked.items(), verdicts, strict=True)
+            for (row, (wh, _)), verdict in zip(orders.items(), verdicts, strict=True)
             if verdict == Verdict.ACCEPTED
         }
 
@@ -190,19 +190,19 @@ class RequestPlayers(HomePlayers):
         return await contracted_trades(self._outbox.engine, market, start_s, self._rows, sellers)
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let homes do what they planned, as far as lines allow."""
+        """Execute the households' schedules, as far as the line limits allow."""
         positions = []
         for expected, sold, lost_wh in zip(
             self._expected_wh, self._sold_wh, self._cut_wh(cuts), strict=True
         ):
             if expected <= 0:
                 positions.append(Position(expected, expected, lost_wh))
-            elif self._acting.spill:
+            elif self._config.spill:
                 positions.append(Position(expected, expected, lost_wh + expected - sold))
             else:  # a battery keeps what nobody bought, as far as it can
                 positions.append(Position(expected, sold, lost_wh))
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> Outcome:
-        """Give all gates, what homes did, and how good forecasts were."""
+        """Return the gate results, the households' results and the forecast accuracy."""
         return self._outcome(RequestOutcome(tuple(self._gates)))

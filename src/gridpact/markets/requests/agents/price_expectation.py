@@ -1,4 +1,4 @@
-"""What homes expect energy to cost: neighbours pay for it, or have it to spare."""
+"""Households' price expectations, based on the previous day's local deficit or surplus."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import Side
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.markets.requests.suggested_price import band_of
 
@@ -14,17 +15,16 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices
 
-SECONDS_PER_DAY = 86_400
 PLENTY_PERCENT = 90
-"""Slots with this part of the day's largest surplus, or more, are those to request energy in."""
+"""Households prefer slots with at least this share of the day's largest surplus."""
 
 
 class ExpectedPrices:
-    """Prices on which homes plan: the tariff, with others where they count on neighbours.
+    """Planning prices of households: the tariff, adjusted where local trade is expected.
 
-    Everybody can read on the ledger what was fed in and taken in each slot of the day before. Where
-    less was fed in than taken, a home expects to sell at the suggested price. Where most was left
-    over it requests energy that can wait, of slots with the same tariff.
+    The ledger publishes the previous day's feed-in and consumption per slot. In slots with a
+    deficit, a household expects to sell at the suggested price. Among slots with the same tariff,
+    it shifts deferrable demand to those with the largest surplus.
     """
 
     def __init__(
@@ -44,11 +44,11 @@ class ExpectedPrices:
         plenty_wh = max(1, PLENTY_PERCENT * max(net_wh) // 100)
         for index in range(first, len(self.prices)):
             spare_wh = net_wh[(index - first) % self._per_day]
-            self.prices[index] = self._expected(
+            self.prices[index] = self._adjust_tariff(
                 self._tariff[index], suggested_micro_per_kwh, spare_wh, plenty_wh
             )
 
-    def _expected(
+    def _adjust_tariff(
         self, tariff: SlotPrices, suggested: int | None, spare_wh: int, plenty_wh: int
     ) -> SlotPrices:
         band = band_of(tariff, self._payer)

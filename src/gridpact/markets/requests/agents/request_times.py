@@ -1,11 +1,11 @@
-"""When members request: each for a random stretch of time, so that not all do at once."""
+"""Random request intervals, which keep members from all requesting at the same time."""
 
 from __future__ import annotations
 
 from random import Random
 
 
-class Turns:
+class RequestSchedule:
     """One member's settlement intervals, counted in gates and drawn anew each time.
 
     An interval that goes beyond its slot delays the member's first request in the next one, which
@@ -21,10 +21,10 @@ class Turns:
         self._covered = 0
 
     def part_wh(self, gate: int, slot_wh: int) -> int:
-        """Return what the member requests at a gate, given its need in the slot.
+        """Return the energy that the member requests at a gate, given its demand in the slot.
 
-        To be called for each gate in order. The parts of a slot sum to the need, as each is the
-        difference of two sums rounded down.
+        Call it for each gate in order. The parts of a slot sum to the demand, because each is the
+        difference of two cumulative sums that are rounded down.
         """
         if gate == 0:
             self._covered = 0

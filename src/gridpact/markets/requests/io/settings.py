@@ -1,11 +1,11 @@
-"""Keys of a scenario file that a market of requests has."""
+"""Reading the scenario keys of the request market."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from gridpact.markets.requests.rules import DEFAULT_RULES, GATES_MAX, RequestRules
-from gridpact.markets.requests.settings import SPREAD_PERMILLE, Requesting
+from gridpact.markets.requests.settings import SPREAD_PERMILLE, RequestConfig
 from gridpact.simulation.scenario.market_settings import SettingsReader
 
 if TYPE_CHECKING:
@@ -17,22 +17,22 @@ PERMILLE = 1000
 
 
 class RequestSettings(SettingsReader):
-    """[market] with the suggested price, gates, and how members offer."""
+    """Reader of the `[market]` keys for the suggested price and the members' offers."""
 
     any_prices = True
 
-    def market(self, market: TableReader, agents: TableReader) -> Requesting:
-        """Read what the suggested price follows, and how members act on it."""
+    def market(self, market: TableReader, agents: TableReader) -> RequestConfig:
+        """Read the parameters of the suggested price and of the agents."""
         market.refuse(OF_ORDERS, "members request energy and place no orders")
         agents.refuse(OF_QUOTES, "members offer around the suggested price")
-        usual = DEFAULT_RULES
+        defaults = DEFAULT_RULES
         rules = RequestRules(
-            usual.tie,
-            market.integer("recent_gates", 1, GATES_MAX, default=usual.recent_gates),
-            market.integer("scarcity_percent", 0, 100, default=usual.scarcity_percent),
-            usual.fee_payer,
+            defaults.tie,
+            market.integer("recent_gates", 1, GATES_MAX, default=defaults.recent_gates),
+            market.integer("scarcity_percent", 0, 100, default=defaults.scarcity_percent),
+            defaults.fee_payer,
         )
-        return Requesting(
+        return RequestConfig(
             rules=rules,
             offer_spread_permille=market.integer(
                 "offer_spread_permille", 0, PERMILLE, default=SPREAD_PERMILLE

@@ -1,1 +1,1 @@
-"""What reports say of requests and the offers that served them."""
+"""Reports of the request market."""

@@ -1,4 +1,4 @@
-"""What reports say of requests: how much neighbours served, and what it brought to whom."""
+"""Report of the request market: the locally served demand, and the costs by group."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from gridpact.core.text.amounts import (
 )
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import slot_text, start_text, zone_of
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.requests.outcome import RequestOutcome
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.page.elements import Heading, Section, rest_note, wide_table
@@ -28,16 +29,15 @@ if TYPE_CHECKING:
     from gridpact.simulation.reports.timeline import Timeline
 
 GATES_SHOWN = 200
-SECONDS_PER_HOUR = 3600
 
 
 def _import_w(slot: SlotResult) -> int:
-    """Return the mean power that members took from the grid."""
+    """Return the members' mean import power from the grid."""
     return slot.state.grid_import_wh * SECONDS_PER_HOUR // slot.slot.length_s
 
 
 class RequestReport(MarketReport):
-    """Consumers and generators apart, and the gates with their suggested prices."""
+    """Report with the costs of consumers and generators, and the gates' suggested prices."""
 
     placed = "request, offer"
     why_worse = "readings came later than the day was settled"
@@ -48,16 +48,20 @@ class RequestReport(MarketReport):
             raise InvariantError("this run is of another market")
         self.gates = result.own.gates
         self.peak = max(result.slots, key=_import_w)
-        generators = {one.participant_id for one in result.scenario.members if one.pv_column}
+        generators = {
+            member.participant_id for member in result.scenario.members if member.pv_column
+        }
         accounts = accounts_of(result)
         self.groups = {
-            "Consumers": [one for one in accounts if one.participant_id not in generators],
-            "With generation": [one for one in accounts if one.participant_id in generators],
+            "Consumers": [member for member in accounts if member.participant_id not in generators],
+            "With generation": [
+                member for member in accounts if member.participant_id in generators
+            ],
             "All": accounts,
         }
 
     def facts(self) -> dict[str, str]:
-        """Add how much of the requests neighbours served, and when the grid had to give most."""
+        """Add the share of requests served locally, and the peak grid import."""
         requested_wh = sum(gate.requested_wh for gate in self.gates)
         accepted_wh = sum(gate.accepted_wh for gate in self.gates)
         return super().facts() | {
@@ -69,7 +73,7 @@ class RequestReport(MarketReport):
         }
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write costs by group, and the gates."""
+        """Return the sections on costs by group and on gates."""
         return [
             Section("groups", "Consumers and generators", self._costs()),
             Section("gates", "Requests and offers", self._table()),
@@ -85,7 +89,7 @@ class RequestReport(MarketReport):
         }
 
     def summary(self) -> dict[str, object]:
-        """Give the gates, and costs by group."""
+        """Return the grid peak, the gate results and the costs by group."""
         return {
             "grid_peak": {
                 "power_w": _import_w(self.peak),
@@ -95,8 +99,8 @@ class RequestReport(MarketReport):
             "groups": {
                 name.lower().replace(" ", "_"): {
                     "members": len(accounts),
-                    "cost_nano": -sum(one.total_nano for one in accounts),
-                    "cost_without_nano": -sum(one.baseline_nano for one in accounts),
+                    "cost_nano": -sum(account.total_nano for account in accounts),
+                    "cost_without_nano": -sum(account.baseline_nano for account in accounts),
                 }
                 for name, accounts in self.groups.items()
             },
@@ -110,17 +114,19 @@ class RequestReport(MarketReport):
             Heading("with it", self.currency),
             Heading("", "%"),
         )
-        costs_nano = [one.total_nano for each in self.groups.values() for one in each]
+        costs_nano = [
+            account.total_nano for accounts in self.groups.values() for account in accounts
+        ]
         digits = money_digits(costs_nano)
-        rows = [self._group(name, each, digits) for name, each in self.groups.items()]
-        words = (
+        rows = [self._group(name, accounts, digits) for name, accounts in self.groups.items()]
+        caption = (
             "What all members of a group pay together, less what they get, for the same readings."
         )
-        return joined(tag("p", words), wide_table("Costs by group", headings, rows))
+        return joined(tag("p", caption), wide_table("Costs by group", headings, rows))
 
     def _group(self, name: str, accounts: Sequence[Account], digits: int) -> tuple[str, ...]:
-        cost_nano = -sum(one.total_nano for one in accounts)
-        without_nano = -sum(one.baseline_nano for one in accounts)
+        cost_nano = -sum(account.total_nano for account in accounts)
+        without_nano = -sum(account.baseline_nano for account in accounts)
         return (
             name,
             str(len(accounts)),
@@ -156,7 +162,7 @@ class RequestReport(MarketReport):
             for gate in shown[:GATES_SHOWN]
         ]
         rest = rest_note(GATES_SHOWN, len(shown), "run.json has all")
-        words = (
+        caption = (
             "Gates at which somebody offered." if shown[0].offers else "Nobody offered anything."
         )
-        return joined(tag("p", words), wide_table("Gates", headings, rows), rest)
+        return joined(tag("p", caption), wide_table("Gates", headings, rows), rest)
