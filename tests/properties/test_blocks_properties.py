@@ -18,13 +18,13 @@ from tests.support.ledger_harness import TARIFF
 from gridpact.core.model import Phase, Side, Verdict
 from gridpact.ledger.settlement import Registers
 from gridpact.markets.blocks import clearing, settlement
-from gridpact.markets.blocks.clearing import Cleared, Day, clear_day
+from gridpact.markets.blocks.clearing import Day, DayClearing, clear_day
 from gridpact.markets.blocks.ladder import Ladder
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 from gridpact.markets.blocks.terms import Accepted
 
 SEEDS = range(60)
-Clear = Callable[[Day, Sequence[Accepted]], Cleared | Verdict]
+Clear = Callable[[Day, Sequence[Accepted]], DayClearing | Verdict]
 
 
 def some_blocks(day: Day, chance: Random) -> list[Accepted]:
@@ -35,7 +35,7 @@ def some_blocks(day: Day, chance: Random) -> list[Accepted]:
     ]
 
 
-def check(day: Day, accepted: Sequence[Accepted], cleared: Cleared) -> None:
+def check(day: Day, accepted: Sequence[Accepted], cleared: DayClearing) -> None:
     """Hold a clearing against the orders."""
     chosen = {one.block for one in accepted}
     net_wh = [0] * len(day.slots)
@@ -50,7 +50,7 @@ def check(day: Day, accepted: Sequence[Accepted], cleared: Cleared) -> None:
         limit_nano = block.price_micro_per_kwh * sum(block.energy_wh)
         assert sign * (limit_nano - price_nano) >= 0, "a block loses"
     without = clear_day(day, [])
-    assert isinstance(without, Cleared)
+    assert isinstance(without, DayClearing)
     assert cleared.gain_nano >= without.gain_nano, "gains less than without blocks"
     for slot, ladder in enumerate(day.slots):
         price = cleared.prices_micro_per_kwh[slot]
@@ -73,7 +73,7 @@ def check_days(clear: Clear = clear_day) -> int:
         for _ in range(20):
             accepted = some_blocks(day, chance)
             cleared = clear(day, accepted)
-            if isinstance(cleared, Cleared):
+            if isinstance(cleared, DayClearing):
                 check(day, accepted, cleared)
                 found += bool(accepted)
     return found
@@ -84,7 +84,7 @@ def test_what_is_cleared_keeps_all_rules() -> None:
 
 
 def test_a_clearing_that_forgets_parents_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(clearing, "_judge", lambda *_: Verdict.ACCEPTED)
+    monkeypatch.setattr(clearing, "_validate_selection", lambda *_: Verdict.ACCEPTED)
     with pytest.raises(AssertionError, match="without its parent"):
         check_days()
 
@@ -101,7 +101,7 @@ def test_a_clearing_that_always_takes_the_middle_price_falls_through(
 
 
 def test_a_clearing_that_trades_blocks_in_part_falls_through() -> None:
-    def in_part(day: Day, accepted: Sequence[Accepted]) -> Cleared | Verdict:
+    def in_part(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
         halves = [one._replace(energy_wh=[wh // 2 for wh in one.energy_wh]) for one in day.blocks]
         return clear_day(day._replace(blocks=halves), accepted)
 

@@ -413,13 +413,13 @@ def a_deposit_that_vanishes(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_seal_that_stays_when_it_is_revealed(patch: pytest.MonkeyPatch) -> None:
-    honest = sealing.keep_seals
+    honest = sealing.store_seals
 
     def keep(call: Call, market: str, start_s: int, kept: list[Seal]) -> None:
         if call.envelope.kind == Kind.SEALED_ORDER:
             honest(call, market, start_s, kept)
 
-    patch.setattr(sealing, "keep_seals", keep)
+    patch.setattr(sealing, "store_seals", keep)
 
 
 def a_seal_that_is_free(patch: pytest.MonkeyPatch) -> None:

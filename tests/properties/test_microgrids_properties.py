@@ -26,8 +26,8 @@ from gridpact.markets.microgrid.exact import (
 from gridpact.markets.microgrid.exact.array_codec import SIZE_MAX, pack, unpack
 from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
 from gridpact.markets.microgrid.exact.bound import lower_bounds_pico
-from gridpact.markets.microgrid.exact.dispatch import Place, places
-from gridpact.markets.microgrid.exact.plan import cost_terms, exact_sums, fault
+from gridpact.markets.microgrid.exact.dispatch import DispatchProblem, build_dispatch_problems
+from gridpact.markets.microgrid.exact.plan import check_feasibility, cost_terms, exact_sums
 from gridpact.markets.microgrid.exact.reference import (
     bound_plain,
     cost_parts_plain,
@@ -74,7 +74,7 @@ def test_repaired_plans_are_feasible_and_no_bound_is_above_their_cost(
         if plan is None:
             assert trade, "without trade there always is a plan"
             continue
-        assert fault(problem, plan) is ClearingVerdict.ACCEPTED
+        assert check_feasibility(problem, plan) is ClearingVerdict.ACCEPTED
         assert feasible_plain(bids, plan.tolist(), trade=trade)
         assert (repair(problem, rough) == plan).all()
         account = account_of(problem, Solution(plan, rows, balance))
@@ -92,7 +92,7 @@ def test_a_changed_cell_is_a_fault_as_the_plain_rules_say(data: st.DataObject) -
     assert plan is not None
     place = tuple(data.draw(st.integers(0, size - 1)) for size in plan.shape)
     plan[place] += data.draw(st.sampled_from((-(10**6), -1, 1, 10**6)))
-    good = fault(window, plan) is ClearingVerdict.ACCEPTED
+    good = check_feasibility(window, plan) is ClearingVerdict.ACCEPTED
     assert good == feasible_plain(bids, plan.tolist(), trade=False)
     assert not good
 
@@ -115,7 +115,7 @@ def test_dispatch_is_the_best_of_all_uses(data: st.DataObject) -> None:
             worths[:first] = [shortage] * (first - steps[-1][0]) + [loss] * steps[-1][0]
     worths.sort(reverse=True)
     marginal = [linear + quadratic * (2 * n - 1) for n in range(1, most + 1)]
-    place = Place(
+    place = DispatchProblem(
         load=load,
         demand=demand,
         renewable=data.draw(small),
@@ -154,7 +154,7 @@ def test_turbines_of_places_stop_where_the_grid_is_cheaper() -> None:
     terms, bids = random_bids(3, 24, seed=5)
     window = window_of(terms, bids)
     for period in (0, 8, 12):
-        for number, place in enumerate(places(window, period)):
+        for number, place in enumerate(build_dispatch_problems(window, period)):
             best = place.turbine_best
             most = int(window.upper[Column.TURBINE, number, period])
             marginal = [place.linear + place.quadratic * (2 * n - 1) for n in (best, best + 1)]

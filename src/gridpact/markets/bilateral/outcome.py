@@ -36,6 +36,6 @@ class BilateralOutcome:
     """Contracts and offers of a whole run."""
 
     contracts: tuple[SignedContract, ...]
-    """In the order in which they were signed."""
+    """Contracts in the order in which they were signed."""
     offers: tuple[PublishedOffer, ...]
-    """In the order in which they were published."""
+    """Offers in the order in which they were published."""

@@ -87,7 +87,7 @@ class SlotDeals(Wire, frozen=True):
     """A member's deals in a slot."""
 
     deals: list[Deal]
-    """In the order in which they took effect."""
+    """Deals in the order in which they took effect."""
     ended: list[Hash]
     """Ids of terminated contracts, kept so that their signatures cannot be replayed."""
     failed: list[Natural]

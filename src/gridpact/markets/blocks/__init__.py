@@ -1,1 +1,1 @@
-"""All slots of a day clear together, so that an order may want several of them or none."""
+"""Day-ahead auction with block orders, in which all slots of a day clear jointly."""

@@ -1,4 +1,4 @@
-"""The orders of a day as the ledger holds them: which slots clear together, and what is in them."""
+"""A day's order book on the ledger: the slots that clear jointly, and their orders."""
 
 from __future__ import annotations
 
@@ -21,28 +21,28 @@ from gridpact.markets.requests.suggested_price import band_of
 
 
 class Book(NamedTuple):
-    """A day with the names behind its orders."""
+    """A day's orders with their owners."""
 
     day: Day
     quotes: list[list[tuple[str, SlotQuote]]]
-    """Slot by slot with their owners, as the ladders have them."""
+    """Each slot's quotes with their owners, in the order of its `Ladder`."""
     senders: list[tuple[str, int]]
     """Owner and nonce of each block."""
 
 
 def opened_together(draft: Draft, market: Market, start_s: int) -> range:
-    """Return the starts of all slots that were opened with this one: they clear together."""
+    """Return the starts of all slots that were opened with this one, which clear jointly."""
     opened = draft.require(slot_key(market.market, start_s), SlotState).opened_phase
 
-    def is_one(at_s: int) -> bool:
+    def is_same_batch(at_s: int) -> bool:
         slot = draft.get(slot_key(market.market, at_s), SlotState)
         return slot is not None and slot.opened_phase == opened
 
     length_s = market.slot_length_s
     first_s, end_s = start_s, start_s + length_s
-    while is_one(first_s - length_s):
+    while is_same_batch(first_s - length_s):
         first_s -= length_s
-    while is_one(end_s):
+    while is_same_batch(end_s):
         end_s += length_s
     return range(first_s, end_s, length_s)
 
@@ -59,19 +59,19 @@ def book_of(draft: Draft, market: Market, starts: range) -> Book:
 
 
 def book_from(placed: Mapping[tuple[str, int], PlacedOrders], bands: Sequence[range]) -> Book:
-    """Put the orders of a day in order, by member and nonce.
+    """Build a day's book, with the orders sorted by member and nonce.
 
-    A block whose parent was taken back is left out, since it can never be accepted. `placed` is by
-    member and the slot in which orders begin.
+    A block whose parent was cancelled is skipped, because it can never be accepted. The keys of
+    `placed` are the member and the orders' first slot.
     """
     quotes: list[list[tuple[str, SlotQuote]]] = [[] for _ in bands]
     blocks: list[Block] = []
     senders: list[tuple[str, int]] = []
-    places: dict[tuple[str, int], int | None] = {}
+    indexes: dict[tuple[str, int], int | None] = {}
     rows: list[tuple[str, int, int, PlacedQuotes | PlacedBlock]] = []
     for (owner, first), orders in placed.items():
-        rows += [(owner, one.nonce, first, one) for one in orders.quotes]
-        rows += [(owner, one.nonce, first, one) for one in orders.blocks]
+        rows += [(owner, entry.nonce, first, entry) for entry in orders.quotes]
+        rows += [(owner, entry.nonce, first, entry) for entry in orders.blocks]
     for owner, nonce, first, order in sorted(rows, key=lambda row: row[:2]):
         if isinstance(order, PlacedQuotes):
             for slot, quote in enumerate(order.quotes, first):
@@ -80,11 +80,11 @@ def book_from(placed: Mapping[tuple[str, int], PlacedOrders], bands: Sequence[ra
                     quotes[slot].append((owner, row))
             continue
         sent = order.block
-        places[owner, NO_PARENT] = None
-        if (owner, sent.parent_nonce) in places:
-            places[owner, nonce] = len(blocks)
+        indexes[owner, NO_PARENT] = None
+        if (owner, sent.parent_nonce) in indexes:
+            indexes[owner, nonce] = len(blocks)
             senders.append((owner, nonce))
-            parent = places[owner, sent.parent_nonce]
+            parent = indexes[owner, sent.parent_nonce]
             price = sent.price_micro_per_kwh
             blocks.append(Block(sent.side, price, first, sent.energy_wh, sent.later_slots, parent))
     ladders = [

@@ -1,6 +1,7 @@
-"""Clear the slots of a day for a choice of blocks: balances, prices, and whether anybody loses.
+"""Exact clearing of a day for a given set of accepted blocks: volumes, prices and welfare.
 
-All of it follows from the choice, in integers. Which choice is best is for `solving` to find.
+Everything follows from the selection in integer arithmetic. The `solver` package finds the best
+one.
 """
 
 from __future__ import annotations
@@ -15,89 +16,89 @@ from gridpact.core.units import money_nano
 from gridpact.markets.blocks.ladder import Ladder, Point
 from gridpact.markets.blocks.terms import Accepted
 
-ROOM = 1000
-"""Steps from the lowest to the highest price at which a slot balances."""
+PRICE_STEPS = 1000
+"""Number of steps into which each slot's range of clearing prices is divided."""
 
 
 class Block(NamedTuple):
-    """Energy that trades whole or not at all."""
+    """A fill-or-kill order over consecutive slots."""
 
     side: Side
     price_micro_per_kwh: int
-    """Limit of the mean price over its energy."""
+    """Limit on the volume-weighted mean price."""
     first: int
-    """Slot of the day in which it begins at the earliest."""
+    """Index of its earliest start slot in the day."""
     energy_wh: Sequence[int]
-    """Slot by slot."""
+    """Energy of each slot."""
     later_slots: int = 0
-    """How many slots later it may begin at most."""
+    """Maximum delay of its start, in slots."""
     parent: int | None = None
-    """Place of the block without which this one is not accepted."""
+    """Index of the linked block that must be accepted for this one to be accepted."""
 
     @property
     def taken_wh(self) -> list[int]:
-        """What it takes slot by slot; below 0 when it sells."""
+        """Net demand in each slot; negative for a sell block."""
         return [wh if self.side == Side.BID else -wh for wh in self.energy_wh]
 
     @property
     def limit_nano(self) -> int:
-        """The most that it pays, or the least that it gets, for all of its energy."""
+        """Maximum payment of a buy block, or minimum revenue of a sell block."""
         return money_nano(self.price_micro_per_kwh, sum(self.energy_wh))
 
     def price_nano(self, prices: Sequence[int], later_slots: int) -> int:
-        """Return what its energy comes to at the prices of the day."""
+        """Return the value of the block's energy at the day's prices."""
         begin = self.first + later_slots
         return sum(map(money_nano, prices[begin:], self.energy_wh))
 
     def gain_nano(self, prices: Sequence[int], later_slots: int) -> int:
-        """Return how much better than its limit the prices are; below 0 when it loses."""
+        """Return the block's surplus at these prices; negative if it is out of the money."""
         better = self.limit_nano - self.price_nano(prices, later_slots)
         return better if self.side == Side.BID else -better
 
 
 class Day(NamedTuple):
-    """Everything that clears together."""
+    """All quotes and blocks that clear jointly."""
 
     slots: Sequence[Ladder]
     blocks: Sequence[Block]
 
 
-class Cleared(NamedTuple):
-    """The day for one choice of blocks."""
+class DayClearing(NamedTuple):
+    """Clearing result of a day for one selection of blocks."""
 
     prices_micro_per_kwh: list[int]
-    """Of each slot."""
+    """Clearing price of each slot."""
     blocks_wh: list[int]
-    """What accepted blocks take more than they give in each slot."""
+    """Net demand of the accepted blocks in each slot."""
     gain_nano: int
-    """What all buyers would have paid at most, less what all sellers would have taken at least."""
+    """Social welfare: the buyers' willingness to pay minus the sellers' asking prices."""
 
 
 class Choice(NamedTuple):
-    """Blocks to accept, and how good that is."""
+    """A selection of blocks with its clearing result and optimality gap."""
 
     accepted: list[Accepted]
-    cleared: Cleared
+    cleared: DayClearing
     gap_nano: int
-    """How much more another choice might gain; 0: none does."""
+    """Upper bound on the extra welfare of any other selection; 0 if this one is optimal."""
 
 
-def clear_day(day: Day, accepted: Sequence[Accepted]) -> Cleared | Verdict:
-    """Clear a day with these blocks accepted, and no other.
+def clear_day(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
+    """Clear a day with exactly these blocks accepted.
 
-    Each slot has one price. Where its quotes leave room for it, it is the middle; if an accepted
-    block would lose by that, the prices of all slots move by the same part of their room, just as
-    far as needed.
+    Each slot has a uniform price, the middle of its range of clearing prices. If an accepted block
+    would be out of the money, the prices of all slots move by the same fraction of their ranges,
+    just as far as needed.
 
-    Refusals: ACCEPTED_WRONG, PARENT_LEFT_OUT, BLOCK_UNSERVED, BLOCK_AT_A_LOSS.
+    Rejections: ACCEPTED_WRONG, PARENT_LEFT_OUT, BLOCK_UNSERVED, BLOCK_AT_A_LOSS.
     """
-    verdict = _judge(day.blocks, accepted)
+    verdict = _validate_selection(day.blocks, accepted)
     if verdict != Verdict.ACCEPTED:
         return verdict
     blocks_wh = [0] * len(day.slots)
-    for one in accepted:
-        block = day.blocks[one.block]
-        for slot, taken_wh in enumerate(block.taken_wh, block.first + one.later_slots):
+    for entry in accepted:
+        block = day.blocks[entry.block]
+        for slot, taken_wh in enumerate(block.taken_wh, block.first + entry.later_slots):
             blocks_wh[slot] += taken_wh
     points = [
         point
@@ -106,7 +107,7 @@ def clear_day(day: Day, accepted: Sequence[Accepted]) -> Cleared | Verdict:
     ]
     if len(points) < len(blocks_wh):
         return Verdict.BLOCK_UNSERVED
-    chosen = [(day.blocks[one.block], one.later_slots) for one in accepted]
+    chosen = [(day.blocks[entry.block], entry.later_slots) for entry in accepted]
     prices = _prices(points, chosen)
     if prices is None:
         return Verdict.BLOCK_AT_A_LOSS
@@ -114,30 +115,30 @@ def clear_day(day: Day, accepted: Sequence[Accepted]) -> Cleared | Verdict:
     gain_nano += sum(
         block.limit_nano if block.side == Side.BID else -block.limit_nano for block, _ in chosen
     )
-    return Cleared(prices, blocks_wh, gain_nano)
+    return DayClearing(prices, blocks_wh, gain_nano)
 
 
-def _judge(blocks: Sequence[Block], accepted: Sequence[Accepted]) -> Verdict:
-    """Tell whether a choice names blocks as they are, in order, and children with their parents."""
-    if any(one.block >= other.block for one, other in pairwise(accepted)):
+def _validate_selection(blocks: Sequence[Block], accepted: Sequence[Accepted]) -> Verdict:
+    """Check that a selection is sorted, names valid placements and includes all parents."""
+    if any(entry.block >= following.block for entry, following in pairwise(accepted)):
         return Verdict.ACCEPTED_WRONG
-    for one in accepted:
-        if one.block >= len(blocks) or one.later_slots > blocks[one.block].later_slots:
+    for entry in accepted:
+        if entry.block >= len(blocks) or entry.later_slots > blocks[entry.block].later_slots:
             return Verdict.ACCEPTED_WRONG
-    with_children = {one.block for one in accepted} | {None}
-    if any(blocks[one.block].parent not in with_children for one in accepted):
+    with_children = {entry.block for entry in accepted} | {None}
+    if any(blocks[entry.block].parent not in with_children for entry in accepted):
         return Verdict.PARENT_LEFT_OUT
     return Verdict.ACCEPTED
 
 
 def _prices(points: Sequence[Point], chosen: Sequence[tuple[Block, int]]) -> list[int] | None:
-    """Return the prices nearest to the middle at which no accepted block loses, if there are any.
+    """Return the prices nearest the middle at which no accepted block loses, or None.
 
-    Higher prices are worse for all blocks that buy and better for all that sell.
+    Higher prices hurt every buy block and help every sell block, so bisection finds the range.
     """
 
     def at(part: int) -> list[int]:
-        return [low + part * (high - low) // ROOM for low, high, _ in points]
+        return [low + part * (high - low) // PRICE_STEPS for low, high, _ in points]
 
     def loses(side: Side, part: int) -> bool:
         prices = at(part)
@@ -145,19 +146,18 @@ def _prices(points: Sequence[Point], chosen: Sequence[tuple[Block, int]]) -> lis
             block.gain_nano(prices, later) < 0 for block, later in chosen if block.side == side
         )
 
-    parts = range(ROOM + 1)
-    least = bisect_left(parts, True, key=lambda part: not loses(Side.OFFER, part))
-    most = bisect_left(parts, True, key=lambda part: loses(Side.BID, part)) - 1
-    return at(min(max(ROOM // 2, least), most)) if least <= most else None
+    parts = range(PRICE_STEPS + 1)
+    min_part = bisect_left(parts, True, key=lambda part: not loses(Side.OFFER, part))
+    max_part = bisect_left(parts, True, key=lambda part: loses(Side.BID, part)) - 1
+    return at(min(max(PRICE_STEPS // 2, min_part), max_part)) if min_part <= max_part else None
 
 
-def regretted(day: Day, choice: Choice) -> list[int]:
-    """Return the blocks that are not accepted although members could serve them at a gain.
+def find_paradoxically_rejected(day: Day, choice: Choice) -> list[int]:
+    """Return the paradoxically rejected blocks: in the money and servable, yet not accepted.
 
-    To accept one moves the prices, so it may then lose, or others would. Exchanges call it
-    paradoxically rejected.
+    Accepting such a block would move the prices, so that it or other blocks could lose.
     """
-    chosen = {one.block for one in choice.accepted}
+    chosen = {entry.block for entry in choice.accepted}
     prices, blocks_wh = choice.cleared.prices_micro_per_kwh, choice.cleared.blocks_wh
 
     def is_missed(block: Block, later: int) -> bool:
@@ -167,9 +167,9 @@ def regretted(day: Day, choice: Choice) -> list[int]:
         )
 
     return [
-        place
-        for place, block in enumerate(day.blocks)
-        if place not in chosen
+        index
+        for index, block in enumerate(day.blocks)
+        if index not in chosen
         and block.parent in {None, *chosen}
         and any(is_missed(block, later) for later in range(block.later_slots + 1))
     ]

@@ -1,4 +1,4 @@
-"""The quotes of one slot in the order of their prices, and what energy for blocks costs there."""
+"""Merit order of one slot's quotes, and its clearing prices for a given block demand."""
 
 from __future__ import annotations
 
@@ -16,27 +16,26 @@ SlotQuote = tuple[Side, int, int]
 
 
 class Point(NamedTuple):
-    """A slot in balance."""
+    """Market equilibrium of a slot."""
 
     lowest_micro_per_kwh: int
-    """At every price from here on, no quote would rather have traded more or less."""
+    """Lowest price at which no quote would prefer to trade more or less."""
     highest_micro_per_kwh: int
-    """The last such price."""
+    """Highest such price."""
     gain_nano: int
-    """What the bids that trade would have paid at most, less what the offers would have taken at
-    least."""
+    """Welfare of the traded quotes: the bids' value minus the offers' cost."""
 
 
 class Ladder:
-    """Quotes of a slot by price.
+    """Residual supply curve that a slot's quotes offer to the blocks.
 
-    To give blocks one Wh more, either the cheapest offer that is left sells one more, or the bid
-    that pays least gives one up. So both sides make one ladder, and a balance is a height on it:
-    all energy below is given, by sellers or by buyers who go without.
+    One more Wh for blocks comes either from the cheapest remaining offer or from the lowest
+    accepted bid. Both sides therefore form one merit order, and an equilibrium is a height on it:
+    all energy below that height is supplied by sellers or forgone by buyers.
 
     Args:
-        quotes: in the order in which equal remainders are served.
-        band: prices of the slot; those of quotes lie in it.
+        quotes: in tie-break order for equal remainders.
+        band: valid prices of the slot, which include those of all quotes.
     """
 
     def __init__(self, quotes: Sequence[SlotQuote], band: range) -> None:
@@ -45,17 +44,17 @@ class Ladder:
         for _, price, energy_wh in quotes:
             steps[price] += energy_wh
         self.prices = sorted(steps)
-        """Of the steps, the lowest first."""
+        """Price of each step, ascending."""
         self.heights_wh = [0, *accumulate(steps[price] for price in self.prices)]
-        """Where each step begins, and the last one ends."""
+        """Cumulative energy at the start of each step, and at the end of the last."""
         self._costs_nano = [0, *accumulate(price * steps[price] for price in self.prices)]
         bids = [(price, energy_wh) for side, price, energy_wh in quotes if side == Side.BID]
         self.bids_wh = sum(energy_wh for _, energy_wh in bids)
-        """The height at which nothing is traded with blocks."""
+        """Total energy of the bids, which is the height at zero block demand."""
         self._worth_nano = sum(price * energy_wh for price, energy_wh in bids)
 
     def at(self, blocks_wh: int) -> Point | None:
-        """Return the balance when blocks take this much more than they give; None without one.
+        """Return the equilibrium for a net block demand, or None if it cannot be served.
 
         >>> quotes = [(Side.BID, 300, 10), (Side.OFFER, 100, 4), (Side.OFFER, 200, 10)]
         >>> ladder = Ladder(quotes, range(50, 401))
@@ -70,7 +69,7 @@ class Ladder:
         if not 0 <= height_wh <= self.heights_wh[-1]:
             return None
         step = bisect_left(self.heights_wh, height_wh)
-        """Of the first price that gives nothing, unless the one below gives a part only."""
+        """Index of the first step that starts at or above the height."""
         lowest = self.prices[step - 1] if step else self._band.start
         left_wh = self.heights_wh[step] - height_wh
         if left_wh:
@@ -81,10 +80,10 @@ class Ladder:
         return Point(lowest, highest, self._worth_nano - cost_nano)
 
     def filled_wh(self, blocks_wh: int) -> list[int]:
-        """Return what each quote trades in the balance of `at`.
+        """Return the traded energy of each quote in the equilibrium of `at`.
 
-        Where quotes of both sides have the same price, as much as possible is traded. What a side
-        has too much at that price is divided in proportion to energy.
+        If both sides quote the marginal price, the volume is maximised. The long side at that price
+        is rationed pro rata.
         """
         if not self._quotes:
             return []
@@ -92,7 +91,9 @@ class Ladder:
         step = max(1, bisect_left(self.heights_wh, height_wh)) - 1
         last = self.prices[step]
         at_last_wh = {
-            side: [wh for one, price, wh in self._quotes if (one, price) == (side, last)]
+            side: [
+                wh for quote_side, price, wh in self._quotes if (quote_side, price) == (side, last)
+            ]
             for side in Side
         }
         given_wh = height_wh - self.heights_wh[step]

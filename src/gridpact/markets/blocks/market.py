@@ -1,4 +1,4 @@
-"""Blocks as a mechanism of the ledger.
+"""The block-order auction as a market mechanism of the ledger.
 
 open --orders--> closed --proposals--> cleared --> delivered --> metered --> settled --> final
 """

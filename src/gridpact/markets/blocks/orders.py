@@ -1,7 +1,7 @@
-"""Orders while the slots of a day are open.
+"""Placing and cancelling quotes and blocks while a day's slots are open.
 
-Nothing is held for them: a purchase replaces energy that the grid would charge more for, a sale
-energy that it would pay less for, and meters decide what either comes to.
+Orders need no escrow: a purchase replaces energy that the grid would charge more for, a sale
+replaces energy that it would pay less for, and the meters determine the settled volumes.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ NOTHING_PLACED = PlacedOrders([], [])
 
 
 def place_quotes(call: Call, body: PlaceOrder, payload: QuotesPayload) -> Verdict:
-    """Quote energy in a row of slots, in each by itself.
+    """Place independent quotes for consecutive slots.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
     TOO_MANY_ORDERS, METER_MISSING, MECHANISM_WRONG, ENERGY_MISSING, SLOTS_APART.
     """
 
-    def is_fair(bands: Sequence[range]) -> bool:
+    def prices_fit(bands: Sequence[range]) -> bool:
         return all(
             quote.price_micro_per_kwh in band
             for quote, band in zip(payload.quotes, bands, strict=False)
@@ -47,25 +47,25 @@ def place_quotes(call: Call, body: PlaceOrder, payload: QuotesPayload) -> Verdic
         )
 
     order = PlacedQuotes(call.envelope.nonce, payload.quotes)
-    some = any(quote.energy_wh for quote in payload.quotes)
-    return _place(call, body, order, len(payload.quotes), is_fair, some=some)
+    has_energy = any(quote.energy_wh for quote in payload.quotes)
+    return _place(call, body, order, len(payload.quotes), prices_fit, has_energy=has_energy)
 
 
 def place_block(call: Call, body: PlaceOrder, payload: BlockPayload) -> Verdict:
-    """Order energy of a row of slots, all of it or nothing.
+    """Place a fill-or-kill block over consecutive slots.
 
-    Refusals: those of quotes, PARENT_MISSING.
+    Rejections: those of quotes, PARENT_MISSING.
     """
 
-    def is_fair(bands: Sequence[range]) -> bool:
+    def prices_fit(bands: Sequence[range]) -> bool:
         lowest = min((band.start for band in bands), default=0)
         highest = max((band.stop for band in bands), default=0)
         return all(bands) and (not bands or payload.price_micro_per_kwh in range(lowest, highest))
 
     order = PlacedBlock(call.envelope.nonce, payload)
     slots = len(payload.energy_wh) + payload.later_slots
-    some = bool(payload.energy_wh) and all(payload.energy_wh)
-    return _place(call, body, order, slots, is_fair, some=some)
+    has_energy = bool(payload.energy_wh) and all(payload.energy_wh)
+    return _place(call, body, order, slots, prices_fit, has_energy=has_energy)
 
 
 def _place(
@@ -73,87 +73,87 @@ def _place(
     body: PlaceOrder,
     order: PlacedQuotes | PlacedBlock,
     slots: int,
-    is_fair: Callable[[Sequence[range]], bool],
+    prices_fit: Callable[[Sequence[range]], bool],
     *,
-    some: bool,
+    has_energy: bool,
 ) -> Verdict:
-    """Judge an order and keep it with the others that begin in its first slot.
+    """Validate an order, and store it with the sender's other orders for its first slot.
 
-    `is_fair` tells whether prices fit the bands of its slots, `some` whether energy is where it
-    must be.
+    `prices_fit` checks the prices against the slots' bands. `has_energy` is false if the order
+    lacks energy where it needs some.
     """
     admitted = admit(call, body.market, body.slot_start_s)
     if isinstance(admitted, Verdict):
         return admitted
     market, slot, _ = admitted
     row = _open_row(call.draft, market, body.slot_start_s, slots)
-    if not is_fair([band_of(one.tariff) for one in row]):
+    if not prices_fit([band_of(state.tariff) for state in row]):
         return Verdict.PRICE_OUT_OF_BAND
     key = position_key("placed", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
+    stored = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
     rules = market.rules if isinstance(market.rules, BlockRules) else None
-    if rules is not None and len(held.quotes) + len(held.blocks) >= rules.orders_per_slot:
+    if rules is not None and len(stored.quotes) + len(stored.blocks) >= rules.orders_per_slot:
         return Verdict.TOO_MANY_ORDERS
     if not is_metered(call, slot):
         return Verdict.METER_MISSING
     if rules is None:
         return Verdict.MECHANISM_WRONG
-    if not some:
+    if not has_energy:
         return Verdict.ENERGY_MISSING
     if len(row) < slots:
         return Verdict.SLOTS_APART
     if isinstance(order, PlacedQuotes):
-        call.draft.put(key, PlacedOrders([*held.quotes, order], held.blocks))
+        call.draft.put(key, PlacedOrders([*stored.quotes, order], stored.blocks))
         return Verdict.ACCEPTED
     if not _has_parent(call, market, body.slot_start_s, order.block.parent_nonce):
         return Verdict.PARENT_MISSING
-    call.draft.put(key, PlacedOrders(held.quotes, [*held.blocks, order]))
+    call.draft.put(key, PlacedOrders(stored.quotes, [*stored.blocks, order]))
     return Verdict.ACCEPTED
 
 
 def _open_row(draft: Draft, market: Market, start_s: int, slots: int) -> list[SlotState]:
-    """Return slots from this one on, as far as they are open, clear together, and not yet did."""
-    found: list[SlotState] = []
-    while len(found) < slots:
-        at_s = start_s + len(found) * market.slot_length_s
+    """Return the consecutive slots from this one that are open, uncleared and in one batch."""
+    states: list[SlotState] = []
+    while len(states) < slots:
+        at_s = start_s + len(states) * market.slot_length_s
         slot = draft.get(slot_key(market.market, at_s), SlotState)
         if slot is None or slot.phase != Phase.OPEN:
             break
-        if found and slot.opened_phase != found[0].opened_phase:
+        if states and slot.opened_phase != states[0].opened_phase:
             break
         if draft.get(outcome_key(market.market, at_s), SlotOutcome) is not None:
             break
-        found.append(slot)
-    return found
+        states.append(slot)
+    return states
 
 
 def _has_parent(call: Call, market: Market, start_s: int, nonce: int) -> bool:
-    """Tell whether the sender has this block among the slots that clear together, or needs none."""
+    """Return whether a block needs no parent, or the sender has it in the same batch."""
     if nonce == NO_PARENT:
         return True
     for at_s in opened_together(call.draft, market, start_s):
         key = position_key("placed", call.sender, market.market, at_s)
-        held = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
-        if any(one.nonce == nonce for one in held.blocks):
+        stored = call.draft.get(key, PlacedOrders) or NOTHING_PLACED
+        if any(block.nonce == nonce for block in stored.blocks):
             return True
     return False
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:
-    """Take back an order, given the slot in which it begins; False when there is none.
+    """Cancel an order by its first slot and nonce; return False if there is none.
 
-    The day must not have been cleared.
+    Orders of a day that has been cleared cannot be cancelled.
     """
     key = position_key("placed", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, PlacedOrders)
+    stored = call.draft.get(key, PlacedOrders)
     cleared = call.draft.get(outcome_key(body.market, body.slot_start_s), SlotOutcome)
-    if held is None or cleared is not None:
+    if stored is None or cleared is not None:
         return False
-    left = PlacedOrders(
-        [one for one in held.quotes if one.nonce != body.order_nonce],
-        [one for one in held.blocks if one.nonce != body.order_nonce],
+    remaining = PlacedOrders(
+        [order for order in stored.quotes if order.nonce != body.order_nonce],
+        [order for order in stored.blocks if order.nonce != body.order_nonce],
     )
-    if left == held:
+    if remaining == stored:
         return False
-    call.draft.put_or_delete(key, None if left == NOTHING_PLACED else left)
+    call.draft.put_or_delete(key, None if remaining == NOTHING_PLACED else remaining)
     return True

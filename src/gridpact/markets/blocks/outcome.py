@@ -1,4 +1,4 @@
-"""What a run with blocks came to beyond what every market has."""
+"""Results of a run that are specific to the block auction."""
 
 from __future__ import annotations
 
@@ -9,39 +9,39 @@ from gridpact.core.model import Side
 
 @dataclass(frozen=True, slots=True)
 class BlockResult:
-    """One block and what became of it."""
+    """Clearing result of one block."""
 
     participant_id: str
     side: Side
     price_micro_per_kwh: int
-    """Its limit."""
+    """Limit price."""
     energy_wh: int
     earliest_s: int
     """Start of the first slot in which it could begin."""
     latest_s: int
-    """Start of the last one."""
+    """Start of the last slot in which it could begin."""
     accepted_s: int | None
     """Start of the slot in which it begins; None when it is not accepted."""
     paid_nano: int
-    """What its energy comes to at the prices of its slots, without fees; 0 when not accepted."""
+    """Value of its energy at the clearing prices, without fees; 0 if rejected."""
     regretted: bool
-    """Whether it is not accepted, although it would gain at the prices."""
+    """Whether it was paradoxically rejected, that is, despite being in the money."""
 
 
 @dataclass(frozen=True, slots=True)
 class DayResult:
-    """Slots that cleared together."""
+    """Result of the slots that cleared jointly."""
 
     start_s: int
     gain_nano: int
-    """What buyers would have paid at most, less what sellers would have taken at least."""
+    """Social welfare: the buyers' willingness to pay minus the sellers' asking prices."""
     gap_nano: int
-    """How much more another choice of blocks might have gained; 0: none would."""
+    """Upper bound on the extra welfare of any other selection; 0 if optimal."""
     blocks: tuple[BlockResult, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class BlockOutcome:
-    """A whole run."""
+    """Daily results of a whole run."""
 
     days: tuple[DayResult, ...]

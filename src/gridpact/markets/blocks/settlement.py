@@ -1,4 +1,4 @@
-"""From closed gates to bills: proposals, the clearing of a day, and what meters confirm of it."""
+"""Ledger steps of the block auction after gate closure: proposals, clearing and settlement."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.settlement import registers_of
 from gridpact.ledger.settlement.sharing import exchange_lines, in_proportion, shared_id
 from gridpact.markets.blocks.book import Book, book_of, opened_together
-from gridpact.markets.blocks.clearing import Cleared, clear_day
+from gridpact.markets.blocks.clearing import DayClearing, clear_day
 from gridpact.markets.blocks.terms import (
     Accepted,
     BestProposal,
@@ -33,9 +33,9 @@ from gridpact.markets.blocks.terms import (
 
 
 def propose(call: Call, body: ProposalBody, _: None) -> Verdict:
-    """Check a choice of blocks, and keep it if it gains more than all before.
+    """Validate a selection of blocks, and store it if it has the highest welfare so far.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, then those of
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, then those of
     `clear_day`; OVERFLOW of the gain.
     """
     draft, market = call.draft, call.rules.markets.get(body.market)
@@ -60,35 +60,35 @@ def propose(call: Call, body: ProposalBody, _: None) -> Verdict:
 
 
 def _rank(proposal: BestProposal) -> tuple[int, list[tuple[int, int]]]:
-    """Order proposals, the best first; of equal gains the one that names earlier blocks."""
-    accepted = [(one.block, one.later_slots) for one in proposal.accepted]
+    """Return a sort key: highest welfare first, with ties going to earlier blocks."""
+    accepted = [(entry.block, entry.later_slots) for entry in proposal.accepted]
     return (-proposal.gain_nano, accepted)
 
 
 def clear_slot(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
     """Return the slot with its totals, in phase `cleared`.
 
-    The first of the slots that were opened together clears them all; the others only take over
-    what came of it.
+    The first slot of a batch to reach this step clears the whole batch; the others only read their
+    stored result.
     """
     key = outcome_key(market.market, start_s)
     if draft.get(key, SlotOutcome) is None:
         _clear(draft, market, opened_together(draft, market, start_s))
-    came = draft.require(key, SlotOutcome)
+    outcome = draft.require(key, SlotOutcome)
     draft.delete(key)
     return msgspec.structs.replace(
         slot,
         phase=Phase.CLEARED,
-        orders=came.orders,
-        trades=came.trades,
-        traded_wh=came.traded_wh,
-        turnover_nano=came.turnover_nano,
-        reference_price_micro_per_kwh=came.price_micro_per_kwh,
+        orders=outcome.orders,
+        trades=outcome.trades,
+        traded_wh=outcome.traded_wh,
+        turnover_nano=outcome.turnover_nano,
+        reference_price_micro_per_kwh=outcome.price_micro_per_kwh,
     )
 
 
 def _clear(draft: Draft, market: Market, starts: range) -> None:
-    """Give everybody its positions by the best proposal; without one no block is accepted."""
+    """Write all members' positions from the best proposal; without one, reject all blocks."""
     key = best_key(market.market, starts[0])
     best = draft.get(key, BestProposal)
     if best is not None:
@@ -98,7 +98,7 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
     cleared = clear_day(book.day, accepted)
     if isinstance(cleared, Verdict):
         raise InvariantError(f"the best proposal is refused: {cleared.name}")
-    sold_wh, unserved_wh = _traded(book, cleared, accepted)
+    sold_wh, unserved_wh = _compute_positions(book, cleared, accepted)
     for slot, start_s in enumerate(starts):
         price = cleared.prices_micro_per_kwh[slot]
         traded_wh = sum(wh for wh in sold_wh[slot].values() if wh > 0)
@@ -118,10 +118,10 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
         draft.put(outcome_key(market.market, start_s), outcome)
 
 
-def _traded(
-    book: Book, cleared: Cleared, accepted: Sequence[Accepted]
+def _compute_positions(
+    book: Book, cleared: DayClearing, accepted: Sequence[Accepted]
 ) -> tuple[list[dict[str, int]], list[dict[str, int]]]:
-    """Return what each member sells less what it buys, slot by slot, and its bids not served."""
+    """Return each member's net sales and unserved bids, by slot."""
     sold_wh: list[dict[str, int]] = [defaultdict(int) for _ in book.quotes]
     unserved_wh: list[dict[str, int]] = [defaultdict(int) for _ in book.quotes]
     for slot, (ladder, blocks_wh) in enumerate(zip(book.day.slots, cleared.blocks_wh, strict=True)):
@@ -129,9 +129,9 @@ def _traded(
         for (owner, (side, _, energy_wh)), wh in zip(book.quotes[slot], filled, strict=True):
             sold_wh[slot][owner] += wh if side == Side.OFFER else -wh
             unserved_wh[slot][owner] += energy_wh - wh if side == Side.BID else 0
-    for one in accepted:
-        block, (owner, _) = book.day.blocks[one.block], book.senders[one.block]
-        for slot, wh in enumerate(block.taken_wh, block.first + one.later_slots):
+    for entry in accepted:
+        block, (owner, _) = book.day.blocks[entry.block], book.senders[entry.block]
+        for slot, wh in enumerate(block.taken_wh, block.first + entry.later_slots):
             sold_wh[slot][owner] -= wh
     return sold_wh, unserved_wh
 
@@ -139,19 +139,19 @@ def _traded(
 def divide(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Divide a slot among its buyers and sellers, as far as their meters confirm what they traded.
+    """Return a slot's bill lines for the traded energy that the meters confirm.
 
-    A buyer that took less than it wanted has that part of what it bought. What one side then has
-    too much is with the grid, for everybody in the same proportion.
+    A buyer's purchase is scaled by the ratio of its consumption to its bids. The excess of the long
+    side is then settled with the grid, pro rata.
     """
     confirmed_wh: dict[Side, dict[str, int]] = {side: {} for side in Side}
     for key in draft.group(position_group("positions", market.market, start_s)):
         owner, position = owner_of(key), draft.require(key, Position)
-        seen = registers_of(readings[owner])
+        registers = registers_of(readings[owner])
         if position.net_wh > 0:
-            confirmed_wh[Side.OFFER][owner] = min(seen.surplus_wh, position.net_wh)
+            confirmed_wh[Side.OFFER][owner] = min(registers.surplus_wh, position.net_wh)
         else:
-            taken_wh = min(seen.need_wh, position.wanted_wh)
+            taken_wh = min(registers.need_wh, position.wanted_wh)
             part_wh = floor_divide(-position.net_wh * taken_wh, position.wanted_wh)
             confirmed_wh[Side.BID][owner] = part_wh
     shared_wh = min(sum(side.values()) for side in confirmed_wh.values())
@@ -165,7 +165,7 @@ def divide(
 
 
 def residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
-    """Tell how far a slot is from everything being sold that is bought."""
+    """Return the mismatch between a slot's sales and purchases; 0 if they balance."""
     keys = draft.group(position_group("positions", market, start_s))
     net_wh = [draft.require(key, Position).net_wh for key in keys]
     return (

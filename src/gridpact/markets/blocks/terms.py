@@ -1,4 +1,4 @@
-"""Orders, proposals and positions of the market `blocks`, as they are sent and kept."""
+"""Transaction types and state entries of the block auction."""
 
 from __future__ import annotations
 
@@ -11,56 +11,56 @@ NO_PARENT = 0
 
 
 class BlockRules(Wire, frozen=True):
-    """What a genesis file fixes about such a market."""
+    """Genesis parameters of a block auction."""
 
     orders_per_slot: PositiveQuantity
-    """Most orders of one member that begin in the same slot."""
+    """Maximum number of a member's orders with the same first slot."""
 
 
 def block_market(market: str, slot_length_s: int, orders_per_slot: int = 20) -> Market:
-    """Return a market of blocks, for a genesis file."""
+    """Return the definition of a block auction for a genesis file."""
     return Market(market, slot_length_s, "blocks", BlockRules(orders_per_slot))
 
 
 class Quote(Wire, frozen=True):
-    """Energy of one slot at a price; any part of it may trade."""
+    """A divisible order for one slot."""
 
     side: Side
     price_micro_per_kwh: Quantity
-    """The most that a buyer pays before the network fee, or the least that a seller takes."""
+    """A buyer's maximum price before the network fee, or a seller's minimum price."""
     energy_wh: Quantity
-    """0: nothing in this slot."""
+    """Energy in this slot; 0 for no quote."""
 
 
 class QuotesPayload(Wire, frozen=True):
-    """One quote for each slot of a row, each by itself."""
+    """Independent quotes for consecutive slots, one per slot."""
 
     quotes: list[Quote]
 
 
 class BlockPayload(Wire, frozen=True):
-    """Energy of several slots that trades whole or not at all."""
+    """A fill-or-kill order over consecutive slots."""
 
     side: Side
     price_micro_per_kwh: Quantity
-    """Limit of the mean price over its energy, as of a quote."""
+    """Limit on the volume-weighted mean price, before the network fee."""
     energy_wh: list[Quantity]
-    """Slot by slot."""
+    """Energy of each slot."""
     later_slots: Quantity
-    """How many slots later it may begin at most."""
+    """Maximum delay of its start, in slots."""
     parent_nonce: Natural
-    """Another block of the sender, without which this one is not accepted; 0 for none."""
+    """Nonce of the sender's linked block that must be accepted too; 0 for none."""
 
 
 class PlacedQuotes(Wire, frozen=True):
-    """Quotes as the state holds them."""
+    """Stored form of a member's quotes."""
 
     nonce: Natural
     quotes: list[Quote]
 
 
 class PlacedBlock(Wire, frozen=True):
-    """A block as the state holds it."""
+    """Stored form of a block order."""
 
     nonce: Natural
     block: BlockPayload
@@ -77,55 +77,57 @@ class Accepted(Wire, frozen=True):
     """A block that a proposal accepts."""
 
     block: Natural
-    """Its place among all blocks of the day, by member and nonce."""
+    """Index among all blocks of the day, sorted by member and nonce."""
     later_slots: Natural
-    """How many slots after its first one it begins."""
+    """Delay of its start, in slots."""
 
 
 class ProposalBody(Wire, frozen=True):
-    """Which blocks to accept; replicas compute all else."""
+    """A proposed selection of blocks, from which replicas compute the clearing."""
 
     market: Name
     slot_start_s: Natural
-    """First of the slots that clear together."""
+    """Start of the first of the slots that clear jointly."""
     accepted: list[Accepted]
-    """By place."""
+    """Accepted blocks, sorted by index."""
 
 
 class BestProposal(Wire, frozen=True):
-    """The proposal with the largest gain so far."""
+    """The proposal with the highest welfare so far."""
 
     gain_nano: Int64
     accepted: list[Accepted]
 
 
 class SlotOutcome(Wire, frozen=True):
-    """What the clearing of a day came to in one of its slots, until the slot is `cleared` too."""
+    """One slot's result of the day's clearing, stored until the slot reaches `cleared`."""
 
     orders: Natural
     trades: Natural
-    """Members that buy."""
+    """Number of members with a net purchase."""
     traded_wh: Natural
     turnover_nano: Int64
     price_micro_per_kwh: Int64
-    """-1 where nothing is traded."""
+    """Clearing price; -1 if nothing is traded."""
 
 
 class Position(Wire, frozen=True):
-    """What a member has bought or sold in a slot."""
+    """A member's net traded energy in a slot."""
 
     net_wh: Int64
     """+ sold, - bought."""
     wanted_wh: Natural
-    """What it would have bought if all of its quotes had been served. What meters saw counts in
-    proportion to it, so asking for more than is needed gains nothing."""
+    """Net purchase if all its bids had been served.
+
+    Metered consumption is settled relative to it, so bidding for more than is needed gains nothing.
+    """
 
 
 def best_key(market: str, start_s: int) -> str:
-    """BestProposal of the slots that were opened together with this one, the first of them."""
+    """Return the state key of the `BestProposal` of the batch that starts with this slot."""
     return f"proposal/{market}/{start_s}"
 
 
 def outcome_key(market: str, start_s: int) -> str:
-    """SlotOutcome of a slot that waits for its phase `cleared`."""
+    """Return the state key of a slot's pending `SlotOutcome`."""
     return f"outcome/{market}/{start_s}"

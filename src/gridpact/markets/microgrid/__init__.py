@@ -1,1 +1,1 @@
-"""Microgrids that bargain over a window of slots, [AEPS22]."""
+"""Nash bargaining among microgrids over a window of slots, [AEPS22]."""

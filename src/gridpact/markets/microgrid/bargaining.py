@@ -1,11 +1,11 @@
-"""Bargains of microgrids: bids over a window, and clearings that anybody with the duty may propose.
+"""Ledger rules of microgrid bargaining: bids over a window, and proposed clearings.
 
-No replica solves anything. A clearing proves by its certificate that it is feasible, that it is as
-good as the market demands, and that what each gets is what the rule gives; among those that do
-the one with the smallest costs counts, so who proposes first gains nothing.
+Replicas solve nothing. A clearing's certificate proves that it is feasible, that it is within the
+market's optimality gap, and that its transfers follow the bargaining rule. The valid clearing with
+the lowest cost wins, so proposing first brings no advantage.
 
-Source: [AEPS22], section 3, contract SC1 (requests, disagreement, bargain). Ours: proofs in place
-of the trust in a leader; the deposit is the worst case and no number of the bidder's.
+Source: [AEPS22], section 3, contract SC1 (requests, disagreement, bargain). Ours: proofs replace
+trust in a leader; the deposit is the worst-case cost rather than a number chosen by the bidder.
 """
 
 from __future__ import annotations
@@ -55,21 +55,20 @@ _FIRST_CLEARING_VERDICT = 60
 
 
 def clearing_key(market: str, start_s: int) -> str:
-    """Name the best clearing of a closed slot that was proposed so far."""
+    """Return the state key of the best clearing proposed so far for a closed slot."""
     return f"clearing/{market}/{start_s}"
 
 
 def tariffs_of_window(draft: Draft, market: Market, start_s: int) -> list[SlotTariff]:
-    """Tariffs of the window that begins with an open or later slot.
+    """Return the tariffs of the window that begins with a slot that has been opened.
 
-    The window goes on as long as slots follow that were opened with this one or before it and are
-    of its billing day. All that is fixed when the slot opens, so a bid that fits its window then
-    fits it for good, whatever tariffs come or change meanwhile.
+    The window covers the following slots of the same billing day that were opened no later than
+    this one. This is fixed when the slot opens, so later tariffs cannot invalidate a bid.
     """
     first = draft.require(slot_key(market.market, start_s), SlotState)
-    found = [first.tariff]
-    while len(found) < PERIODS_MAX:
-        at_s = start_s + len(found) * market.slot_length_s
+    tariffs = [first.tariff]
+    while len(tariffs) < PERIODS_MAX:
+        at_s = start_s + len(tariffs) * market.slot_length_s
         slot = draft.get(slot_key(market.market, at_s), SlotState)
         if (
             slot is None
@@ -77,8 +76,8 @@ def tariffs_of_window(draft: Draft, market: Market, start_s: int) -> list[SlotTa
             or slot.tariff.billing_day != first.tariff.billing_day
         ):
             break
-        found.append(slot.tariff)
-    return found
+        tariffs.append(slot.tariff)
+    return tariffs
 
 
 def terms_of_window(rules: BargainRules, tariffs: list[SlotTariff]) -> MicrogridTerms:
@@ -95,17 +94,17 @@ def terms_of_window(rules: BargainRules, tariffs: list[SlotTariff]) -> Microgrid
 
 
 def place_stepped_bid(call: Call, body: PlaceBid, payload: SteppedBidPayload) -> Verdict:
-    """Keep a bid whose green demand is in steps. Refusals: as of `place_bid`."""
+    """Place a bid with stepped green demand. Rejections are those of `place_bid`."""
     return _place(call, body, payload.bid)
 
 
 def place_bid(call: Call, body: PlaceBid, payload: BidPayload) -> Verdict:
-    """Keep the sender's bid and hold the most that the slot can cost it.
+    """Store the sender's bid and escrow its worst-case cost of the slot.
 
-    Lower steps of its green demand have an entry of their own; a bid of one step leaves the same
-    state whichever kind it came in.
+    Lower steps of the green demand are stored in a separate entry, so a single-step bid leaves the
+    same state whichever transaction kind carried it.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, TOO_MANY_ORDERS,
     INSUFFICIENT_FUNDS, METER_MISSING, MECHANISM_WRONG, WINDOW_WRONG, BID_WRONG.
     """
     return _place(call, body, payload.bid)
@@ -119,14 +118,14 @@ def _place(call: Call, body: PlaceBid, bid: MicrogridBid) -> Verdict:
     key = position_key("bids", call.sender, body.market, body.slot_start_s)
     if call.draft.entry(key) is not None:
         return Verdict.TOO_MANY_ORDERS
-    judged = _judged(call.draft, market, body.slot_start_s, bid)
-    escrow = judged if not isinstance(judged, Verdict) else 0
+    result = _validate_bid(call.draft, market, body.slot_start_s, bid)
+    escrow = result if not isinstance(result, Verdict) else 0
     if not account.can_hold(escrow):
         return Verdict.INSUFFICIENT_FUNDS
     if not is_metered(call, slot):
         return Verdict.METER_MISSING
-    if isinstance(judged, Verdict):
-        return judged
+    if isinstance(result, Verdict):
+        return result
     call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
     call.draft.put(key, SlotBid(call.envelope.nonce, without_steps(bid), escrow))
     if steps := lower_steps(bid):
@@ -135,8 +134,8 @@ def _place(call: Call, body: PlaceBid, bid: MicrogridBid) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _judged(draft: Draft, market: Market, start_s: int, bid: MicrogridBid) -> int | Verdict:
-    """Return the escrow of a bid, or the refusal."""
+def _validate_bid(draft: Draft, market: Market, start_s: int, bid: MicrogridBid) -> int | Verdict:
+    """Return the escrow of a valid bid, or the rejection code."""
     from gridpact.markets.microgrid.exact import bid_fits, exposure_nano
 
     rules = bargain_rules(market)
@@ -154,12 +153,12 @@ def _judged(draft: Draft, market: Market, start_s: int, bid: MicrogridBid) -> in
 
 
 def cancel_bid(call: Call, body: CancelOrder) -> bool:
-    """Take a bid back and free what is held for it; False when there is none of this nonce."""
+    """Cancel a bid and release its escrow; return False if the nonce is unknown."""
     key = position_key("bids", call.sender, body.market, body.slot_start_s)
-    held = call.draft.get(key, SlotBid)
-    if held is None or held.nonce != body.order_nonce:
+    stored = call.draft.get(key, SlotBid)
+    if stored is None or stored.nonce != body.order_nonce:
         return False
-    call.draft.post(Leg(account_key(call.sender), held.escrow_nano, -held.escrow_nano))
+    call.draft.post(Leg(account_key(call.sender), stored.escrow_nano, -stored.escrow_nano))
     call.draft.delete(key)
     steps_key = position_key("steps", call.sender, body.market, body.slot_start_s)
     if call.draft.entry(steps_key) is not None:
@@ -168,7 +167,7 @@ def cancel_bid(call: Call, body: CancelOrder) -> bool:
 
 
 def bids_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotBid]:
-    """All bids of a slot with their steps, by microgrid in the order of their ids."""
+    """Return all bids of a slot with their steps, by microgrid in id order."""
     keys = sorted(draft.group(position_group("bids", market, start_s)), key=owner_of)
     bids = {owner_of(key): draft.require(key, SlotBid) for key in keys}
     for key in draft.group(position_group("steps", market, start_s)):
@@ -182,14 +181,14 @@ def bids_of(draft: Draft, market: str, start_s: int) -> dict[str, SlotBid]:
 
 
 def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) -> Verdict:
-    """Check a clearing in exact integers and keep it when it is the best so far.
+    """Verify a clearing in exact integers, and store it if it is the best so far.
 
-    One bid must not keep all others from clearing, so a proposer may leave microgrids out, such as
-    one whose storage shifts more into the first slot than deposits cover. A clearing that leaves
-    out fewer always counts before it.
+    One bid must not block all others, so a proposer may exclude microgrids, such as one whose
+    storage shifts more into the first slot than the deposits cover. A clearing with fewer
+    exclusions always ranks higher.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, LEFT_OUT_WRONG, then what
-    the certificate's check says first, DEPOSIT_SHORT; OVERFLOW of the costs of all.
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, MECHANISM_WRONG, NOT_CLEARING, LEFT_OUT_WRONG, then
+    the first failure of the certificate check, DEPOSIT_SHORT; OVERFLOW of the total cost.
     """
     from gridpact.markets.microgrid.exact import plan_of, verify
 
@@ -203,24 +202,31 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
     rules = bargain_rules(market)
     if rules is None:
         return Verdict.MECHANISM_WRONG
-    everybody = bids_of(draft, body.market, start_s)
-    if slot.phase != Phase.CLOSED or not everybody:
+    all_bids = bids_of(draft, body.market, start_s)
+    if slot.phase != Phase.CLOSED or not all_bids:
         return Verdict.NOT_CLEARING
-    bids = {owner: held for owner, held in everybody.items() if owner not in body.left_out}
-    if body.left_out != [owner for owner in everybody if owner not in bids] or not bids:
+    bids = {owner: stored for owner, stored in all_bids.items() if owner not in body.left_out}
+    if body.left_out != [owner for owner in all_bids if owner not in bids] or not bids:
         return Verdict.LEFT_OUT_WRONG
     terms = terms_of_window(rules, tariffs_of_window(draft, market, start_s))
-    found = verify(
-        terms, [held.bid for held in bids.values()], weights_of(rules, bids), payload, rules.gap_ppb
+    failure = verify(
+        terms,
+        [stored.bid for stored in bids.values()],
+        weights_of(rules, bids),
+        payload,
+        rules.gap_ppb,
     )
-    if found:
-        return Verdict(_FIRST_CLEARING_VERDICT + found)
+    if failure:
+        return Verdict(_FIRST_CLEARING_VERDICT + failure)
     plan = plan_of(payload, len(bids), len(terms.retail_micro_per_kwh))
-    offered = {owner: held.bid for owner, held in bids.items()}
+    offered = {owner: stored.bid for owner, stored in bids.items()}
     first = plan[:, :, 0].tolist()
     agreements = agreements_of(terms, offered, first, payload.first_transfer_nano)
-    held_nano = [held.escrow_nano for held in bids.values()]
-    if any(one.escrow_nano > most for one, most in zip(agreements, held_nano, strict=True)):
+    deposits_nano = [stored.escrow_nano for stored in bids.values()]
+    if any(
+        agreement.escrow_nano > deposit
+        for agreement, deposit in zip(agreements, deposits_nano, strict=True)
+    ):
         return Verdict.DEPOSIT_SHORT
     _keep_best(
         call,
@@ -236,10 +242,10 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
 
 
 def _keep_best(call: Call, key: str, clearing: Clearing) -> None:
-    """Put a clearing in the place of a worse one.
+    """Store a clearing if it ranks higher than the stored one.
 
-    Of one clearing from two senders the smaller salt stays, so that their order leaves no trace.
-    For the same reason an overflow is told whether the clearing would stay or not.
+    If two senders propose the same clearing, the smaller salt wins, so the state does not depend on
+    their order. For the same reason, an overflow is raised even for a clearing that would lose.
     """
     if not fits_int64(clearing.costs_nano):
         raise AmountOverflowError(key)
@@ -251,7 +257,7 @@ def _keep_best(call: Call, key: str, clearing: Clearing) -> None:
 
 def weights_of(rules: BargainRules, bids: dict[str, SlotBid]) -> list[int]:
     """Return the bargaining weight of each bidder."""
-    named = {each.party: each.weight for each in rules.weights}
+    named = {entry.party: entry.weight for entry in rules.weights}
     return [named.get(owner, 1) for owner in bids]
 
 
@@ -269,7 +275,7 @@ def agreements_of(
 
     Args:
         first: that slot's plan, by column and microgrid.
-        transfer_nano: what each receives for it.
+        transfer_nano: the transfer that each microgrid receives for it.
     """
     from gridpact.core.model.microgrids import Column
     from gridpact.markets.microgrid.exact import flows_wh
@@ -310,7 +316,7 @@ def agreements_of(
 
 
 def clear_bargain(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-    """Turn the best clearing into agreements; without one free all escrow and trade nothing.
+    """Turn the best clearing into agreements; without one, release all escrow.
 
     Returns:
         The slot with its public totals, in phase `cleared`.
@@ -323,19 +329,19 @@ def clear_bargain(draft: Draft, market: Market, start_s: int, slot: SlotState) -
         owners = [owner for owner in bids if owner not in clearing.left_out]
         agreed = dict(zip(owners, clearing.agreements, strict=True))
         draft.delete(key)
-    for owner, held in bids.items():
+    for owner, stored in bids.items():
         promise = agreed.get(owner)
-        freed = held.escrow_nano - (promise.escrow_nano if promise is not None else 0)
+        freed = stored.escrow_nano - (promise.escrow_nano if promise is not None else 0)
         if freed:
             draft.post(Leg(account_key(owner), freed, -freed))
         if promise is not None:
             draft.put(position_key("agreements", owner, market.market, start_s), promise)
-    sales = [flow.energy_wh for one in agreed.values() for flow in one.sales]
+    sales = [flow.energy_wh for agreement in agreed.values() for flow in agreement.sales]
     return msgspec.structs.replace(
         slot,
         phase=Phase.CLEARED,
         orders=len(bids),
         trades=len(sales),
         traded_wh=sum(sales),
-        turnover_nano=sum(max(0, one.transfer_nano) for one in agreed.values()),
+        turnover_nano=sum(max(0, agreement.transfer_nano) for agreement in agreed.values()),
     )

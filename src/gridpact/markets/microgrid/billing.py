@@ -1,4 +1,4 @@
-"""From agreements and readings to bills of microgrids: `metered -> settled`, and corrections.
+"""Billing of microgrids from agreements and readings: `metered -> settled`, and corrections.
 
 Source: [AEPS22], section 3, contract SC2 (check, pay).
 """
@@ -16,10 +16,10 @@ from gridpact.ledger.settlement import reading_reference
 from gridpact.markets.microgrid.settlement import Metered, bargain_lines
 
 
-class Bargained(Settling):
-    """Bills have transfers, compensation, fees and the rest with the grid.
+class BargainSettlement(Settling):
+    """Settlement with transfers, compensation, fees and the residual exchange with the grid.
 
-    A later reading of a seller may change what its buyers are owed.
+    A seller's corrected reading may change the compensation of its buyers.
     """
 
     def bills(
@@ -31,13 +31,13 @@ class Bargained(Settling):
             slot_start_s=start_s,
             tariff=slot.tariff,
             agreements=agreements_of(draft, market.market, start_s),
-            metered={owner: metered_in(seen) for owner, seen in readings.items()},
+            metered={owner: metered_in(own_readings) for owner, own_readings in readings.items()},
         )
         return lines, None
 
 
 def agreements_of(draft: Draft, market: str, start_s: int) -> dict[str, Agreement]:
-    """All agreements of a slot, by microgrid in the order of their ids."""
+    """Return all agreements of a slot, by microgrid in id order."""
     keys = sorted(draft.group(position_group("agreements", market, start_s)), key=owner_of)
     return {owner_of(key): draft.require(key, Agreement) for key in keys}
 
@@ -52,6 +52,6 @@ def metered_in(readings: Sequence[Reading]) -> Metered:
 
 
 def escrow_nano(draft: Draft, owner: str, market: str, start_s: int) -> int:
-    """Return what is held for a microgrid's agreement."""
-    held = draft.get(position_key("agreements", owner, market, start_s), Agreement)
-    return held.escrow_nano if held is not None else 0
+    """Return the escrow of a microgrid's agreement."""
+    agreement = draft.get(position_key("agreements", owner, market, start_s), Agreement)
+    return agreement.escrow_nano if agreement is not None else 0

@@ -1,6 +1,6 @@
-"""What green demand in steps is worth: the first step is served first, the last goes short first.
+"""Stepped green demand: the first step is served first, and the last is shed first.
 
-Knows no plan and no market; a bid without lower steps has one loss for all.
+This module is independent of plans and markets. A bid without lower steps has one shortage cost.
 """
 
 from __future__ import annotations
@@ -20,31 +20,31 @@ def lower_steps(bid: MicrogridBid) -> list[GreenStep]:
 
 
 def without_steps(bid: MicrogridBid) -> MicrogridBid:
-    """Return the bid as if all of its green demand were worth what the first step is."""
+    """Return the bid with all its green demand valued at the first step."""
     return MicrogridBid(*(getattr(bid, name) for name in MicrogridBid.__struct_fields__))
 
 
 def with_steps(bid: MicrogridBid, steps: Sequence[GreenStep]) -> MicrogridBid:
-    """Return the bid with these lower steps, as it is where there are none."""
+    """Return the bid with these lower steps, or unchanged if there are none."""
     if not steps:
         return bid
     return SteppedBid(**msgspec.structs.asdict(without_steps(bid)), lower_steps=list(steps))
 
 
 def later_steps(steps: Sequence[GreenStep], period: int) -> list[GreenStep]:
-    """Return the same steps for the periods from one on."""
+    """Return the steps restricted to the periods from `period` onwards."""
     return [msgspec.structs.replace(step, energy_wh=step.energy_wh[period:]) for step in steps]
 
 
-def fitted_steps(
+def fit_steps(
     steps: Sequence[GreenStep], stated_wh: Sequence[int], demand_wh: Sequence[int]
 ) -> list[GreenStep]:
-    """Return the lower steps of a green demand that was cut: the lowest lose their energy first.
+    """Return the lower steps of a reduced green demand; the lowest steps are reduced first.
 
     Args:
-        steps: as stated.
-        stated_wh: whole green demand, as stated, of each period.
-        demand_wh: what is left of it.
+        steps: the original lower steps.
+        stated_wh: the original total green demand of each period.
+        demand_wh: the reduced total of each period.
     """
     if not steps:
         return []
@@ -53,45 +53,45 @@ def fitted_steps(
         max(stated, sum(part)) - demand
         for stated, demand, part in zip(stated_wh, demand_wh, parts, strict=True)
     ]
-    found = []
+    reduced = []
     for step in reversed(steps):
         cut = [min(pair) for pair in zip(excess, step.energy_wh, strict=True)]
         excess = [wh - less for wh, less in zip(excess, cut, strict=True)]
         left = [wh - less for wh, less in zip(step.energy_wh, cut, strict=True)]
-        found.append(GreenStep(left, step.shortage_micro_per_kwh))
-    return found[::-1]
+        reduced.append(GreenStep(left, step.shortage_micro_per_kwh))
+    return reduced[::-1]
 
 
 def step_problems(where: str, bid: MicrogridBid) -> list[Problem]:
-    """Return what is wrong with the lower steps of a bid whose green demand is in order."""
+    """Return the problems of a bid's lower steps, assuming that its green demand is valid."""
     steps, periods = lower_steps(bid), len(bid.green_demand_wh)
     if not steps:
         return []
-    found: list[Problem] = []
+    problems: list[Problem] = []
     if len(steps) >= STEPS_MAX:
         fact = f"has {len(steps)} steps below the first; allowed: 0..{STEPS_MAX - 1}"
-        found.append(Problem(f"{where}.lower_steps", f"{fact}; join the lowest"))
+        problems.append(Problem(f"{where}.lower_steps", f"{fact}; join the lowest"))
     before = bid.shortage_micro_per_kwh
-    for place, step in enumerate(steps):
-        at, loss = f"{where}.lower_steps[{place}]", step.shortage_micro_per_kwh
+    for index, step in enumerate(steps):
+        at, loss = f"{where}.lower_steps[{index}]", step.shortage_micro_per_kwh
         if len(step.energy_wh) != periods:
             fact = f"has {len(step.energy_wh)} periods, the green demand has {periods}"
-            found.append(Problem(f"{at}.energy_wh", f"{fact}; give one number for each"))
+            problems.append(Problem(f"{at}.energy_wh", f"{fact}; give one number for each"))
         if loss >= before:
             fact = f"{loss} is not below the loss of the step before, {before}"
             remedy = "state steps in falling order of their losses"
-            found.append(Problem(f"{at}.shortage_micro_per_kwh", f"{fact}; {remedy}"))
+            problems.append(Problem(f"{at}.shortage_micro_per_kwh", f"{fact}; {remedy}"))
         before = loss
     for period, parts in enumerate(zip(*(step.energy_wh for step in steps), strict=False)):
         demand = bid.green_demand_wh[period] if period < periods else 0
         if sum(parts) > demand:
             fact = f"{sum(parts)} Wh in period {period} are more than the whole green demand"
-            found.append(Problem(f"{where}.lower_steps", f"{fact}; allowed: 0..{demand} Wh"))
-    return found
+            problems.append(Problem(f"{where}.lower_steps", f"{fact}; allowed: 0..{demand} Wh"))
+    return problems
 
 
 def loss_nano(bid: MicrogridBid, period: int, short_wh: int) -> int:
-    """Return the loss of a period in which so much of the green demand is not met."""
+    """Return the shortage cost of a period in which `short_wh` of green demand is unmet."""
     loss = 0
     for step in reversed(lower_steps(bid)):
         part_wh = min(short_wh, step.energy_wh[period])
@@ -101,16 +101,16 @@ def loss_nano(bid: MicrogridBid, period: int, short_wh: int) -> int:
 
 
 def mean_loss_micro_per_kwh(bid: MicrogridBid, served_wh: int, purchased_wh: int) -> int:
-    """Return what a kWh purchased in the first period is worth to the green demand, rounded up.
+    """Return the mean shortage cost per kWh that first-period purchases avoid, rounded up.
 
-    It is the mean over the last steps served, as far as purchases serve them: whatever part does
-    not come, the buyer loses no more than so much for each kWh of it, as the lowest go short first.
-    Who purchases to store has the loss of the first step, which later periods may lose.
+    The mean is over the last steps served, as far as purchases serve them. Because the lowest steps
+    are shed first, it bounds the buyer's loss per kWh for any undelivered part. A buyer that
+    purchases for storage gets the cost of the first step, which later periods may lose.
 
     Args:
-        bid: of the buyer.
-        served_wh: of its green demand, as planned.
-        purchased_wh: from others, as planned.
+        bid: the buyer's bid.
+        served_wh: its planned served green demand.
+        purchased_wh: its planned purchases from other microgrids.
     """
     served_wh = max(served_wh, 1)
     lost_wh = max(1, min(served_wh, purchased_wh))

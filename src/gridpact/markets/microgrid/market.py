@@ -1,4 +1,4 @@
-"""Microgrids that bargain, as a mechanism of the ledger."""
+"""Microgrid bargaining as a market mechanism of the ledger."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from gridpact.markets.microgrid.bargaining import (
     propose_clearing,
 )
 from gridpact.markets.microgrid.billing import (
-    Bargained,
+    BargainSettlement,
     agreements_of,
     escrow_nano,
     metered_in,
@@ -30,12 +30,12 @@ from gridpact.markets.microgrid.rules import BargainRules, rule_problems
 from gridpact.markets.microgrid.settlement import charged_wh, deliver
 
 
-def _bid_nano(held: SlotBid, phase: Phase) -> int:
-    return held.escrow_nano if phase < Phase.CLEARED else 0
+def _bid_nano(bid: SlotBid, phase: Phase) -> int:
+    return bid.escrow_nano if phase < Phase.CLEARED else 0
 
 
-def _agreed_nano(held: Agreement, phase: Phase) -> int:
-    return held.escrow_nano if phase < Phase.SETTLED else 0
+def _agreed_nano(agreement: Agreement, phase: Phase) -> int:
+    return agreement.escrow_nano if phase < Phase.SETTLED else 0
 
 
 def _unmetered_wh(
@@ -52,31 +52,34 @@ def _unmetered_wh(
 def _purchases_wh(
     draft: Draft, market: Market, start_s: int, _: SlotState
 ) -> dict[str, tuple[int, int]]:
-    """Return what came from other microgrids and stayed, and what the grid supplied."""
+    """Return each microgrid's energy consumed from other microgrids and from the grid."""
     name = market.market
     chosen = {
-        owner: choose_readings(held.readings)
-        for owner, held in readings_of(draft, name, start_s).items()
+        owner: choose_readings(stored.readings)
+        for owner, stored in readings_of(draft, name, start_s).items()
     }
-    given_wh = {
-        owner: metered_net_wh(seen) + _unmetered_wh(draft, name, start_s, owner, seen)
-        for owner, seen in chosen.items()
+    net_export_wh = {
+        owner: metered_net_wh(readings) + _unmetered_wh(draft, name, start_s, owner, readings)
+        for owner, readings in chosen.items()
     }
     received_wh = dict.fromkeys(chosen, 0)
     for seller, agreement in agreements_of(draft, name, start_s).items():
         delivery = deliver(agreement, metered_in(chosen[seller]))
         for flow, wh in zip(agreement.sales, delivery.sent_wh, strict=True):
             received_wh[flow.counterparty] += wh
-            given_wh[flow.counterparty] += wh
-            given_wh[seller] -= wh
+            net_export_wh[flow.counterparty] += wh
+            net_export_wh[seller] -= wh
     return {
-        owner: (received - min(received, max(0, given_wh[owner])), max(0, -given_wh[owner]))
+        owner: (
+            received - min(received, max(0, net_export_wh[owner])),
+            max(0, -net_export_wh[owner]),
+        )
         for owner, received in received_wh.items()
     }
 
 
 def _sales(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sale]:
-    """Return what microgrids sent to each other. A bargain has no numbered trades."""
+    """Return the delivered flows between microgrids; a bargain has no numbered trades."""
     chosen = latest_readings(draft, market, start_s)
     return [
         Sale(None, seller, flow.counterparty, sent_wh)
@@ -89,7 +92,7 @@ def _sales(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sal
 
 
 def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
-    """Return what sellers sent of each sale; buyers take whatever comes."""
+    """Return the delivered energy of each sale; buyers always accept the full amount."""
     chosen = latest_readings(draft, market, start_s)
     return [
         Delivery(seller, flow.counterparty, flow.energy_wh, sent_wh, flow.energy_wh)
@@ -101,7 +104,7 @@ def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> lis
 
 
 def _residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
-    """Compare sales with purchases, and what is paid with what is received."""
+    """Return the mismatch between sales and purchases, plus the sum of all transfers."""
     sold = bought = transferred = 0
     for key in draft.group(position_group("agreements", market, start_s)):
         agreement = draft.require(key, Agreement)
@@ -111,10 +114,10 @@ def _residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> in
     return abs(sold - bought) + abs(sold - slot.traded_wh) + abs(transferred)
 
 
-_BARGAINED = Bargained(
+_SETTLEMENT = BargainSettlement(
     archived=("readings", "bids", "agreements", "parts", "steps"), held_nano=escrow_nano
 )
-_STEPS = _BARGAINED.steps(
+_STEPS = _SETTLEMENT.steps(
     (Phase.CLOSED, advance(Phase.CLOSED)),
     (Phase.CLEARED, clear_bargain),
 )

@@ -1,4 +1,4 @@
-"""What a run of microgrids came to beyond what every market has; lists by microgrid."""
+"""Results of a run that are specific to the microgrid market; lists are by microgrid."""
 
 from __future__ import annotations
 
@@ -14,31 +14,30 @@ class MicrogridSlot:
     """One slot after delivery; money in nano-currency."""
 
     refused: str
-    """Why there is no clearing; empty when there is one."""
+    """Reason why the slot was not cleared; empty if it was."""
     agreements: tuple[Agreement, ...]
     """Empty without a clearing."""
     window_surplus_nano: int
-    """What all gain by trade over the window, as the plan has it."""
+    """Planned total gain from trade over the window."""
     first_surplus_nano: int
-    """The slot's part of it; negative when storage moves the gain to later slots."""
+    """This slot's part of the gain; negative if storage shifts it to later slots."""
     content_uwh: tuple[int, ...]
-    """Of each storage after the slot."""
+    """Content of each storage after the slot."""
     sent_wh: tuple[int, ...]
     received_wh: tuple[int, ...]
     missing_wh: tuple[int, ...]
-    """Sold and not delivered."""
+    """Energy sold but not delivered."""
     penalty_nano: tuple[int, ...]
-    """Paid for that."""
+    """Compensation paid for undelivered energy."""
     cost_nano: tuple[int, ...]
-    """Of the slot for each: shortage of green energy, turbine, grid, fees, transfers, penalties."""
+    """Realised cost: green-energy shortage, turbine, grid, fees, transfers and penalties."""
 
 
 @dataclass(frozen=True, slots=True)
 class MicrogridOutcome:
-    """A whole run."""
+    """Slot results and stand-alone costs of a whole run."""
 
     slots: tuple[MicrogridSlot, ...]
-    """As the slots of the run."""
+    """One result per slot of the run."""
     alone_cost_nano: tuple[tuple[int, ...], ...]
-    """By slot and microgrid: what the same days cost when nobody trades, each with its own plan
-    and storage."""
+    """Cost by slot and microgrid without trade, each with its own plan and storage."""

@@ -9,14 +9,14 @@ __all__ = ["BargainRules", "BargainWeight", "bargain_rules", "rule_problems"]
 
 
 def bargain_rules(market: Market) -> BargainRules | None:
-    """Return the market's rules of bargains; None where nobody bargains."""
+    """Return a market's bargaining rules, or None for another kind of market."""
     return market.rules if isinstance(market.rules, BargainRules) else None
 
 
 def rule_problems(market: Market) -> list[str]:
-    """Return what does not fit together in the rules of a market of bargains."""
+    """Return the inconsistencies in a market's bargaining rules."""
     rules = bargain_rules(market)
-    named = [each.party for each in rules.weights] if rules is not None else []
+    named = [entry.party for entry in rules.weights] if rules is not None else []
     if len(set(named)) == len(named):
         return []
     return [f"weights of market {market.market}: each party once; found {named}"]

@@ -1,6 +1,6 @@
-"""What a scenario says of its microgrids beyond load and generation, and the plants it means.
+"""Scenario settings of microgrids: turbines, storage, green demand and forecast errors.
 
-Plants are stated for a slot of the scenario's length, as bids state them.
+As in bids, plant limits are energies per slot of the scenario's length.
 """
 
 from __future__ import annotations
@@ -11,13 +11,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.model import Storage, Turbine
-from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
     from gridpact.core.model import Member, Scenario
     from gridpact.core.model.assets import Battery
 
-SECONDS_PER_HOUR = 3600
 UWH_PER_WH = 10**6
 PERMILLE = 1000
 NO_TURBINE = Turbine(0, 0, 0)
@@ -32,37 +31,37 @@ class SiteStep:
     shortage_micro_per_kwh: int
     green_permille: int = 0
     green_wh: tuple[int, ...] = ()
-    """As in `Site`, and part of what stands there."""
+    """Energy of the step in each slot; it is part of `Site.green_wh`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Site:
-    """One microgrid: `Member.settings` where microgrids bargain."""
+    """`Member.settings` of one microgrid."""
 
     turbine: Turbine = NO_TURBINE
     storage: Storage | None = None
-    """None: the member's battery, if it has one."""
+    """Storage; None uses the member's battery, if it has one."""
     shortage_micro_per_kwh: int = 0
-    """Loss for each kWh of green demand that is not met."""
+    """Shortage cost of each kWh of unmet green demand."""
     green_permille: int = 0
-    """Part of the load that should be green."""
+    """Share of the load that should be green."""
     green_wh: tuple[int, ...] = ()
-    """The same in Wh for each slot of the run, where a file lists it."""
+    """Green demand of each slot of the run, if a file lists it."""
     lower_steps: tuple[SiteStep, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bargaining:
-    """All of them: `Scenario.settings` where microgrids bargain."""
+    """`Scenario.settings` of the microgrid market."""
 
     end_micro_per_kwh: int = MICRO_PER_CURRENCY
-    """Price of stored energy that is missing after a day."""
+    """Penalty for stored energy that is missing at the end of a day."""
     price_max_micro_per_kwh: int = MICRO_PER_CURRENCY
-    """Most that a bid may state as loss or as a turbine's cost; deposits rest on it."""
+    """Highest shortage or turbine cost that a bid may state; deposits depend on it."""
     forecast_error_permille: int = 50
-    """Standard deviation of the last forecast of generation; loads are half as wrong."""
+    """Standard deviation of the last generation forecast's error; half of it for loads."""
     forecast_news_permille: int = 9
-    """Standard deviation of what each slot of waiting adds to it."""
+    """Standard deviation of the error that each further slot of lead time adds."""
 
 
 def bargaining_of(scenario: Scenario) -> Bargaining:
@@ -76,20 +75,20 @@ def site_of(member: Member) -> Site:
 
 
 def meters_of(member: Member) -> tuple[str, str]:
-    """Ids of a microgrid's two meters: of what it generates, and of what it uses."""
+    """Return the ids of a microgrid's generation meter and consumption meter."""
     return member.participant_id + PLANT_SUFFIX, member.meter_id
 
 
 def turbine_of(
     power_w: int, micro_per_kwh: int, micro_per_kw2h: int, slot_length_s: int
 ) -> Turbine:
-    """Return a turbine that costs a p^2 + b p an hour.
+    """Return a turbine whose hourly cost at power p is a p^2 + b p.
 
     Args:
-        power_w: most power.
+        power_w: maximum power.
         micro_per_kwh: b.
         micro_per_kw2h: a.
-        slot_length_s: of the scenario.
+        slot_length_s: the scenario's slot length.
     """
     return Turbine(
         quadratic_pico_per_wh2=micro_per_kw2h * SECONDS_PER_HOUR // slot_length_s,
@@ -99,9 +98,9 @@ def turbine_of(
 
 
 def storage_of(member: Member, slot_length_s: int) -> Storage:
-    """Return a member's storage, or its battery as one, whose energy counts at the output.
+    """Return a member's storage, or convert its battery to one with content at the output.
 
-    Of two limits of power the smaller holds both ways.
+    The smaller of the battery's two power limits applies in both directions.
     """
     site = site_of(member)
     if site.storage is not None:

@@ -1,11 +1,11 @@
-"""What a slot of a bargain comes to: what was delivered, who compensates whom, what the grid takes.
+"""Settlement of one slot of a bargain: deliveries, compensation and exchange with the grid.
 
-The transfer is paid whatever is delivered: it pays for the agreed energy, and compensation makes
-each buyer at least whole for what did not come: it gets the retail price and its green loss for
-every kWh, saves the fee, and needs not all of that energy to be green.
+The transfer pays for the agreed energy, regardless of delivery. Compensation makes each buyer at
+least whole for undelivered energy: it receives the retail price plus its shortage cost per kWh,
+saves the fee, and may not need all of that energy to be green.
 
-Meters give two sums for each microgrid, of what generates and of what consumes; storage and turbine
-follow the agreement, as far as there is green energy to charge.
+Each microgrid has metered totals for generation and consumption. Its storage and turbine follow the
+agreement, with charging limited by the available green energy.
 """
 
 from __future__ import annotations
@@ -21,29 +21,29 @@ NO_AGREEMENT = Agreement(0, 0, 0, 0, 0, [], [], 0)
 
 @dataclass(frozen=True, slots=True)
 class Metered:
-    """What the meters of one microgrid saw in a slot."""
+    """Metered energy of one microgrid in a slot."""
 
     generated_wh: int
     consumed_wh: int
     reference: str
-    """The readings it is from."""
+    """Reference to the underlying readings."""
 
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """What one microgrid did with its green energy."""
+    """One microgrid's actual charging and deliveries."""
 
     charged_wh: int
     sent_wh: list[int]
-    """By sale."""
+    """Delivered energy of each sale."""
 
 
 def deliver(agreement: Agreement, metered: Metered) -> Delivery:
-    """Own use as planned comes first, then buyers in proportion, then the grid.
+    """Allocate green energy to planned own use first, then to buyers pro rata, then to the grid.
 
-    Source: [AEPS22], section 4.3. Ours: own use is what was planned, since the whole load would
-    leave nothing of any sale by who has more load than sun; the storage charges no more than there
-    is green energy.
+    Source: [AEPS22], section 4.3. Ours: own use is the planned amount, because serving the whole
+    load would cancel every sale of a microgrid whose load exceeds its generation; charging is
+    limited by the available green energy.
     """
     charge_wh = charged_wh(agreement, metered.generated_wh)
     own_wh = min(agreement.green_wh, metered.consumed_wh)
@@ -54,9 +54,9 @@ def deliver(agreement: Agreement, metered: Metered) -> Delivery:
 
 
 def charged_wh(agreement: Agreement, generated_wh: int) -> int:
-    """Return the energy charged: as agreed, but no more than there is green energy for it.
+    """Return the agreed charge, limited by the available green energy.
 
-    Purchases count as agreed; who gets less is compensated for replacing it.
+    Purchases count at their agreed volume, because a buyer is compensated for any shortfall.
     """
     bought_wh = sum(flow.energy_wh for flow in agreement.purchases)
     return min(agreement.charge_wh, generated_wh + agreement.discharge_wh + bought_wh)
@@ -65,7 +65,7 @@ def charged_wh(agreement: Agreement, generated_wh: int) -> int:
 def exchange_wh(
     agreement: Agreement, metered: Metered, delivery: Delivery, received_wh: int
 ) -> int:
-    """Return the exchange with the grid beside trade, Wh, + = given."""
+    """Return the net exchange with the grid after trade, in Wh; + is export."""
     made_wh = metered.generated_wh + agreement.discharge_wh + agreement.turbine_wh
     used_wh = metered.consumed_wh + delivery.charged_wh
     return made_wh - used_wh - sum(delivery.sent_wh) + received_wh
@@ -79,19 +79,21 @@ def bargain_lines(
     agreements: Mapping[str, Agreement],
     metered: Mapping[str, Metered],
 ) -> dict[str, list[BillLine]]:
-    """Write the bill lines of every metered microgrid, by its id.
+    """Return the bill lines of every metered microgrid, by its id.
 
     Args:
-        tariff: of the slot; its network fee is each side's.
-        agreements: of those that bid.
-        metered: of all that owe readings; everybody with an agreement is among them.
+        tariff: the slot's tariff; each side pays its network fee.
+        agreements: the agreements of the microgrids that bid.
+        metered: readings of all metered microgrids, including all with an agreement.
+
     Returns:
-        Amounts of TRANSFER and COMPENSATION sum to zero over all microgrids.
+        Lines whose TRANSFER and COMPENSATION amounts sum to zero over all microgrids.
 
     Source: [AEPS22], section 4.3 and eq. (19).
     """
     deliveries = {
-        owner: deliver(agreements.get(owner, NO_AGREEMENT), seen) for owner, seen in metered.items()
+        owner: deliver(agreements.get(owner, NO_AGREEMENT), reading)
+        for owner, reading in metered.items()
     }
     incoming: dict[str, list[tuple[str, Flow, int]]] = {owner: [] for owner in metered}
     for owner, delivery in deliveries.items():
@@ -100,50 +102,50 @@ def bargain_lines(
             incoming[flow.counterparty].append((owner, flow, sent_wh))
     reference = f"{market}.{slot_start_s}"
     lines: dict[str, list[BillLine]] = {}
-    for owner, seen in metered.items():
+    for owner, reading in metered.items():
         agreement, delivery = agreements.get(owner, NO_AGREEMENT), deliveries[owner]
         received_wh = sum(sent_wh for _, _, sent_wh in incoming[owner])
-        page = _Page(slot_start_s, [])
+        bill = _SlotBill(slot_start_s, [])
         if agreement.transfer_nano:
-            page.add(LineKind.TRANSFER, reference, 0, 0, agreement.transfer_nano)
-        page.add_moved(LineKind.SALE, reference, sum(delivery.sent_wh))
-        page.add_moved(LineKind.PURCHASE, reference, received_wh)
+            bill.add(LineKind.TRANSFER, reference, 0, 0, agreement.transfer_nano)
+        bill.add_moved(LineKind.SALE, reference, sum(delivery.sent_wh))
+        bill.add_moved(LineKind.PURCHASE, reference, received_wh)
         for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
-            page.add_missing(f"{reference}/{flow.counterparty}", flow, sent_wh, -1)
+            bill.add_missing(f"{reference}/{flow.counterparty}", flow, sent_wh, -1)
         for seller, flow, sent_wh in incoming[owner]:
-            page.add_missing(f"{reference}/{seller}", flow, sent_wh, 1)
+            bill.add_missing(f"{reference}/{seller}", flow, sent_wh, 1)
         moved_wh = sum(delivery.sent_wh) + received_wh
         fee = tariff.network_fee_micro_per_kwh
         if moved_wh and fee:
-            page.add(LineKind.NETWORK_FEE, reference, moved_wh, 2 * fee, -money_nano(fee, moved_wh))
-        given_wh = exchange_wh(agreement, seen, delivery, received_wh)
-        if given_wh:
-            kind = LineKind.GRID_EXPORT if given_wh > 0 else LineKind.GRID_IMPORT
-            price = tariff.feed_in_micro_per_kwh if given_wh > 0 else tariff.retail_micro_per_kwh
-            amount = money_nano(price, given_wh)
-            page.add(kind, seen.reference, abs(given_wh), 2 * price, amount)
-        lines[owner] = page.lines
+            bill.add(LineKind.NETWORK_FEE, reference, moved_wh, 2 * fee, -money_nano(fee, moved_wh))
+        export_wh = exchange_wh(agreement, reading, delivery, received_wh)
+        if export_wh:
+            kind = LineKind.GRID_EXPORT if export_wh > 0 else LineKind.GRID_IMPORT
+            price = tariff.feed_in_micro_per_kwh if export_wh > 0 else tariff.retail_micro_per_kwh
+            amount = money_nano(price, export_wh)
+            bill.add(kind, reading.reference, abs(export_wh), 2 * price, amount)
+        lines[owner] = bill.lines
     return lines
 
 
 @dataclass(frozen=True, slots=True)
-class _Page:
+class _SlotBill:
     """Lines of one microgrid in one slot."""
 
     slot_start_s: int
     lines: list[BillLine]
 
     def add(self, kind: LineKind, reference: str, wh: int, price_sum: int, nano: int) -> None:
-        """One line of the first settlement."""
+        """Add a line of the initial settlement."""
         self.lines.append(BillLine(self.slot_start_s, kind, 0, reference, wh, price_sum, nano))
 
     def add_moved(self, kind: LineKind, reference: str, energy_wh: int) -> None:
-        """Delivered energy, which the transfer has paid for."""
+        """Add a line for delivered energy, which the transfer has already paid for."""
         if energy_wh:
             self.add(kind, reference, energy_wh, 0, 0)
 
     def add_missing(self, reference: str, flow: Flow, sent_wh: int, sign: int) -> None:
-        """Compensation for what did not come. Source: [AEPS22], eq. (19)."""
+        """Add compensation for undelivered energy. Source: [AEPS22], eq. (19)."""
         missing_wh = flow.energy_wh - sent_wh
         if missing_wh:
             price = flow.compensation_micro_per_kwh

@@ -29,13 +29,13 @@ def __getattr__(name: str) -> Match:
         raise AttributeError(name)
     match: Match = load(import_path)
 
-    def checked(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
+    def match_and_validate(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
         matching = match(bids, offers, tie)
         if text := _find_violation(matching, bids, offers):
             raise InputError([Problem(f"market {name}", f"{import_path} {text}")])
         return matching
 
-    return checked
+    return match_and_validate
 
 
 def _find_violation(matching: Matching, bids: Orders, offers: Orders) -> str:

@@ -23,4 +23,4 @@ class RequestOutcome:
     """Gate results of a whole run."""
 
     gates: tuple[GateResult, ...]
-    """In chronological order."""
+    """Gate results in chronological order."""

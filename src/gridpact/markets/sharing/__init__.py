@@ -1,1 +1,1 @@
-"""Sharing: what members feed in goes to what members take, by a key and without orders."""
+"""Energy sharing: members' feed-in is allocated to their consumption by a key, without orders."""

@@ -1,4 +1,4 @@
-"""The split of one interval after another, under the rules that hold then."""
+"""Allocation of successive intervals under the rules in force at each one."""
 
 from __future__ import annotations
 
@@ -23,58 +23,63 @@ Value = TypeVar("Value")
 
 @dataclass(frozen=True, slots=True)
 class Allocation:
-    """What one interval came to, by meter."""
+    """Allocation of one interval, by meter."""
 
     allocated_wh: list[int]
-    """Of what each takes, the part that came from plants of the community."""
+    """Part of each meter's consumption that the community's plants supplied."""
     shared_wh: list[int]
-    """Of what each feeds in, the part that went to meters of the community; the rest is surplus."""
+    """Part of each meter's feed-in that was allocated to members; the rest is surplus."""
     pairs_wh: list[list[int]] | None = None
-    """Of key PAIRS: what each meter, as a plant, gave to each other. With other keys everybody gets
-    the same mixture."""
+    """Energy from each plant to each meter under the key PAIRS; other keys pool all plants."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Terms:
-    """What holds for each meter in a while."""
+    """Each meter's terms between two changes of the rules."""
 
     percents: list[int]
-    """0 for meters that do not take part."""
+    """Participation factors; 0 for meters that do not participate."""
     priorities: list[int]
     shares_ppm: list[list[int]]
-    """Of the sum in one row, or by plant."""
+    """One row of shares of the total feed-in, or one row per plant."""
 
 
 class Community:
-    """Splits energy among meters by the rules in force.
+    """Allocates energy among meters by the rules in force.
 
     Args:
-        rules: without problems.
-        meters: by id, since equal remainders go to the first.
+        rules: validated sharing rules.
+        meters: sorted by id, because ties between remainders go to the first meter.
     """
 
     def __init__(self, rules: SharingRules, meters: Sequence[str]) -> None:
         self._key, self._meters = rules.key, meters
         participations: dict[str, list[tuple[int, int, tuple[int, int]]]] = defaultdict(list)
-        for one in rules.participations:
-            terms = (one.percent, one.priority)
-            participations[one.meter].append((one.since_s, one.until_s, terms))
+        for participation in rules.participations:
+            terms = (participation.percent, participation.priority)
+            participations[participation.meter].append(
+                (participation.since_s, participation.until_s, terms)
+            )
         shares: dict[tuple[str, str], list[tuple[int, int, int]]] = defaultdict(list)
         for share in rules.shares:
             span = (share.since_s, share.until_s, share.share_ppm)
             shares[share.plant, share.meter].append(span)
-        self._participations = {meter: _OverTime(rows) for meter, rows in participations.items()}
-        self._shares = {pair: _OverTime(rows) for pair, rows in shares.items()}
-        spans = [(one.since_s, one.until_s) for one in rules.participations]
+        self._participations = {
+            meter: _StepFunction(rows) for meter, rows in participations.items()
+        }
+        self._shares = {pair: _StepFunction(rows) for pair, rows in shares.items()}
+        spans = [
+            (participation.since_s, participation.until_s) for participation in rules.participations
+        ]
         spans += [(share.since_s, share.until_s) for share in rules.shares]
         self._changes_s = sorted({moment for span in spans for moment in span})
-        self._held: tuple[int, _Terms] | None = None
+        self._cached: tuple[int, _Terms] | None = None
 
     def split(self, start_s: int, fed_in_wh: Sequence[int], taken_wh: Sequence[int]) -> Allocation:
         """Split one interval, given the export and import registers of each meter."""
         terms = self._terms(start_s)
-        fed_in = _part(fed_in_wh, terms.percents)
-        taken = _part(taken_wh, terms.percents)
+        fed_in = _apply_participation(fed_in_wh, terms.percents)
+        taken = _apply_participation(taken_wh, terms.percents)
         if self._key is SharingKey.PAIRS:
             pairs = [[0] * len(taken) for _ in fed_in]
             plants = [row for row, energy_wh in enumerate(fed_in) if energy_wh]
@@ -96,11 +101,11 @@ class Community:
         return Allocation(allocated, split_by_largest_remainder(sum(allocated), fed_in))
 
     def _terms(self, start_s: int) -> _Terms:
-        """Return what holds at a moment; the last answer serves until something changes."""
-        place = bisect_right(self._changes_s, start_s)
-        if self._held is None or self._held[0] != place:
-            self._held = (place, self._terms_at(start_s))
-        return self._held[1]
+        """Return the terms at an instant, cached until the next change of the rules."""
+        index = bisect_right(self._changes_s, start_s)
+        if self._cached is None or self._cached[0] != index:
+            self._cached = (index, self._terms_at(start_s))
+        return self._cached[1]
 
     def _terms_at(self, start_s: int) -> _Terms:
         always, never = (WHOLE_PERCENT, QUANTITY_MAX), (0, QUANTITY_MAX)
@@ -126,25 +131,25 @@ class Community:
         )
 
 
-class _OverTime(Generic[Value]):
-    """Values that hold one after the other: (from, up to, value)."""
+class _StepFunction(Generic[Value]):
+    """Piecewise-constant values over time, from rows of (start, end, value)."""
 
     def __init__(self, rows: list[tuple[int, int, Value]]) -> None:
         self._rows = sorted(rows, key=lambda row: row[0])
         self._since_s = [row[0] for row in self._rows]
 
     def at(self, moment_s: int, otherwise: Value) -> Value:
-        """Return the value that holds at a moment."""
-        place = bisect_right(self._since_s, moment_s) - 1
-        if place < 0 or self._rows[place][1] <= moment_s:
+        """Return the value at an instant, or `otherwise` in a gap."""
+        index = bisect_right(self._since_s, moment_s) - 1
+        if index < 0 or self._rows[index][1] <= moment_s:
             return otherwise
-        return self._rows[place][2]
+        return self._rows[index][2]
 
 
-def _part(energy_wh: Sequence[int], percents: Sequence[int]) -> list[int]:
-    """Return what takes part of each meter's energy, rounded down.
+def _apply_participation(energy_wh: Sequence[int], percents: Sequence[int]) -> list[int]:
+    """Return the participating part of each meter's energy, rounded down.
 
-    So the parts of a meter in several communities never sum to more than it saw.
+    Rounding down ensures that a meter's parts in several communities never exceed its reading.
     """
     if all(percent == WHOLE_PERCENT for percent in percents):
         return list(energy_wh)

@@ -1,8 +1,8 @@
-"""Who gets which part of the energy that plants feed in during one interval.
+"""Allocation keys that split one interval's feed-in among the consuming meters.
 
-All energies are whole Wh. What cannot be split evenly goes to the largest remainders, equal ones in
-the order given, so callers list meters by id. Nobody gets more than it takes, and all together no
-more than was fed in.
+All energies are integer Wh. Rounding uses the largest-remainder method with ties in the given
+order, so callers sort meters by id. No meter is allocated more than it consumes, and the total
+never exceeds the feed-in.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from collections.abc import Sequence
 from gridpact.core.units import split_by_largest_remainder
 
 WHOLE_PPM = 10**6
-"""All of a plant's energy, as shares count it."""
+"""The share that stands for all of a plant's energy."""
 
 
 def dynamic(available_wh: int, taken_wh: Sequence[int]) -> list[int]:
-    """Split energy in proportion to what each meter takes.
+    """Split energy in proportion to each meter's consumption.
 
     >>> dynamic(10_000, [6_000, 3_000, 1_000]), dynamic(10_001, [7_000, 7_000, 7_000])
     ([6000, 3000, 1000], [3334, 3334, 3333])
@@ -25,7 +25,7 @@ def dynamic(available_wh: int, taken_wh: Sequence[int]) -> list[int]:
 
 
 def static(available_wh: int, taken_wh: Sequence[int], shares_ppm: Sequence[int]) -> list[int]:
-    """Split energy by fixed shares, together at most a million; what a meter does not take is left.
+    """Split energy by fixed shares that sum to at most a million; unused shares lapse.
 
     >>> static(10_000, [6_000, 3_000, 1_000], [500_000, 300_000, 200_000])
     [5000, 3000, 1000]
@@ -37,7 +37,7 @@ def static(available_wh: int, taken_wh: Sequence[int], shares_ppm: Sequence[int]
 def static_then_dynamic(
     available_wh: int, taken_wh: Sequence[int], shares_ppm: Sequence[int]
 ) -> list[int]:
-    """Split by fixed shares first, and what is left in proportion to what each still needs.
+    """Split by fixed shares, then split the remainder in proportion to unmet consumption.
 
     >>> static_then_dynamic(10_000, [6_000, 3_000, 1_000], [500_000, 300_000, 200_000])
     [6000, 3000, 1000]
@@ -49,7 +49,7 @@ def static_then_dynamic(
 
 
 def by_priority(available_wh: int, taken_wh: Sequence[int], priorities: Sequence[int]) -> list[int]:
-    """Serve groups of meters, the smallest priority first, each in proportion to what they take.
+    """Serve groups by ascending priority, in proportion to consumption within each group.
 
     >>> by_priority(7_000, [6_000, 3_000, 1_000], [2, 1, 2])
     [3429, 3000, 571]
@@ -86,6 +86,6 @@ def by_pair(
 
 
 def _by_shares(available_wh: int, shares_ppm: Sequence[int]) -> list[int]:
-    """Split by shares; the part that nobody has a share of is left out."""
+    """Split by shares, omitting the part that is not assigned to any meter."""
     unshared_ppm = WHOLE_PPM - sum(shares_ppm)
     return split_by_largest_remainder(available_wh, [*shares_ppm, unshared_ppm])[:-1]

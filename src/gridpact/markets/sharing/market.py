@@ -1,6 +1,6 @@
-"""Sharing as a mechanism of the ledger: no orders, and each slot split by a key once it is metered.
+"""Energy sharing as a market mechanism: each metered slot is split by an allocation key.
 
-Nothing is escrowed, since what members owe each other is known only after delivery.
+There are no orders and no escrow, because members' liabilities are known only after delivery.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ from gridpact.markets.sharing.rules import (
 
 
 def price_of(rules: SharingRules, tariff: SlotTariff | SlotPrices) -> int | None:
-    """Return the price of shared energy in a slot, or None where nobody would gain by it.
+    """Return the price of shared energy in a slot, or None if no price benefits both sides.
 
-    It lies between what a plant gets outside the community and what a consumer would pay there.
+    The price lies between the feed-in tariff and the retail tariff minus the network fee.
     """
     lowest = tariff.feed_in_micro_per_kwh
     highest = tariff.retail_micro_per_kwh - tariff.network_fee_micro_per_kwh
@@ -44,22 +44,26 @@ def price_of(rules: SharingRules, tariff: SlotTariff | SlotPrices) -> int | None
 
 
 def divide(_: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings) -> Division:
-    """Split what the export registers of a slot gave among its import registers."""
+    """Allocate a slot's metered feed-in to its metered consumption, and return the bill lines."""
     rules = sharing_rules(market)
     price = price_of(rules, slot.tariff)
     if price is None:
         return Division({}, 0, None)
-    owners = {reading.meter: owner for owner, held in readings.items() for reading in held}
-    seen = {reading.meter: reading for held in readings.values() for reading in held}
-    meters = sorted(seen)
-    found = Community(rules, meters).split(
+    owners = {
+        reading.meter: owner for owner, own_readings in readings.items() for reading in own_readings
+    }
+    by_meter = {
+        reading.meter: reading for own_readings in readings.values() for reading in own_readings
+    }
+    meters = sorted(by_meter)
+    allocation = Community(rules, meters).split(
         start_s,
-        [seen[meter].export_wh for meter in meters],
-        [seen[meter].import_wh for meter in meters],
+        [by_meter[meter].export_wh for meter in meters],
+        [by_meter[meter].import_wh for meter in meters],
     )
     reference = shared_id(market.market, start_s)
     lines: dict[str, list[BillLine]] = {owner: [] for owner in readings}
-    for side, parts in ((Side.BID, found.allocated_wh), (Side.OFFER, found.shared_wh)):
+    for side, parts in ((Side.BID, allocation.allocated_wh), (Side.OFFER, allocation.shared_wh)):
         sums = dict.fromkeys(readings, 0)
         for meter, part in zip(meters, parts, strict=True):
             sums[owners[meter]] += part

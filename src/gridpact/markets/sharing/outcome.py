@@ -1,4 +1,4 @@
-"""What a run of a community came to beyond what every market has."""
+"""Results of a run that are specific to energy sharing."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SharingOutcome:
-    """A whole run, by participant in the scenario's order."""
+    """Shared energy of a whole run, by participant in the scenario's order."""
 
     given_wh: FloatArray
-    """Shape (members, members): what each row gave to each column. A meter cannot tell where its
-    energy is from, so who gets a part of a mixture gets that part of all that is in it."""
+    """Energy from each row member to each column member, shape (members, members).
+
+    Meters cannot trace the origin of energy, so pooled energy is attributed to all plants pro rata.
+    """
     surplus_wh: tuple[int, ...]
-    """What each fed in and nobody in the community got."""
+    """Each member's feed-in that was not allocated within the community."""
     slots: int
-    """In which something was shared."""
+    """Number of slots in which energy was shared."""

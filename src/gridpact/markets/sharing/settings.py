@@ -1,4 +1,4 @@
-"""What a scenario says of its community, and the rules that it means for the ledger."""
+"""Scenario settings of a sharing community, and their conversion to ledger rules."""
 
 from __future__ import annotations
 
@@ -23,44 +23,44 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Agreement:
-    """`Scenario.settings` where members share; everything by participant."""
+    """`Scenario.settings` of a sharing community; mappings are by participant."""
 
     key: SharingKey = SharingKey.DYNAMIC
     price_micro_per_kwh: int = MIDDLE
     shares_ppm: Mapping[str, int] = field(default_factory=dict)
     pairs_ppm: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
-    """Of key PAIRS: shares of each plant's energy."""
+    """Shares of each plant's energy, under the key PAIRS."""
     percents: Mapping[str, int] = field(default_factory=dict)
-    """Participation; who is not named takes part with everything."""
+    """Participation factors; members that are not listed participate fully."""
     priorities: Mapping[str, int] = field(default_factory=dict)
-    """Of key PRIORITY; who is not named comes last."""
+    """Ranks under the key PRIORITY; members that are not listed come last."""
 
 
 def agreement_of(scenario: Scenario) -> Agreement:
-    """Return the settings of a scenario; the dynamic key for one of another market."""
+    """Return a scenario's sharing settings, or the defaults if it uses another market."""
     return scenario.settings if isinstance(scenario.settings, Agreement) else Agreement()
 
 
 def rules_of(scenario: Scenario) -> SharingRules:
-    """Write the rules, which name meters, for the genesis file."""
-    agreed = agreement_of(scenario)
+    """Convert the settings by participant to genesis rules by meter."""
+    agreement = agreement_of(scenario)
     meters = {member.participant_id: member.meter_id for member in scenario.members}
     participations = [
         Participation(
             meter,
             0,
             ALWAYS_S,
-            agreed.percents.get(name, WHOLE_PERCENT),
-            agreed.priorities.get(name, QUANTITY_MAX),
+            agreement.percents.get(name, WHOLE_PERCENT),
+            agreement.priorities.get(name, QUANTITY_MAX),
         )
         for name, meter in meters.items()
-        if name in agreed.percents or name in agreed.priorities
+        if name in agreement.percents or name in agreement.priorities
     ]
-    by_plant = {"": agreed.shares_ppm} if agreed.shares_ppm else {}
-    by_plant |= {meters[plant]: shares for plant, shares in agreed.pairs_ppm.items()}
+    by_plant = {"": agreement.shares_ppm} if agreement.shares_ppm else {}
+    by_plant |= {meters[plant]: shares for plant, shares in agreement.pairs_ppm.items()}
     shares = [
         Share(meters[name], plant, 0, ALWAYS_S, share_ppm)
         for plant, shares in by_plant.items()
         for name, share_ppm in shares.items()
     ]
-    return SharingRules(agreed.key, agreed.price_micro_per_kwh, participations, shares)
+    return SharingRules(agreement.key, agreement.price_micro_per_kwh, participations, shares)

@@ -8,7 +8,13 @@ import pytest
 from tests.support.block_harness import BAND, random_day
 
 from gridpact.core.model import Side
-from gridpact.markets.blocks.clearing import Block, Cleared, Day, clear_day, regretted
+from gridpact.markets.blocks.clearing import (
+    Block,
+    Day,
+    DayClearing,
+    clear_day,
+    find_paradoxically_rejected,
+)
 from gridpact.markets.blocks.ladder import Ladder
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 from gridpact.markets.blocks.terms import Accepted
@@ -21,7 +27,7 @@ def best_nano(day: Day) -> int:
     for way in product(*ways):
         accepted = [Accepted(place, later) for place, later in enumerate(way) if later is not None]
         cleared = clear_day(day, accepted)
-        if isinstance(cleared, Cleared):
+        if isinstance(cleared, DayClearing):
             gains.append(cleared.gain_nano)
     return max(gains)
 
@@ -43,4 +49,4 @@ def test_a_block_is_missed_only_where_members_could_serve_it() -> None:
         day = Day([ladder], [wanted])
         choice = choose_blocks(day)
         assert choice.accepted == []
-        assert regretted(day, choice) == missed
+        assert find_paradoxically_rejected(day, choice) == missed

@@ -9,7 +9,7 @@ from tests.unit.markets.microgrid.solver.windows import changed, standin
 from gridpact.core.model.microgrids import Column, GreenStep, MicrogridBid, MicrogridTerms
 from gridpact.lab.studies.microgrids.windows import random_bids
 from gridpact.markets.microgrid.demand_steps import (
-    fitted_steps,
+    fit_steps,
     loss_nano,
     lower_steps,
     with_steps,
@@ -152,6 +152,6 @@ def test_a_rolling_day_keeps_its_steps() -> None:
 
 def test_what_is_cut_is_cut_from_the_lowest() -> None:
     steps = [GreenStep([30, 30, 30], 2), GreenStep([20, 20, 20], 1)]
-    found = fitted_steps(steps, [100, 100, 49], [90, 40, 49])
+    found = fit_steps(steps, [100, 100, 49], [90, 40, 49])
     assert [step.energy_wh for step in found] == [[30, 0, 30], [10, 0, 19]]
-    assert fitted_steps([], [1], [0]) == []
+    assert fit_steps([], [1], [0]) == []

@@ -112,7 +112,7 @@ def idle_trade() -> Certificate:
 CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     (
         ClearingVerdict.OVERFLOW,
-        "if any(int(part.min()) < -most or int(part.max()) > most for part in duals):",
+        "if any(int(part.min()) < -limit or int(part.max()) > limit for part in duals):",
         large_dual,
         GAP_PPB,
     ),
@@ -163,7 +163,7 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     ),
     (
         ClearingVerdict.ALONE_STORAGE_WRONG,
-        "if found := fault(separate, alone.plan):",
+        "if violation := check_feasibility(separate, alone.plan):",
         lambda: moved({(C.CONTENT, 0, 0): 1}, alone=True),
         GAP_PPB,
     ),
@@ -222,7 +222,7 @@ def twin_without(check: str, monkeypatch: pytest.MonkeyPatch) -> Callable[..., C
     assert [present for _, present in sources].count(True) == 1, f"no longer there: {check}"
     plan = loaded("plan_twin", sources[0][0], monkeypatch)
     certificate = loaded("certificate_twin", sources[1][0], monkeypatch)
-    certificate["fault"] = plan["fault"]
+    certificate["check_feasibility"] = plan["check_feasibility"]
     twin: Callable[..., ClearingVerdict] = certificate["verify"]
     return twin
 

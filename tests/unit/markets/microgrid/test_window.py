@@ -31,7 +31,7 @@ from gridpact.markets.microgrid.exact import (
     without_trade,
 )
 from gridpact.markets.microgrid.exact.bound import dual_limit
-from gridpact.markets.microgrid.exact.plan import fault
+from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.reference import bound_plain, cost_parts_plain
 from gridpact.markets.microgrid.exact.window import TERM_MAX, UWH_PER_WH, check
 
@@ -188,7 +188,7 @@ def test_an_idle_plan_is_always_there() -> None:
     for rough in (separate.lower, separate.upper, case.together.plan):
         plan = repair(separate, rough)
         assert plan is not None
-        assert fault(separate, plan) is ClearingVerdict.ACCEPTED
+        assert check_feasibility(separate, plan) is ClearingVerdict.ACCEPTED
 
 
 def test_what_cannot_be_had_is_missing_at_a_price() -> None:

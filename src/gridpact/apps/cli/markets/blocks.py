@@ -61,11 +61,11 @@ def _slots(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
 
 def _blocks(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
     """Return what became of each block."""
-    from gridpact.markets.blocks.clearing import regretted
+    from gridpact.markets.blocks.clearing import find_paradoxically_rejected
 
     prices = choice.cleared.prices_micro_per_kwh
     begins = {one.block: one.later_slots for one in choice.accepted}
-    missed = regretted(found.day, choice)
+    missed = find_paradoxically_rejected(found.day, choice)
     rows = []
     for place, (order, block) in enumerate(zip(found.blocks, found.day.blocks, strict=True)):
         later = begins.get(place)

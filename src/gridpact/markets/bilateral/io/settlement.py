@@ -231,7 +231,9 @@ def write_settled(path: Path, result: FileSettlement) -> None:
     """
     import polars as pl
 
-    def charged(contract: FileContract, delivery: Delivery, owner: str, kind: LineKind) -> int:
+    def get_charge_nano(
+        contract: FileContract, delivery: Delivery, owner: str, kind: LineKind
+    ) -> int:
         trade = trade_id(MARKET, contract.start_s, delivery.contract.trade)
         return result.charges_nano[trade, owner, kind]
 
@@ -248,10 +250,14 @@ def write_settled(path: Path, result: FileSettlement) -> None:
             "delivered_wh": delivery.counted_wh,
             "price_micro_per_kwh": contract.price_micro_per_kwh,
             "paid_nano": money_nano(contract.price_micro_per_kwh, delivery.counted_wh),
-            "seller_damages_nano": charged(contract, delivery, contract.seller, LineKind.DAMAGES),
-            "buyer_damages_nano": charged(contract, delivery, contract.buyer, LineKind.DAMAGES),
-            "seller_fine_nano": charged(contract, delivery, contract.seller, LineKind.FINE),
-            "buyer_fine_nano": charged(contract, delivery, contract.buyer, LineKind.FINE),
+            "seller_damages_nano": get_charge_nano(
+                contract, delivery, contract.seller, LineKind.DAMAGES
+            ),
+            "buyer_damages_nano": get_charge_nano(
+                contract, delivery, contract.buyer, LineKind.DAMAGES
+            ),
+            "seller_fine_nano": get_charge_nano(contract, delivery, contract.seller, LineKind.FINE),
+            "buyer_fine_nano": get_charge_nano(contract, delivery, contract.buyer, LineKind.FINE),
         }
         for contract, delivery in result.contracts
     ]

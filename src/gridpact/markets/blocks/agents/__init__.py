@@ -1,1 +1,1 @@
-"""How simulated members order energy for loads that can wait."""
+"""Simulated members that place block orders for deferrable loads."""

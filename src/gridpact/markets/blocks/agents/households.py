@@ -1,4 +1,4 @@
-"""Homes that quote what they expect of the day, and order a block for each load that can wait."""
+"""Household agents that quote their daily forecast and place a block per deferrable load."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.core.model.assets import SECONDS_PER_HOUR, Window, whole_slots
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind, PlaceOrder
 from gridpact.markets.blocks.book import book_from
-from gridpact.markets.blocks.clearing import Choice, regretted
+from gridpact.markets.blocks.clearing import Choice, find_paradoxically_rejected
 from gridpact.markets.blocks.outcome import BlockOutcome, BlockResult, DayResult
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 from gridpact.markets.blocks.solver.model import load_solver
@@ -43,18 +43,18 @@ if TYPE_CHECKING:
 NOTHING = Quote(Side.BID, 0, 0)
 
 
-class _Wanted(NamedTuple):
-    """A load that a home would like to run on its neighbours' energy."""
+class _BlockLoad(NamedTuple):
+    """A deferrable load with the block order that would run it on local energy."""
 
     row: int
     run: Run
     first: int
-    """Slot of the day in which it can begin at the earliest."""
+    """Index of its earliest start slot in the day."""
     order: BlockPayload
 
 
 class BlockPlayers(HomePlayers):
-    """Members that forecast and plan their homes."""
+    """Agents that forecast and schedule their households, then place quotes and blocks."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -68,7 +68,7 @@ class BlockPlayers(HomePlayers):
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         return block_market(
             scenario.market_id,
             scenario.slot_length_s,
@@ -83,73 +83,77 @@ class BlockPlayers(HomePlayers):
         return Agreed(self._expected_wh, ())
 
     async def _clear_day(self) -> None:
-        """Send all orders, propose the best choice of blocks, and move the loads to where it is."""
+        """Submit all orders, propose the best blocks, and move the loads to their slots."""
         today = slice(self._today.start, self._today.stop)
         slots = self._slots[today]
-        wanted = self._wanted()
-        placed = await self._place(wanted)
+        loads = self._list_block_loads()
+        placed = await self._place(loads)
         await self._outbox.move(slots, Phase.CLOSED)
         members = list(self._rows)
-        begun = {(name, 0) for name in members} | {(members[one.row], one.first) for one in wanted}
-        book = await self._book(begun)
+        first_slots = {(name, 0) for name in members} | {
+            (members[entry.row], entry.first) for entry in loads
+        }
+        book = await self._book(first_slots)
         choice = choose_blocks(book.day)
         if choice.accepted:
             body = ProposalBody(self._scenario.market_id, slots[0].start_s, choice.accepted)
             await self._outbox.send_sound([self._outbox.by_operator(Kind.BLOCK_PROPOSAL, body)])
         await self._outbox.move(slots, Phase.CLEARED)
         self._days.append(_result(slots, book, choice))
-        for one in choice.accepted:
-            load = placed[book.senders[one.block]]
-            begin = load.first + one.later_slots
+        for entry in choice.accepted:
+            load = placed[book.senders[entry.block]]
+            begin = load.first + entry.later_slots
             last = begin + len(load.order.energy_wh) - 1
             load.run.window = Window(slots[begin].start_s, slots[last].end_s)
         if choice.accepted:
             self._population.plan_homes(today.start, today.stop)
 
-    def _wanted(self) -> list[_Wanted]:
-        """Return the loads that can run whole in some slots of the day, each as a block.
+    def _list_block_loads(self) -> list[_BlockLoad]:
+        """Return a block for each load that can run uninterrupted within the day.
 
-        Elsewhere a load runs on grid energy, so that is its limit. A little less, and it never
-        takes energy from a neighbour who needs it now.
+        A rejected load runs on grid energy, so the grid price is its limit. It bids slightly less,
+        so that it never displaces a neighbour who needs the energy immediately.
         """
         today, length_s = self._today, self._scenario.slot_length_s
-        found = []
+        loads = []
         for row, run, _ in self._population.movable_runs():
             window = whole_slots(run.window, self._row)
-            rooms = [
+            candidate_slots = [
                 index
                 for index in today
                 if self._slots[index].length_s == length_s
                 and window.start_s <= self._slots[index].start_s
                 and self._slots[index].end_s <= window.end_s
             ]
-            bands = [band_of(self._prices[index]) for index in rooms]
+            bands = [band_of(self._prices[index]) for index in candidate_slots]
             full_wh = run.load.power_w * length_s // SECONDS_PER_HOUR
-            whole, rest_wh = divmod(run.remaining_wh, full_wh)
-            energy_wh = [full_wh] * whole + [rest_wh] * bool(rest_wh)
-            if len(rooms) < len(energy_wh) or not all(bands):
+            full_slots, rest_wh = divmod(run.remaining_wh, full_wh)
+            energy_wh = [full_wh] * full_slots
+            if rest_wh:
+                energy_wh.append(rest_wh)
+            if len(candidate_slots) < len(energy_wh) or not all(bands):
                 continue
             limit = min(band[-1] for band in bands) - 1
-            later = len(rooms) - len(energy_wh)
+            later = len(candidate_slots) - len(energy_wh)
             order = BlockPayload(Side.BID, limit, energy_wh, later, NO_PARENT)
-            found.append(_Wanted(row, run, rooms[0] - today.start, order))
-        return found
+            loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
+        return loads
 
-    async def _place(self, wanted: Sequence[_Wanted]) -> dict[tuple[str, int], _Wanted]:
-        """Send quotes for what homes plan beside these loads, and a block for each of them.
+    async def _place(self, loads: Sequence[_BlockLoad]) -> dict[tuple[str, int], _BlockLoad]:
+        """Submit a block for each of these loads, and quotes for the rest of each schedule.
 
         Returns:
-            the loads by sender and nonce of their blocks.
+            The loads, by sender and nonce of their blocks.
         """
         members = self._members
         planned_wh = self._population.planned_wh(self._today.start, self._today.stop)
-        moved = {(one.row, one.run.key) for one in wanted}
+        moved = {(entry.row, entry.run.key) for entry in loads}
         for row, run, energy_wh in self._population.movable_runs():
             if (row, run.key) in moved and energy_wh:
                 planned_wh[row] += np.array(energy_wh[: len(self._today)])
         rows = []
         for slot, index in enumerate(self._today):
-            made = quotes(
+            slot_quotes = quotes(
                 members,
                 planned_wh[:, slot],
                 self._prices[index],
@@ -158,19 +162,23 @@ class BlockPlayers(HomePlayers):
             )
             rows.append(
                 {
-                    one.participant_id: Quote(one.side, one.price_micro_per_kwh, one.energy_wh)
-                    for one in made
+                    entry.participant_id: Quote(
+                        entry.side, entry.price_micro_per_kwh, entry.energy_wh
+                    )
+                    for entry in slot_quotes
                 }
             )
         signed = []
         for member in members:
-            mine = [row.get(member.participant_id, NOTHING) for row in rows]
-            if any(quote.energy_wh for quote in mine):
+            own_quotes = [row.get(member.participant_id, NOTHING) for row in rows]
+            if any(quote.energy_wh for quote in own_quotes):
                 signed.append(
-                    self._write(member.participant_id, Kind.SLOT_QUOTES, 0, QuotesPayload(mine))
+                    self._write(
+                        member.participant_id, Kind.SLOT_QUOTES, 0, QuotesPayload(own_quotes)
+                    )
                 )
         placed = {}
-        for load in wanted:
+        for load in loads:
             sender = members[load.row].participant_id
             placed[sender, self._outbox.wallet.next_nonce(sender)] = load
             signed.append(self._write(sender, Kind.BLOCK_ORDER, load.first, load.order))
@@ -182,36 +190,36 @@ class BlockPlayers(HomePlayers):
         body = PlaceOrder(self._scenario.market_id, start_s)
         return self._outbox.by(sender, kind, body, payload, expiry_s=start_s)
 
-    async def _book(self, begun: set[tuple[str, int]]) -> Book:
-        """Read the orders as they stand on the ledger, given who placed some in which slot."""
-        market, order = self._scenario.market_id, sorted(begun)
+    async def _book(self, first_slots: set[tuple[str, int]]) -> Book:
+        """Read the day's orders from the ledger, given their (member, first slot) pairs."""
+        market, order = self._scenario.market_id, sorted(first_slots)
         keys = [
             position_key("placed", name, market, self._slots[self._today.start + first].start_s)
             for name, first in order
         ]
-        held = zip(order, await self._outbox.engine.values(keys), strict=True)
-        placed = {place: value for place, value in held if isinstance(value, PlacedOrders)}
+        stored = zip(order, await self._outbox.engine.values(keys), strict=True)
+        placed = {position: value for position, value in stored if isinstance(value, PlacedOrders)}
         return book_from(placed, [band_of(self._prices[index]) for index in self._today])
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let homes do what they planned: meters decide what their trades come to."""
+        """Execute the households' schedules; the meters determine the settled volumes."""
         nothing = [NO_POSITION] * len(self.meters)
         return self._population.deliver(index, self._expected_wh, nothing)
 
     def outcome(self) -> Outcome:
-        """Give all blocks, what homes did, and how good forecasts were."""
+        """Return the block results, the households' results and the forecast accuracy."""
         return self._outcome(BlockOutcome(tuple(self._days)))
 
 
 def _result(slots: Sequence[Slot], book: Book, choice: Choice) -> DayResult:
-    """Say what became of each block of a day."""
+    """Return the result of each block of a day."""
     prices = choice.cleared.prices_micro_per_kwh
-    later = {one.block: one.later_slots for one in choice.accepted}
-    missed = set(regretted(book.day, choice))
-    found = []
-    for place, (block, (owner, _)) in enumerate(zip(book.day.blocks, book.senders, strict=True)):
-        accepted = place in later
-        found.append(
+    later = {entry.block: entry.later_slots for entry in choice.accepted}
+    missed = set(find_paradoxically_rejected(book.day, choice))
+    results = []
+    for index, (block, (owner, _)) in enumerate(zip(book.day.blocks, book.senders, strict=True)):
+        accepted = index in later
+        results.append(
             BlockResult(
                 owner,
                 block.side,
@@ -219,9 +227,9 @@ def _result(slots: Sequence[Slot], book: Book, choice: Choice) -> DayResult:
                 sum(block.energy_wh),
                 slots[block.first].start_s,
                 slots[block.first + block.later_slots].start_s,
-                slots[block.first + later[place]].start_s if accepted else None,
-                block.price_nano(prices, later[place]) if accepted else 0,
-                place in missed,
+                slots[block.first + later[index]].start_s if accepted else None,
+                block.price_nano(prices, later[index]) if accepted else 0,
+                index in missed,
             )
         )
-    return DayResult(slots[0].start_s, choice.cleared.gain_nano, choice.gap_nano, tuple(found))
+    return DayResult(slots[0].start_s, choice.cleared.gain_nano, choice.gap_nano, tuple(results))

@@ -1,1 +1,1 @@
-"""Scenario keys of the market of blocks, and its order files."""
+"""Scenario keys and order files of the block auction."""

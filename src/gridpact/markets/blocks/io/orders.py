@@ -1,4 +1,4 @@
-"""Quotes and blocks of a day from a table, one order a row."""
+"""Reading a day's quotes and blocks from a table, and writing the traded volumes."""
 
 from __future__ import annotations
 
@@ -32,30 +32,30 @@ NAMES = ("order_id", "slot", "side")
 WHOLE, LATER, PARENT = OF_BLOCKS = ("whole", "later_slots", "parent")
 ANSWERS = {"yes": True, "no": False, "": False}
 MISSPELT = 0.75
-"""Likeness from which on a column is taken for one of these; `participant` is no `parent`."""
+"""Similarity above which a column name counts as misspelt; `participant` is not `parent`."""
 SLOTS_MAX = 4096
 PLACEMENTS_MAX = 100_000
-"""Ways in which all blocks together can begin. Beyond it one linear programme takes minutes."""
+"""Maximum total number of block start positions; beyond it one LP takes minutes."""
 
 
 class FileOrder(NamedTuple):
-    """One row."""
+    """One row of an order file."""
 
     line: int
     order_id: str
     slot: int
-    """Number, or start in seconds since 1970."""
+    """Slot number, or start in Unix seconds."""
     side: Side
     price_micro_per_kwh: int
     energy_wh: list[int]
-    """Slot by slot."""
+    """Energy of each slot."""
     whole: bool
     later_slots: int
     parent: str
 
     @property
     def slots(self) -> int:
-        """How many slots it may trade in."""
+        """Number of slots in which the order may trade."""
         return len(self.energy_wh) + self.later_slots
 
 
@@ -65,11 +65,11 @@ class FileDay:
 
     day: Day
     slots: list[str]
-    """What the file calls them."""
+    """Slot labels, in the file's format."""
     blocks: list[FileOrder]
-    """By place in the day."""
+    """Block orders, by index in `day.blocks`."""
     quotes: list[list[FileOrder]]
-    """Those in each slot, as its ladder has them."""
+    """Quotes of each slot, in the order of its `Ladder`."""
 
 
 def read_day(path: Path) -> FileDay:
@@ -94,14 +94,14 @@ def read_day(path: Path) -> FileDay:
         rows.read(line, time_s, dict(zip(names, (text.strip() for text in fields), strict=True)))
         for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
     ]
-    found = [order for order in orders if order is not None]
+    valid_orders = [order for order in orders if order is not None]
     if not orders:
         complaints.note_file("has no orders; give each a row")
     if not complaints.count:
-        _check_links(found, complaints)
+        _check_links(valid_orders, complaints)
     if complaints.count:
         raise InputError(complaints.problems())
-    day = _day(found, rows.in_time, complaints)
+    day = _day(valid_orders, rows.in_time, complaints)
     if complaints.count:
         raise InputError(complaints.problems())
     return day
@@ -109,7 +109,7 @@ def read_day(path: Path) -> FileDay:
 
 class _Rows(OrderReader):
     def read(self, line: int, time_s: int, texts: Mapping[str, str]) -> FileOrder | None:
-        """Return one order; None where something is wrong."""
+        """Return one order, or None if the row is invalid."""
         before = self.complaints.count
         side = self.side(line, texts)
         energy_wh = [
@@ -135,7 +135,7 @@ class _Rows(OrderReader):
         )
 
     def _slot(self, line: int, time_s: int, text: str) -> int:
-        """Return number or start of a slot; a file has one of both."""
+        """Return a slot's number or start time; a file must not mix the two."""
         number = int(text) if text.isdecimal() and len(text) < 10 else None
         if number is None and time_s < 0:
             self.note(line, f"slot {shown(text)} is neither a number nor a time in UTC")
@@ -145,7 +145,7 @@ class _Rows(OrderReader):
 
 
 def _check_links(orders: Sequence[FileOrder], complaints: Complaints) -> None:
-    """Note parents that are no blocks, and blocks that are their own parents in the end."""
+    """Report parents that are not blocks, and cycles of linked blocks."""
     blocks = {order.order_id: order for order in orders if order.whole}
     for order in orders:
         if not order.parent:
@@ -164,7 +164,7 @@ def _check_links(orders: Sequence[FileOrder], complaints: Complaints) -> None:
 
 
 def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complaints) -> FileDay:
-    """Put orders into the slots of one day, those without an order included."""
+    """Arrange orders into the consecutive slots of one day, including empty slots."""
     first = min(order.slot for order in orders)
     step = gcd(*(order.slot - first for order in orders)) if in_time else 1
     if not step:
@@ -181,7 +181,7 @@ def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complain
     if complaints.count:
         return FileDay(Day([], []), [], [], [])
     blocks = [order for order in orders if order.whole]
-    places = {order.order_id: place for place, order in enumerate(blocks)}
+    indexes = {order.order_id: index for index, order in enumerate(blocks)}
     quotes: list[list[FileOrder]] = [[] for _ in range(count)]
     rows: list[list[SlotQuote]] = [[] for _ in range(count)]
     for order in orders:
@@ -200,7 +200,7 @@ def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complain
                 (order.slot - first) // step,
                 order.energy_wh,
                 order.later_slots,
-                places.get(order.parent),
+                indexes.get(order.parent),
             )
             for order in blocks
         ],
@@ -209,8 +209,8 @@ def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complain
     return FileDay(day, [slot_name(slot, in_time=in_time) for slot in slots], blocks, quotes)
 
 
-def write_traded(path: Path, found: FileDay, choice: Choice) -> None:
-    """Write what every order trades in each slot; the old file stays until all is written.
+def write_traded(path: Path, file_day: FileDay, choice: Choice) -> None:
+    """Write each order's traded energy by slot, replacing the file atomically.
 
     Raises:
         StoreError: the file cannot be written.
@@ -218,24 +218,24 @@ def write_traded(path: Path, found: FileDay, choice: Choice) -> None:
     text = io.StringIO(newline="")
     text.write("order_id,slot,side,energy_wh,price_micro_per_kwh,payment_nano\n")
     writer = csv.writer(text, lineterminator="\n")
-    for slot, order, energy_wh in traded(found, choice):
+    for slot, order, energy_wh in traded(file_day, choice):
         price = choice.cleared.prices_micro_per_kwh[slot]
-        names = cell_text(order.order_id), found.slots[slot], order.side.name.lower()
+        names = cell_text(order.order_id), file_day.slots[slot], order.side.name.lower()
         writer.writerow((*names, energy_wh, price, money_nano(price, energy_wh)))
     write_atomically(path, text.getvalue().encode())
 
 
-def traded(found: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
-    """Return slot, order and energy of all that is traded, slot by slot, blocks first."""
-    begins = {one.block: one.later_slots for one in choice.accepted}
-    parts: list[list[tuple[int, FileOrder, int]]] = [[] for _ in found.slots]
-    for place, later in begins.items():
-        block = found.day.blocks[place]
+def traded(file_day: FileDay, choice: Choice) -> Iterator[tuple[int, FileOrder, int]]:
+    """Yield (slot, order, energy) of every fill, by slot and with blocks first."""
+    begins = {entry.block: entry.later_slots for entry in choice.accepted}
+    parts: list[list[tuple[int, FileOrder, int]]] = [[] for _ in file_day.slots]
+    for index, later in begins.items():
+        block = file_day.day.blocks[index]
         for slot, energy_wh in enumerate(block.energy_wh, block.first + later):
-            parts[slot].append((slot, found.blocks[place], energy_wh))
-    for slot, ladder in enumerate(found.day.slots):
+            parts[slot].append((slot, file_day.blocks[index], energy_wh))
+    for slot, ladder in enumerate(file_day.day.slots):
         yield from parts[slot]
         filled_wh = ladder.filled_wh(choice.cleared.blocks_wh[slot])
-        for order, energy_wh in zip(found.quotes[slot], filled_wh, strict=True):
+        for order, energy_wh in zip(file_day.quotes[slot], filled_wh, strict=True):
             if energy_wh:
                 yield slot, order, energy_wh

@@ -1,4 +1,4 @@
-"""Keys of a scenario file that a market of blocks does not have."""
+"""Rejection of the scenario keys that do not apply to the block auction."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ if TYPE_CHECKING:
 
 
 class BlockSettings(SettingsReader):
-    """[market] as it is, less what has no meaning."""
+    """Reader of `[market]` for the block auction, which adds no keys of its own."""
 
     any_prices = True
 
     def market(self, market: TableReader, agents: TableReader) -> None:
-        """Refuse keys of markets that clear slot by slot."""
+        """Reject the keys of markets that clear slot by slot."""
         market.refuse(("tie",), "equal prices share in proportion to energy")
         message = "meters decide what trades come to, and nothing is held for them"
         market.refuse(("sealed_deposit_micro", "settlement"), message)

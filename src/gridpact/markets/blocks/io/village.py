@@ -1,4 +1,4 @@
-"""The built-in village with loads that can wait, so that there are blocks to clear."""
+"""The built-in village with deferrable loads added, as an example of block orders."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CAR = DeferrablePattern(
     name="car", energy_wh=9_000, power_w=3_000, interruptible=False, window=DAYTIME
 )
 LOADS = ((4, WASHER), (11, CAR))
-"""(every how many members have one, the load)"""
+"""Pairs (n, load): every n-th member owns the load."""
 
 
 def village_scenario(source: Path | None, _: int = 1) -> Scenario:

@@ -1,1 +1,1 @@
-"""What reports say of blocks."""
+"""Reports of the block auction."""

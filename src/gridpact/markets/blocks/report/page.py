@@ -1,4 +1,4 @@
-"""What reports say of blocks: which were accepted, when they begin, and at what price."""
+"""Report of the block auction: accepted blocks, their start times and their prices."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ BLOCKS_SHOWN = 200
 
 
 class BlockReport(MarketReport):
-    """Blocks beside what all markets have."""
+    """Market report with the results of the block orders."""
 
     why_worse = "readings came later than the day was settled"
 
@@ -35,21 +35,21 @@ class BlockReport(MarketReport):
         self.blocks = [block for day in self.days for block in day.blocks]
 
     def facts(self) -> dict[str, str]:
-        """Add how many blocks were accepted, and whether another choice could be better."""
+        """Add the number of accepted blocks and the optimality gap."""
         accepted = [block for block in self.blocks if block.accepted_s is not None]
-        words = (
+        text = (
             f"{len(accepted)} of {counted(len(self.blocks), 'block')} accepted, "
             f"{kwh_text(sum(block.energy_wh for block in accepted))} kWh"
         )
         if missed := sum(block.regretted for block in self.blocks):
-            words += f"; {missed} rejected although the prices were good enough"
+            text += f"; {missed} rejected although the prices were good enough"
         if gap_nano := sum(day.gap_nano for day in self.days):
-            most = money_with_code(gap_nano, self.currency)
-            words += f"; another choice would gain at most {most} more"
-        return super().facts() | {"Blocks": words}
+            gap_text = money_with_code(gap_nano, self.currency)
+            text += f"; another choice would gain at most {gap_text} more"
+        return super().facts() | {"Blocks": text}
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write what became of each block."""
+        """Return the section with each block's result."""
         return [Section("blocks", "Blocks", self._table())]
 
     def words(self) -> dict[str, str]:
@@ -62,7 +62,7 @@ class BlockReport(MarketReport):
         }
 
     def summary(self) -> dict[str, object]:
-        """Give every block, by day."""
+        """Return the welfare of each day and the result of each block."""
         return {
             "block_days": [
                 {"slot_start_s": day.start_s, "gain_nano": day.gain_nano, "gap_nano": day.gap_nano}
@@ -85,8 +85,10 @@ class BlockReport(MarketReport):
         )
         rows = [self._row(block) for block in self.blocks[:BLOCKS_SHOWN]]
         rest = rest_note(BLOCKS_SHOWN, len(self.blocks), "run.json has all")
-        words = "Loads that can wait and cannot pause. Those of rejected blocks ran on grid energy."
-        return joined(tag("p", words), wide_table("Blocks", headings, rows), rest)
+        caption = (
+            "Loads that can wait and cannot pause. Those of rejected blocks ran on grid energy."
+        )
+        return joined(tag("p", caption), wide_table("Blocks", headings, rows), rest)
 
     def _row(self, block: BlockResult) -> tuple[str, ...]:
         zone = zone_of(self.result.scenario.time_zone)

@@ -1,1 +1,1 @@
-"""Which blocks to accept: the best choice, found by branch and bound."""
+"""Welfare-maximising selection of blocks by branch and bound."""

@@ -1,4 +1,4 @@
-"""A day as a linear programme in which blocks may trade in part."""
+"""LP relaxation of a day's clearing, in which blocks may be accepted partially."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ if TYPE_CHECKING:
     from gridpact.markets.blocks.clearing import Day
 
 
-class Relaxed(NamedTuple):
-    """The best way to trade blocks in part."""
+class Relaxation(NamedTuple):
+    """Optimal solution of the LP relaxation."""
 
     gain_nano: float
     shares: FloatArray
-    """Of each placement, 0 to 1."""
+    """Accepted fraction of each placement, from 0 to 1."""
     prices_micro_per_kwh: list[int]
-    """Of each slot, rounded."""
+    """Rounded dual price of each slot."""
 
 
 class Programme:
-    """The programme of a day; placements can be ruled out or required.
+    """LP model of a day, in which placements can be fixed for branching.
 
-    One column for each placement of a block, one for each step of a slot's ladder that blocks can
-    reach. One row for each slot, whose steps give what blocks take, and one for each block, which
-    trades once and only with its parent.
+    There is one column per placement of a block, and one per merit-order step that blocks can
+    reach. There is one balance row per slot, and one row per block that allows at most one
+    placement, and only with its parent.
 
     Raises:
         InputError: HiGHS is not installed.
@@ -44,10 +44,10 @@ class Programme:
         highspy = load_solver()
         self._optimal = highspy.HighsModelStatus.kOptimal
         self.firsts = [0, *accumulate(block.later_slots + 1 for block in day.blocks)]
-        """First column of each block, with one for each start, and one after the last."""
+        """Index of each block's first placement column, followed by the number of placements."""
         self._slots = len(day.slots)
         self._base_nano = 0
-        """Gain at the foot of all steps."""
+        """Welfare when all step variables are 0; the constant term of the objective."""
         self._fixed: list[int] = []
         self._model = highspy.Highs()
         for option, value in (("output_flag", False), ("threads", 1), ("solver", "simplex")):
@@ -60,15 +60,15 @@ class Programme:
         costs, widths = [], []
         taken_wh, given_wh = [0] * self._slots, [0] * self._slots
         placements = [
-            (place, later)
-            for place, block in enumerate(day.blocks)
+            (index, later)
+            for index, block in enumerate(day.blocks)
             for later in range(block.later_slots + 1)
         ]
         children: dict[int | None, list[int]] = defaultdict(list)
-        for place, block in enumerate(day.blocks):
-            children[block.parent].append(place)
-        for column, (place, later) in enumerate(placements):
-            block = day.blocks[place]
+        for index, block in enumerate(day.blocks):
+            children[block.parent].append(index)
+        for column, (index, later) in enumerate(placements):
+            block = day.blocks[index]
             worth_nano = block.limit_nano if block.side == Side.BID else -block.limit_nano
             costs.append(-worth_nano / NANO_PER_CURRENCY)
             widths.append(1.0)
@@ -76,15 +76,15 @@ class Programme:
                 taken_wh[slot] += max(0, wh)
                 given_wh[slot] += max(0, -wh)
                 entries.append((column, slot, -wh / WH_PER_KWH))
-            entries.append((column, self._slots + place, 1.0))
-            entries += [(column, self._slots + child, -1.0) for child in children[place]]
-        feet = []
+            entries.append((column, self._slots + index, 1.0))
+            entries += [(column, self._slots + child, -1.0) for child in children[index]]
+        balance_kwh = []
         for slot, ladder in enumerate(day.slots):
             low = max(0, ladder.bids_wh - given_wh[slot])
             high = min(ladder.heights_wh[-1], ladder.bids_wh + taken_wh[slot])
             point = ladder.at(low - ladder.bids_wh)
             self._base_nano += 0 if point is None else point.gain_nano
-            feet.append((ladder.bids_wh - low) / WH_PER_KWH)
+            balance_kwh.append((ladder.bids_wh - low) / WH_PER_KWH)
             for step, price in enumerate(ladder.prices):
                 begin, end = ladder.heights_wh[step : step + 2]
                 width_wh = min(end, high) - max(begin, low)
@@ -97,8 +97,8 @@ class Programme:
         programme.col_cost_ = np.array(costs)
         programme.col_lower_, programme.col_upper_ = np.zeros(len(costs)), np.array(widths)
         once = [float(block.parent is None) for block in day.blocks]
-        programme.row_lower_ = np.array([*feet, *(-np.inf for _ in once)])
-        programme.row_upper_ = np.array([*feet, *once])
+        programme.row_lower_ = np.array([*balance_kwh, *(-np.inf for _ in once)])
+        programme.row_upper_ = np.array([*balance_kwh, *once])
         columns, rows, values = zip(*sorted(entries), strict=True)
         programme.a_matrix_.format_ = highspy.MatrixFormat.kColwise
         starts = np.searchsorted(columns, np.arange(len(costs) + 1))
@@ -107,8 +107,8 @@ class Programme:
         programme.a_matrix_.value_ = np.array(values)
         return programme
 
-    def solve(self, fixed: Mapping[int, int]) -> Relaxed | None:
-        """Return the best way with some placements fixed at 0 or 1; None when there is none."""
+    def solve(self, fixed: Mapping[int, int]) -> Relaxation | None:
+        """Solve with some placements fixed at 0 or 1; return None if there is no optimum."""
         for column in self._fixed:
             self._model.changeColBounds(column, 0.0, 1.0)
         for column, share in fixed.items():
@@ -120,7 +120,7 @@ class Programme:
         solution = self._model.getSolution()
         cost = self._model.getInfo().objective_function_value
         prices = np.rint(np.array(solution.row_dual[: self._slots]) * MICRO_PER_CURRENCY)
-        return Relaxed(
+        return Relaxation(
             self._base_nano - cost * NANO_PER_CURRENCY,
             np.array(solution.col_value[: self.firsts[-1]]),
             [int(price) for price in prices],

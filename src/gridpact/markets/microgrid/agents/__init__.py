@@ -1,1 +1,1 @@
-"""How simulated microgrids forecast, bid and deliver."""
+"""Simulated microgrids: forecasting, bidding and delivery."""

@@ -1,4 +1,4 @@
-"""What slots really cost microgrids: as they were traded, and when nobody trades."""
+"""Realised costs of microgrids per slot, with and without trade."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import LineKind, SlotTariff
-from gridpact.core.units import floor_divide, money_nano
+from gridpact.core.units import PICO_PER_NANO, floor_divide, money_nano
 from gridpact.markets.microgrid.agents.days import Day
 from gridpact.markets.microgrid.demand_steps import loss_nano
 from gridpact.markets.microgrid.settlement import (
@@ -23,16 +23,14 @@ if TYPE_CHECKING:
     from gridpact.core.model import Agreement, BillLine, MicrogridBid, SlotPrices
     from gridpact.markets.microgrid.agents.days import Data
 
-PICO_PER_NANO = 1000
-
 
 class Costs(NamedTuple):
-    """Of one slot, by microgrid."""
+    """Deliveries and realised costs of one slot, by microgrid."""
 
     deliveries: list[Delivery]
     received_wh: list[int]
     missing_wh: list[int]
-    """Sold and not delivered."""
+    """Energy sold but not delivered."""
     penalty_nano: list[int]
     cost_nano: list[int]
 
@@ -40,7 +38,7 @@ class Costs(NamedTuple):
 def slot_costs(
     day: Day, index: int, names: Sequence[str], agreements: list[Agreement], prices: SlotPrices
 ) -> Costs:
-    """Settle a slot as the ledger does, and add costs of turbines and of lost green energy."""
+    """Settle a slot as the ledger does, and add turbine costs and green-energy shortage costs."""
     metered = day.metered(index)
     lines = bargain_lines(
         market="microgrids",
@@ -83,14 +81,14 @@ def slot_costs(
     return Costs(
         deliveries=deliveries,
         received_wh=list(received.values()),
-        missing_wh=[sum(line.energy_wh for line in each) for each in owed],
-        penalty_nano=[-sum(line.amount_nano for line in each) for each in owed],
+        missing_wh=[sum(line.energy_wh for line in owed_lines) for owed_lines in owed],
+        penalty_nano=[-sum(line.amount_nano for line in owed_lines) for owed_lines in owed],
         cost_nano=costs,
     )
 
 
 def alone_costs_nano(data: Data, names: Sequence[str]) -> tuple[tuple[int, ...], ...]:
-    """Add up what the same days cost each microgrid, slot by slot, when nobody trades."""
+    """Return each microgrid's cost per slot when the same days are simulated without trade."""
     from gridpact.markets.microgrid.solver.proposal import plan_alone
 
     costs: list[tuple[int, ...]] = []
@@ -102,10 +100,10 @@ def alone_costs_nano(data: Data, names: Sequence[str]) -> tuple[tuple[int, ...],
                 plans = plan_alone(day.terms(index), day.bids(index))
             except GridpactError:  # as where no clearing is found: storages rest
                 plans = [NO_AGREEMENT] * len(names)
-            found = slot_costs(day, index, names, plans, data.prices[index])
-            for row, delivery in enumerate(found.deliveries):
+            result = slot_costs(day, index, names, plans, data.prices[index])
+            for row, delivery in enumerate(result.deliveries):
                 day.sites.follow(row, plans[row], delivery.charged_wh)
-            costs.append(tuple(found.cost_nano))
+            costs.append(tuple(result.cost_nano))
         content_uwh = day.sites.content_uwh
     return tuple(costs)
 
@@ -119,12 +117,12 @@ def realised_cost_nano(
     received_wh: int,
     lines: list[BillLine],
 ) -> int:
-    """Costs of a slot after everything, + = paid.
+    """Return a microgrid's total realised cost of a slot; + is paid.
 
     Args:
-        truth: costs and real demand of the microgrid.
-        delivery: what it did with its green energy.
-        received_wh: from others.
+        truth: the microgrid's cost parameters and actual demand.
+        delivery: the use of its green energy.
+        received_wh: energy received from other microgrids.
         lines: its bill lines of the slot.
 
     Source: [AEPS22], eq. (1).

@@ -1,4 +1,4 @@
-"""A scenario's days as microgrids plan them: each one window, cleared anew from every slot on."""
+"""A scenario's days as planning windows, each cleared again before every slot."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ PERMILLE = 1000
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """What is known of a run before it begins."""
+    """Input data of a run."""
 
     scenario: Scenario
     profiles: Profiles
     prices: Sequence[SlotPrices]
-    """Of every slot."""
+    """Tariff of every slot."""
 
     def terms(self, first: int, end: int) -> MicrogridTerms:
         """Return the prices of a window of slots."""
@@ -73,18 +73,18 @@ class Data:
 
 
 def _green_wh(part: Site | SiteStep, load_wh: list[int], first: int, end: int) -> list[int]:
-    """Return a green demand for some slots: as listed, or its share of the load."""
+    """Return the green demand of some slots: the listed values, or else a share of the load."""
     listed = list(part.green_wh[first:end])
     return listed or [wh * part.green_permille // PERMILLE for wh in load_wh]
 
 
 class Day:
-    """The microgrids of one day: forecasts that get better, storages as they really are.
+    """The microgrids of one day, with improving forecasts and their actual storage contents.
 
     Args:
-        data: of the run.
-        number: which day of it, from 0.
-        content_uwh: of each storage when the day begins; None for what the scenario says.
+        data: input data of the run.
+        number: index of the day in the run, from 0.
+        content_uwh: initial content of each storage; None for the scenario's values.
     """
 
     def __init__(self, data: Data, number: int, content_uwh: Sequence[int] | None) -> None:
@@ -100,11 +100,11 @@ class Day:
             self.sites.content_uwh = list(content_uwh)
 
     def terms(self, index: int) -> MicrogridTerms:
-        """Of the window from a slot to the end of the day."""
+        """Return the prices of the window from a slot to the end of the day."""
         return self._data.terms(index, self.end)
 
     def bids(self, index: int) -> list[MicrogridBid]:
-        """Return the bids for the rest of the day; only the first slot will count."""
+        """Return the bids for the rest of the day; only the first slot will be executed."""
         bids = self.sites.bids(index - self.first)
         length_s = self._data.profiles.slots[index].length_s
         usual_s = self._data.scenario.slot_length_s
@@ -121,7 +121,7 @@ class Day:
 
 
 def first_window(scenario: Scenario) -> tuple[MicrogridTerms, list[MicrogridBid]]:
-    """Terms and true bids of a scenario's first day.
+    """Return the terms and the perfect-foresight bids of a scenario's first day.
 
     Raises:
         InputError: its data are wrong.

@@ -1,7 +1,7 @@
-"""Microgrids that bargain: bids, a clearing with its proof, and what becomes of the agreements.
+"""Microgrid operators: they bid, propose a certified clearing and execute the agreements.
 
-Every slot the rest of the day is cleared anew from better forecasts and what the storages really
-hold; only its first slot counts.
+The market has a rolling horizon. Before every slot, the rest of the day is cleared again from newer
+forecasts and the actual storage contents, and only the first slot is executed.
 
 Source: [AEPS22], sections 2 and 4.
 """
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-def _written(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
+def _build_bid_transaction(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
     """Return kind, body and payload of a bid, with or without steps."""
     if isinstance(bid, SteppedBid):
         return Kind.STEPPED_BID, body, SteppedBidPayload(bid)
@@ -65,7 +65,7 @@ def _written(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
 
 
 class MicrogridPlayers:
-    """Members with plants of their own."""
+    """Agents that operate microgrids with their own generation and storage."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -85,17 +85,17 @@ class MicrogridPlayers:
         self.metered_wh = gross.reshape(len(self.meters), -1)
         self.substitute_wh = np.zeros_like(self.metered_wh)
         self._days = 0
-        """Begun so far."""
+        """Number of days begun so far."""
         self._today: Day | None = None
         self._proposal: Proposal | None = None
-        """Of the slot that is traded, as the two that follow."""
+        """Proposal of the current slot; the next two attributes also refer to this slot."""
         self._refused = ""
         self._agreements: list[Agreement] = []
         self._slots: list[MicrogridSlot] = []
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         settings = bargaining_of(scenario)
         rules = BargainRules(
             GAP_PPB_DEFAULT, settings.price_max_micro_per_kwh, settings.end_micro_per_kwh, []
@@ -119,15 +119,15 @@ class MicrogridPlayers:
         propose(MicrogridTerms([2000] * 2, [1000] * 2, 0, 0), bids, [1, 1])
 
     def begin_day(self, first: int, end: int) -> None:
-        """Begin the next window; storages go on with what they hold."""
-        held = None if self._today is None else self._today.sites.content_uwh
-        self._today = Day(self._data, self._days, held)
+        """Begin the next window, carrying over the storage contents."""
+        content_uwh = None if self._today is None else self._today.sites.content_uwh
+        self._today = Day(self._data, self._days, content_uwh)
         self._days += 1
 
     async def trade(self, index: int) -> Agreed:
-        """Send bids, close the gate, propose a clearing, and read what came of it.
+        """Submit bids, close the gate, propose a clearing and read the agreements.
 
-        The network curtails nothing: agreements are no trades that the ledger could cut.
+        There is no curtailment, because agreements are not trades that the ledger can curtail.
         """
         slot, bids = self._data.profiles.slots[index], self._day.bids(index)
         forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
@@ -140,21 +140,25 @@ class MicrogridPlayers:
             position_key("agreements", name, self._outbox.market, slot.start_s)
             for name in self._names
         ]
-        found = await self._outbox.engine.values(keys)
-        self._agreements = [one if isinstance(one, Agreement) else NO_AGREEMENT for one in found]
+        stored = await self._outbox.engine.values(keys)
+        self._agreements = [
+            entry if isinstance(entry, Agreement) else NO_AGREEMENT for entry in stored
+        ]
         return Agreed((), ())
 
     async def _bid(self, slot: Slot, bids: Sequence[MicrogridBid]) -> list[int]:
-        """Send all bids; rows of those that were taken, in the order that clearings have."""
+        """Submit all bids; return the rows of the accepted ones, sorted by id as in a clearing."""
         order = sorted(range(len(bids)), key=self._names.__getitem__)
         body = PlaceBid(self._outbox.market, slot.start_s)
         verdicts = await self._outbox.send(
-            self._outbox.by(self._names[row], *_written(body, bids[row]), expiry_s=slot.start_s)
+            self._outbox.by(
+                self._names[row], *_build_bid_transaction(body, bids[row]), expiry_s=slot.start_s
+            )
             for row in order
         )
         self._dry.count((self._names[row] for row in order), verdicts)
-        told = zip(order, verdicts, strict=True)
-        return [row for row, verdict in told if verdict == Verdict.ACCEPTED]
+        results = zip(order, verdicts, strict=True)
+        return [row for row, verdict in results if verdict == Verdict.ACCEPTED]
 
     async def _clear(self, index: int, bids: Sequence[MicrogridBid]) -> tuple[Proposal | None, str]:
         """Propose a clearing; without one nobody trades in this slot."""
@@ -163,19 +167,19 @@ class MicrogridPlayers:
         if not bids:
             return None, "no bid was taken"
         try:
-            found = proposal.propose(self._day.terms(index), bids, [1] * len(bids))
+            solved = proposal.propose(self._day.terms(index), bids, [1] * len(bids))
         except GridpactError as error:
             return None, str(error)
         start_s = self._data.profiles.slots[index].start_s
         body = ProposeClearing(self._outbox.market, start_s, [])
-        sent = self._outbox.by_operator(Kind.CLEARING, body, found.certificate)
+        sent = self._outbox.by_operator(Kind.CLEARING, body, solved.certificate)
         (verdict,) = await self._outbox.send([sent])
         if verdict != Verdict.ACCEPTED:
             return None, verdict.name
-        return found, ""
+        return solved, ""
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let storages and turbines do what was agreed, as far as there is green energy."""
+        """Dispatch storages and turbines as agreed, limited by the available green energy."""
         day, agreed, proposal = self._day, self._agreements, self._proposal
         costs = slot_costs(day, index, self._names, agreed, self._data.prices[index])
         charged_wh = [delivery.charged_wh for delivery in costs.deliveries]
@@ -198,11 +202,15 @@ class MicrogridPlayers:
         metered = day.metered(index)
         return Delivered(
             net_wh=[
-                seen.generated_wh + one.discharge_wh + one.turbine_wh - seen.consumed_wh - charged
-                for seen, one, charged in zip(metered, agreed, charged_wh, strict=True)
+                reading.generated_wh
+                + agreement.discharge_wh
+                + agreement.turbine_wh
+                - reading.consumed_wh
+                - charged
+                for reading, agreement, charged in zip(metered, agreed, charged_wh, strict=True)
             ],
-            load_wh=[seen.consumed_wh for seen in metered],
-            pv_wh=sum(seen.generated_wh for seen in metered),
+            load_wh=[reading.consumed_wh for reading in metered],
+            pv_wh=sum(reading.generated_wh for reading in metered),
             charged_wh=charged_wh,
             discharged_wh=[agreement.discharge_wh for agreement in agreed],
             left_uwh=list(day.sites.content_uwh),
@@ -210,7 +218,7 @@ class MicrogridPlayers:
         )
 
     def outcome(self) -> Outcome:
-        """Give all slots, with what the same days cost when nobody trades."""
+        """Return all slot results, with the costs of the same days without trade."""
         started = time.perf_counter()
         alone = alone_costs_nano(self._data, self._names)
         starts = zip(self._data.profiles.slots, self._slots, strict=True)
@@ -220,9 +228,9 @@ class MicrogridPlayers:
             remarks=(
                 *self._dry.remarks(self._members, "bid"),
                 *(
-                    f"nobody traded in the slot of {utc_text(slot.start_s)}: {one.refused}"
-                    for slot, one in starts
-                    if one.refused
+                    f"nobody traded in the slot of {utc_text(slot.start_s)}: {result.refused}"
+                    for slot, result in starts
+                    if result.refused
                 ),
             ),
             timings_s={"alone": time.perf_counter() - started},

@@ -1,4 +1,4 @@
-"""What operators of microgrids know and do: forecasts that get better, storage as it really is."""
+"""Forecasts and storage state of the simulated microgrids."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from gridpact.core.model import Agreement, MicrogridBid
 from gridpact.core.model.microgrids import GreenStep
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.markets.microgrid.demand_steps import (
-    fitted_steps,
+    fit_steps,
     lower_steps,
     with_steps,
     without_steps,
@@ -28,22 +28,22 @@ UWH_PER_WH = 10**6
 
 @dataclass(frozen=True, slots=True)
 class ForecastError:
-    """Relative errors of generation, of one period as seen from k periods before its end.
+    """Model of the relative generation forecast error, k periods ahead.
 
-    e_1 ~ N(0, first^2), e_k = e_(k-1) + N(0, growth^2); another period has another path. So all
-    that is said about one period hangs together: each forecast is the one before plus news, which
-    nobody could have guessed from the one before, and the last news is `first`. Loads are half as
-    wrong.
+    e_1 ~ N(0, first^2) and e_k = e_(k-1) + N(0, growth^2), with an independent path for each target
+    period. The forecasts of one period thus form a martingale: each is the previous one plus an
+    unpredictable update, and the last update has the deviation `first`. Load errors are half as
+    large.
 
-    Ours: [AEPS22] prints no formula. Were each forecast drawn anew, averaging old ones would beat
-    the newest; were k to run over the periods of one forecast, a whole day would be wrong to one
-    side, and one seed would say nothing about the next.
+    Ours: [AEPS22] gives no formula. With independent forecasts, the average of old ones would beat
+    the newest. If k ran over the periods of one forecast, a whole day would be biased in one
+    direction, and results would vary too much between seeds.
     """
 
     first: float
-    """Standard deviation of the last forecast."""
+    """Standard deviation of the last forecast's error."""
     growth: float
-    """Standard deviation of the news that one period brings."""
+    """Standard deviation of one period's forecast update."""
 
 
 PERFECT = ForecastError(0.0, 0.0)
@@ -51,14 +51,14 @@ STAND_IN = ForecastError(0.05, 0.009)
 
 
 class MicrogridSites:
-    """All microgrids of a day: what will really happen, what they expect, what they have stored.
+    """Actual profiles, forecasts and storage contents of all microgrids on one day.
 
     Args:
-        truth: a bid of each with the real load, demand and generation of all T periods.
-        error: of their forecasts.
-        seed: of all chance. Forecasts depend on it, the day and the microgrid's place alone, so
-            that two markets with one seed see the same.
-        day: number of the day in its run, from 0.
+        truth: each microgrid's bid with its actual load, demand and generation in all T periods.
+        error: the forecast error model.
+        seed: random seed. Forecasts depend only on it, the day and the microgrid's index, so two
+            markets with the same seed see the same forecasts.
+        day: index of the day in its run, from 0.
     """
 
     def __init__(
@@ -70,17 +70,17 @@ class MicrogridSites:
         self.periods = len(self.truth[0].load_wh)
 
     def bids(self, period: int) -> list[MicrogridBid]:
-        """Return the bids for the periods from one on to the end of the day."""
+        """Return the bids for the window from `period` to the end of the day."""
         return [self._bid(number, period) for number in range(len(self.truth))]
 
     def _bid(self, number: int, period: int) -> MicrogridBid:
         truth = self.truth[number]
         generation, use = self._errors(number, period)
-        load = _scaled(truth.load_wh[period:], use)
-        stated = _scaled(truth.green_demand_wh[period:], use)
+        load = _apply_errors(truth.load_wh[period:], use)
+        stated = _apply_errors(truth.green_demand_wh[period:], use)
         demand = [min(pair) for pair in zip(stated, load, strict=True)]
         steps = [
-            GreenStep(_scaled(step.energy_wh[period:], use), step.shortage_micro_per_kwh)
+            GreenStep(_apply_errors(step.energy_wh[period:], use), step.shortage_micro_per_kwh)
             for step in lower_steps(truth)
         ]
         storage = msgspec.structs.replace(truth.storage, content_start_uwh=self.content_uwh[number])
@@ -88,16 +88,16 @@ class MicrogridSites:
             without_steps(truth),
             load_wh=load,
             green_demand_wh=demand,
-            renewable_wh=_scaled(truth.renewable_wh[period:], generation),
+            renewable_wh=_apply_errors(truth.renewable_wh[period:], generation),
             storage=storage,
         )
-        return with_steps(bid, fitted_steps(steps, stated, demand))
+        return with_steps(bid, fit_steps(steps, stated, demand))
 
     def _errors(self, number: int, period: int) -> tuple[FloatArray, FloatArray]:
-        """Relative errors of generation and of load from one period on."""
+        """Return the relative errors of generation and load, from `period` onwards."""
         periods = self.periods
-        chance = np.random.default_rng([*self._seeds, number])
-        steps = chance.standard_normal((2, periods, periods))
+        rng = np.random.default_rng([*self._seeds, number])
+        steps = rng.standard_normal((2, periods, periods))
         sizes = np.r_[self.error.first, np.full(periods - 1, self.error.growth)]
         paths = np.cumsum(steps * sizes, axis=2)
         ahead = np.arange(period, periods)
@@ -105,7 +105,7 @@ class MicrogridSites:
         return generation, use / 2
 
     def follow(self, number: int, agreement: Agreement, charged_wh: int) -> None:
-        """Move one storage on as agreed, as far as there was green energy to charge."""
+        """Update one storage's content with the agreed discharge and the actual charge."""
         store = self.truth[number].storage
         gained = store.charge_permille * store.discharge_permille * charged_wh
         content = self.content_uwh[number] + gained - UWH_PER_WH * agreement.discharge_wh
@@ -114,6 +114,6 @@ class MicrogridSites:
         self.content_uwh[number] = content
 
 
-def _scaled(energies_wh: Sequence[int], wrong: FloatArray) -> list[int]:
-    scaled = np.array(energies_wh, np.float64) * np.maximum(0.0, 1.0 + wrong)
+def _apply_errors(energies_wh: Sequence[int], errors: FloatArray) -> list[int]:
+    scaled = np.array(energies_wh, np.float64) * np.maximum(0.0, 1.0 + errors)
     return [int(energy) for energy in np.rint(scaled).clip(0, QUANTITY_MAX)]

@@ -1,6 +1,6 @@
-"""Certified clearing of microgrids that bargain, in integers: check, repair, prove, share.
+"""Certified microgrid clearing in integers: validation, repair, proof and surplus sharing.
 
-Knows neither how a plan was found nor who is behind a microgrid.
+This package is independent of the solver and of the microgrids' identities.
 """
 
 from gridpact.markets.microgrid.exact.account import Solution, account_of

@@ -1,4 +1,4 @@
-"""What a solution costs each microgrid, and how far from the best it can be at most."""
+"""Each microgrid's cost in a solution, and the solution's duality gap."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PPB = 10**9
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Solution:
-    """A feasible plan of a window and duals for its bound, as whole numbers."""
+    """A feasible plan of a window and the duals of its lower bound, as integers."""
 
     plan: IntArray
     """(columns, M, T)"""
@@ -31,26 +31,28 @@ class Solution:
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """What a plan costs and how far from the best it can be, per microgrid in pico."""
+    """Costs and lower bounds of a plan, per microgrid in pico."""
 
     costs: list[int]
     first_costs: list[int]
-    """In the first period."""
+    """Costs of the first period."""
     turnovers: list[int]
-    """Sums of all cost terms without signs. What a gap is relative to: unlike the cost they cannot
-    be near zero because sales and expenses cancel. Turbine costs count once, linear and quadratic
-    part together."""
+    """Sums of the absolute cost terms, to which the gap is relative.
+
+    Unlike costs, they do not approach zero when sales and expenses cancel. The linear and quadratic
+    turbine costs count as one term.
+    """
     bounds: list[int]
 
     @property
     def gap_ppb(self) -> int:
-        """Of all together: cost above the bound relative to gross turnover, rounded up."""
+        """Total duality gap relative to gross turnover, in parts per billion, rounded up."""
         gap, turnover = sum(self.costs) - sum(self.bounds), sum(self.turnovers)
         return -(-gap * PPB // max(turnover, 1))
 
 
 def account_of(window: Window, solution: Solution) -> Account:
-    """Costs, turnover and bounds of a feasible plan with duals within `dual_limit`."""
+    """Return costs, turnovers and bounds of a feasible plan with duals within `dual_limit`."""
     terms = cost_terms(window, solution.plan)
     return Account(
         costs=exact_sums(terms),

@@ -1,8 +1,8 @@
-"""Arrays of whole numbers as few bytes, in exactly one way.
+"""Compact canonical encoding of integer arrays (frame-of-reference coding).
 
-A column is its least value (8 bytes, little-endian, signed), a width w of 0..8 bytes, and for each
-number what it has above the least, in w bytes, little-endian. The width is the least that holds
-all. Fixed widths are read by whole columns, which varints are not.
+A column is its minimum (8 bytes, little-endian, signed), a width w of 0..8 bytes, and each number's
+offset from the minimum in w bytes, little-endian. The width is the smallest that fits all offsets.
+Unlike varints, fixed widths can be decoded a whole column at a time.
 """
 
 from __future__ import annotations
@@ -18,27 +18,27 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 HEAD = 9
-"""Bytes of a column before its numbers."""
+"""Size of a column's header, in bytes."""
 SIZE_MAX = 2**62
-"""Above every number packed, so that differences fit 64 bits."""
+"""Exclusive bound on the magnitude of packed numbers, so that differences fit 64 bits."""
 
 
 def pack(columns: IntArray) -> bytes:
-    """Each row of the first axis as one column; every number below 2^62 in size."""
-    return b"".join(map(_packed, columns))
+    """Encode each row of the first axis as one column; magnitudes must be below 2^62."""
+    return b"".join(map(_pack_column, columns))
 
 
-def _packed(column: IntArray) -> bytes:
-    least, most = int(column.min()), int(column.max())
-    invariant(least > -SIZE_MAX and most < SIZE_MAX, f"{least}..{most} cannot be packed")
-    width = -(-(most - least).bit_length() // 8)
-    above = np.ascontiguousarray(column.reshape(-1) - least).astype("<i8").view(np.uint8)
-    digits = above.reshape(-1, 8)[:, :width]
-    return least.to_bytes(8, "little", signed=True) + bytes([width]) + digits.tobytes()
+def _pack_column(column: IntArray) -> bytes:
+    minimum, maximum = int(column.min()), int(column.max())
+    invariant(minimum > -SIZE_MAX and maximum < SIZE_MAX, f"{minimum}..{maximum} cannot be packed")
+    width = -(-(maximum - minimum).bit_length() // 8)
+    offsets = np.ascontiguousarray(column.reshape(-1) - minimum).astype("<i8").view(np.uint8)
+    digits = offsets.reshape(-1, 8)[:, :width]
+    return minimum.to_bytes(8, "little", signed=True) + bytes([width]) + digits.tobytes()
 
 
 def unpack(data: bytes, shape: tuple[int, ...]) -> IntArray | None:
-    """Unpack an array of this shape; None when `pack` would not give these bytes."""
+    """Decode an array of this shape; return None if the bytes are not canonical."""
     count = prod(shape[1:])
     digits = np.zeros((shape[0], count, 8), np.uint8)
     heads: list[tuple[int, int]] = []
@@ -54,23 +54,23 @@ def unpack(data: bytes, shape: tuple[int, ...]) -> IntArray | None:
             read = np.frombuffer(data, np.uint8, width * count, start)
             column[:, :width] = read.reshape(count, width)
         start += width * count
-    above = digits.view("<i8").reshape(shape[0], count)
-    if start != len(data) or not _canonical(above, heads):
+    offsets = digits.view("<i8").reshape(shape[0], count)
+    if start != len(data) or not _is_canonical(offsets, heads):
         return None
-    least = np.array([head[0] for head in heads], np.int64)
-    return (above + least[:, np.newaxis]).reshape(shape)
+    minima = np.array([head[0] for head in heads], np.int64)
+    return (offsets + minima[:, np.newaxis]).reshape(shape)
 
 
-def _canonical(above: IntArray, heads: list[tuple[int, int]]) -> bool:
-    """Whether one number of each column is its least, and the widest needs the whole width.
+def _is_canonical(offsets: IntArray, heads: list[tuple[int, int]]) -> bool:
+    """Return whether each column has a zero offset, a minimal width and values in range.
 
-    A number of 64 bits that is negative as such is below the least and shows there.
+    A 64-bit offset that is negative as a signed number fails the zero-offset check.
     """
-    lows, highs = above.min(axis=1).tolist(), above.max(axis=1).tolist()
+    lows, highs = offsets.min(axis=1).tolist(), offsets.max(axis=1).tolist()
     return all(
         low == 0
         and -(-high.bit_length() // 8) == width
-        and abs(least) < SIZE_MAX
-        and least + high < SIZE_MAX
-        for low, high, (least, width) in zip(lows, highs, heads, strict=True)
+        and abs(minimum) < SIZE_MAX
+        and minimum + high < SIZE_MAX
+        for low, high, (minimum, width) in zip(lows, highs, heads, strict=True)
     )

@@ -1,4 +1,4 @@
-"""Sharing what trade saves: surplus, transfers between microgrids, who sells to whom.
+"""Sharing of the gains from trade: surplus, transfers and pairwise flows.
 
 Costs are pico here and transfers nano, positive when the microgrid receives.
 """
@@ -16,18 +16,18 @@ from gridpact.markets.microgrid.exact.window import PICO_PER_NANO
 
 @dataclass(frozen=True, slots=True)
 class Bargain:
-    """What trade saves, and who receives what; lists by microgrid."""
+    """Savings from trade and the resulting transfers; lists are by microgrid."""
 
     savings_pico: list[int]
-    """Over the window, before transfers; may be negative."""
+    """Savings over the window, before transfers; may be negative."""
     first_savings_pico: list[int]
-    """In the first period, which is all that a rolling market executes."""
+    """Savings in the first period, which is the only one that a rolling market executes."""
     transfer_nano: list[int]
     first_transfer_nano: list[int]
 
     @property
     def surplus_pico(self) -> int:
-        """Of all over the window."""
+        """Total savings of all microgrids over the window."""
         return sum(self.savings_pico)
 
     @property
@@ -44,12 +44,12 @@ def bargain_of(alone: Account, together: Account, weights: Sequence[int]) -> Bar
 
 
 def savings_pico(before: Sequence[int], after: Sequence[int]) -> list[int]:
-    """Return what each microgrid saves from one cost to another, before any transfer.
+    """Return each microgrid's savings between two costs, before transfers.
 
-    From costs alone to costs together it gives what a bargain shares. From the savings still to
-    come in one window to those in the next, which starts from the state really reached, it gives
-    the savings of the period between: these add up to the whole day's, which the first periods of
-    rolling windows need not.
+    Applied to stand-alone and joint costs, this gives the savings that a bargain shares. Applied to
+    the remaining savings of one window and of the next, which starts from the state actually
+    reached, it gives the savings of the period between them. These sum to the whole day's savings,
+    which the first periods of rolling windows need not.
 
     Source: [AEPS22], eq. (13). Ours: the second use; the paper pays by first periods.
     """
@@ -76,11 +76,12 @@ def transfers_nano(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
     """
     invariant(all(weight >= 0 for weight in weights), "a negative weight")
     invariant(sum(weights) > 0, "all weights are zero")
-    whole = sum(weights)
+    total_weight = sum(weights)
     surplus = sum(savings)
-    divisor = whole * PICO_PER_NANO
+    divisor = total_weight * PICO_PER_NANO
     exact = [
-        weight * surplus - whole * saving for weight, saving in zip(weights, savings, strict=True)
+        weight * surplus - total_weight * saving
+        for weight, saving in zip(weights, savings, strict=True)
     ]
     transfers = [amount // divisor for amount in exact]
     order = sorted(range(len(exact)), key=lambda i: (-(exact[i] % divisor), i))
@@ -90,7 +91,7 @@ def transfers_nano(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
 
 
 def flows_wh(sales: Sequence[int], purchases: Sequence[int]) -> list[list[int]]:
-    """Energy from each microgrid (row) to each (column) in one period, in proportion to both.
+    """Return one period's pro-rata flows from each microgrid (row) to each (column).
 
     The real-valued rule is sale x purchase / total. Sellers, the largest first, split what they
     sell by largest remainder over what buyers still lack, so every row and column is exact. It

@@ -1,4 +1,4 @@
-"""The least cost that any plan can have, as duals prove it.
+"""Lagrangian lower bound on the cost of any feasible plan.
 
 For integers y, one for each equation, no plan within its limits costs less than
 
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 TERMS = 14
-"""Of each microgrid and period: a minimum for each column, and the constants of two rows."""
+"""Terms per microgrid and period: one minimum per column, and the constants of two rows."""
 
 
 def dual_limit(window: Window) -> int:
-    """Largest size of a dual whose products 64 bits hold, in pico per Wh."""
+    """Return the largest dual magnitude whose products fit 64 bits, in pico per Wh."""
     return min(DUAL_MAX, DUAL_TERM_MAX // window.energy_max_wh)
 
 
 def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> list[int]:
-    """Each microgrid's part of g(y); their sum is the bound of the joint problem.
+    """Return each microgrid's part of g(y); their sum bounds the joint problem.
 
     In a window without trade the balances play no part, and each is the bound of its microgrid.
 
@@ -51,7 +51,7 @@ def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> lis
     terms = np.empty((TERMS, window.microgrids, window.periods), np.int64)
 
     def linear(column: Column, reduced: IntArray) -> None:
-        """Return the minimum of a linear cost between 0 and the column's most."""
+        """Write the minimum of a linear cost between 0 and the column's upper bound."""
         np.multiply(np.minimum(reduced, 0), upper[column], out=terms[column])
 
     used = green + power
@@ -79,53 +79,54 @@ def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> lis
 
 
 def _step_minimum(first: IntArray, pico: IntArray, used: IntArray) -> IntArray:
-    """Correct the bound for a Wh of a lower step, which counted as one of the first.
+    """Return the bound's correction per Wh of a lower step that was priced as the first step.
 
-    Its loss is smaller, and so is what serving it saves; both differences are within the losses.
+    Both its shortage cost and the saving from serving it are smaller. Neither difference exceeds
+    the shortage costs.
     """
-    least: IntArray = np.minimum(0, -pico - used) - np.minimum(0, -first - used) - (first - pico)
-    return least
+    minimum: IntArray = np.minimum(0, -pico - used) - np.minimum(0, -first - used) - (first - pico)
+    return minimum
 
 
 def _turbine_minimum(window: Window, reduced: IntArray) -> IntArray:
-    """Floor of the least a x^2 + r x with 0 <= x <= most.
+    """Return the floor of min a x^2 + r x over 0 <= x <= upper.
 
-    Below the lowest point of the parabola, x0 = floor(-r / 2a) whole Wh, the rest of a Wh brings
-    s^2 / 4a more, where s = -r - 2a x0 < 2a <= 2^21. So nothing larger than r x0 is multiplied.
+    With x0 = floor(-r / 2a), the fractional Wh up to the vertex saves a further s^2 / 4a, where s =
+    -r - 2a x0 < 2a <= 2^21. No product is therefore larger than r x0.
     """
-    a, most = window.turbine_quadratic_pico, window.upper[Column.TURBINE]
+    a, upper = window.turbine_quadratic_pico, window.upper[Column.TURBINE]
     saving = np.maximum(-reduced, 0)
     slope = np.maximum(2 * a, 1)
-    best = np.where(a > 0, saving // slope, most)
-    whole = np.minimum(best, most)
-    rest = np.where((best < most) & (a > 0), saving - 2 * a * whole, 0)
+    best = np.where(a > 0, saving // slope, upper)
+    whole = np.minimum(best, upper)
+    rest = np.where((best < upper) & (a > 0), saving - 2 * a * whole, 0)
     fraction = -(-(rest * rest) // (2 * slope))
-    least: IntArray = (a * whole - saving) * whole - fraction
-    return least
+    minimum: IntArray = (a * whole - saving) * whole - fraction
+    return minimum
 
 
 def _charge_minimum(window: Window, green: IntArray, stored: IntArray) -> IntArray:
-    """Floor of the least (content dual x efficiency - green dual) x with 0 <= x <= most.
+    """Return the floor of min (content dual * efficiency - green dual) x over 0 <= x <= upper.
 
-    The reduced cost has six digits after the point; they are multiplied apart.
+    The reduced cost has six decimals; its integer and fractional parts are multiplied separately.
     """
     reduced = np.minimum(window.efficiency_ppm * stored - UWH_PER_WH * green, 0)
     whole = reduced // UWH_PER_WH
-    most = window.upper[Column.CHARGE]
-    least: IntArray = whole * most + (reduced - whole * UWH_PER_WH) * most // UWH_PER_WH
-    return least
+    upper = window.upper[Column.CHARGE]
+    minimum: IntArray = whole * upper + (reduced - whole * UWH_PER_WH) * upper // UWH_PER_WH
+    return minimum
 
 
 def _content_minimum(window: Window, stored: IntArray) -> IntArray:
-    """Floor of the least (dual of the next period - dual) x content."""
+    """Return the floor of min (next period's dual - this period's dual) * content."""
     reduced = -stored
     reduced[:, :-1] += stored[:, 1:]
-    least, most = window.lower[Column.CONTENT], window.upper[Column.CONTENT]
-    return _per_wh(reduced, np.where(reduced < 0, most, least))
+    lower, upper = window.lower[Column.CONTENT], window.upper[Column.CONTENT]
+    return _per_wh(reduced, np.where(reduced < 0, upper, lower))
 
 
 def _per_wh(price_pico: IntArray, content_uwh: IntArray) -> IntArray:
-    """Floor of price x content / 10^6, whole Wh and the rest multiplied apart."""
+    """Return floor(price * content / 10^6), split into Wh and remainder to avoid overflow."""
     whole = content_uwh // UWH_PER_WH
     rest = content_uwh - whole * UWH_PER_WH
     product: IntArray = price_pico * whole + price_pico * rest // UWH_PER_WH

@@ -1,8 +1,8 @@
-"""A clearing with its proof: made by whoever solved it, checked by everybody else.
+"""Optimality certificates of a clearing, built by the solver and verified by every replica.
 
-Nobody solves anything again: a plan is feasible or not, its cost is a sum, and duals prove how far
-from the best it can be at most. The same holds for what each microgrid could do without trade,
-which decides how the surplus is shared; a leader can cheat with neither.
+Verification solves nothing: it checks feasibility, sums the cost, and bounds the optimality gap
+with the duals. The stand-alone plans, which determine the shares of the surplus, are certified in
+the same way, so a leader can manipulate neither.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from gridpact.markets.microgrid.exact.account import PPB, Account, Solution, acc
 from gridpact.markets.microgrid.exact.array_codec import pack, unpack
 from gridpact.markets.microgrid.exact.bargain import bargain_of
 from gridpact.markets.microgrid.exact.bound import dual_limit, lower_bounds_pico
-from gridpact.markets.microgrid.exact.plan import fault
+from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.verdicts import ALONE, ClearingVerdict
 from gridpact.markets.microgrid.exact.window import (
     PICO_PER_NANO,
@@ -32,10 +32,11 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 GAP_PPB_DEFAULT = 1000
-"""Cost above the proved bound that a market accepts, in 1e-9 of gross turnover.
+"""Duality gap that a market accepts, in 1e-9 of gross turnover.
 
-What whole Wh cost is accepted in any case: see `rounding_pico`. Above half a MWh in an hour this
-is the wider of the two."""
+The cost of rounding to integer Wh is always accepted; see `rounding_pico`. Above half a MWh per
+hour, this gap is the wider of the two tolerances.
+"""
 GAP_PPB_MAX = PPB
 COLUMNS_ALONE = tuple(column for column in Column if column not in {Column.SELL, Column.PURCHASE})
 
@@ -43,10 +44,10 @@ COLUMNS_ALONE = tuple(column for column in Column if column not in {Column.SELL,
 def certificate_of(
     window: Window, together: Solution, alone: Solution, weights: Sequence[int]
 ) -> Certificate:
-    """Write the certificate of a feasible joint plan and feasible plans without trade.
+    """Build the certificate of a feasible joint plan and feasible stand-alone plans.
 
-    When trade saves nothing, nobody trades: the plans without it are then the joint plan too.
-    Duals beyond what 64 bits can check are cut off, which is harmless: any duals give a bound.
+    If trade saves nothing, the stand-alone plans become the joint plan. Duals too large for a
+    64-bit check are clipped, which is safe because any duals give a valid bound.
     """
     separate = without_trade(window)
     alone = _idle_at_zero(separate, within_limit(window, alone))
@@ -70,22 +71,22 @@ def certificate_of(
 
 
 def within_limit(window: Window, solution: Solution) -> Solution:
-    """Cut duals off where 64 bits could not check them."""
-    most = dual_limit(window)
-    duals, balance = solution.duals.clip(-most, most), solution.balance.clip(-most, most)
+    """Clip the duals to the range that can be checked in 64 bits."""
+    limit = dual_limit(window)
+    duals, balance = solution.duals.clip(-limit, limit), solution.balance.clip(-limit, limit)
     return Solution(solution.plan, duals, balance)
 
 
 def _idle_at_zero(window: Window, solution: Solution) -> Solution:
-    """Duals of zero for microgrids whose bound they make better.
+    """Set a microgrid's duals to zero if that tightens its bound.
 
-    Who has neither load nor generation costs nothing, and a gap relative to nothing must be
-    nothing: the dust that solvers leave in duals is too much there.
+    A microgrid without load or generation has zero turnover, so its gap must be zero too. The
+    numerical noise in a solver's duals would exceed that.
     """
-    found = lower_bounds_pico(window, solution.duals, solution.balance)
+    bounds = lower_bounds_pico(window, solution.duals, solution.balance)
     zero = np.zeros_like(solution.duals)
     idle = lower_bounds_pico(window, zero, solution.balance)
-    better = np.array([with_zero > now for with_zero, now in zip(idle, found, strict=True)])
+    better = np.array([with_zero > now for with_zero, now in zip(idle, bounds, strict=True)])
     duals = np.where(better[np.newaxis, :, np.newaxis], zero, solution.duals)
     return Solution(solution.plan, duals, solution.balance)
 
@@ -97,12 +98,12 @@ def verify(
     certificate: Certificate,
     gap_ppb: int,
 ) -> ClearingVerdict:
-    """Whether a certificate proves its clearing, or the first thing that is wrong with it.
+    """Verify a certificate; return `ACCEPTED` or the first check that fails.
 
     Args:
-        weights: of each in the bargain, 0..2^31-1, not all 0.
-        certificate: decoded, otherwise unchecked.
-        gap_ppb: what the market allows, 0..10^9.
+        weights: each microgrid's bargaining weight, 0..2^31-1, not all 0.
+        certificate: decoded, but otherwise unchecked.
+        gap_ppb: the duality gap that the market allows, 0..10^9.
     """
     if not _rules_hold(len(bids), weights, gap_ppb):
         return ClearingVerdict.BIDS_WRONG
@@ -114,12 +115,12 @@ def verify(
     if solutions is None:
         return ClearingVerdict.SHAPE_WRONG
     together, alone = solutions
-    most = dual_limit(window)
+    limit = dual_limit(window)
     duals = (together.duals, together.balance, alone.duals)
-    if any(int(part.min()) < -most or int(part.max()) > most for part in duals):
+    if any(int(part.min()) < -limit or int(part.max()) > limit for part in duals):
         return ClearingVerdict.OVERFLOW
-    if found := fault(window, together.plan):
-        return found
+    if violation := check_feasibility(window, together.plan):
+        return violation
     account = account_of(window, together)
     if certificate.cost_nano != _nano(account.costs):
         return ClearingVerdict.COST_WRONG
@@ -128,8 +129,8 @@ def verify(
     if not _within(gap_ppb, *joint, window.microgrids * rounding):
         return ClearingVerdict.GAP_TOO_WIDE
     separate = without_trade(window)
-    if found := fault(separate, alone.plan):
-        return ALONE[found]
+    if violation := check_feasibility(separate, alone.plan):
+        return ALONE[violation]
     alone_account = account_of(separate, alone)
     if certificate.alone_cost_nano != _nano(alone_account.costs):
         return ClearingVerdict.ALONE_COST_WRONG
@@ -149,7 +150,7 @@ def plan_of(certificate: Certificate, microgrids: int, periods: int) -> IntArray
 
 
 def _rules_hold(count: int, weights: Sequence[int], gap_ppb: int) -> bool:
-    """Whether weights and gap are what a market may publish."""
+    """Return whether the weights and the gap are in their valid ranges."""
     in_range = all(0 <= weight <= QUANTITY_MAX for weight in weights)
     return len(weights) == count and in_range and sum(weights) > 0 and 0 <= gap_ppb <= GAP_PPB_MAX
 
@@ -179,13 +180,13 @@ def solutions_of(window: Window, certificate: Certificate) -> tuple[Solution, So
 
 
 def rounding_pico(window: Window) -> int:
-    """Bound by how much whole Wh can make a microgrid's plan dearer than fractions.
+    """Return a bound on the extra cost of rounding one microgrid's plan to integer Wh.
 
-    A Wh in each period, at the dearest that one can cost: bought, not green, and traded; and one
-    that is missing at the end.
+    It allows one Wh per period at the highest possible cost (retail price, shortage and both fees),
+    and one Wh of missing final storage content.
     """
-    dearest = max(0, int(window.retail_pico.max())) + int(window.shortage_pico.max())
-    return window.periods * (dearest + 2 * window.fee_pico) + window.end_pico
+    max_price = max(0, int(window.retail_pico.max())) + int(window.shortage_pico.max())
+    return window.periods * (max_price + 2 * window.fee_pico) + window.end_pico
 
 
 def _within(gap_ppb: int, cost: int, bound: int, turnover: int, rounding: int) -> bool:

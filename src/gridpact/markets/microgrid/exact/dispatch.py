@@ -1,7 +1,7 @@
-"""Best use of the green energy of one microgrid in one period, in whole Wh and exact.
+"""Exact economic dispatch of one microgrid's green energy in one period, in integer Wh.
 
-Once storage and trade are settled, what is left is a merit order: load, demand for green energy,
-turbine, grid, export. It is solved in closed form, so a repaired plan loses nothing here.
+With storage and trade fixed, the remaining problem is a merit order of load, green demand, turbine,
+grid and export. It is solved in closed form, so this step of a repair adds no cost.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from gridpact.markets.microgrid.exact.window import Window
 
 
 @dataclass(frozen=True, slots=True)
-class Use:
-    """Where green energy and load end up, in Wh."""
+class Dispatch:
+    """Dispatch of the green energy and supply of the load, in Wh."""
 
     buy: int
     turbine: int
@@ -27,8 +27,8 @@ class Use:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
-    """One microgrid in one period; prices in pico per Wh."""
+class DispatchProblem:
+    """Dispatch problem of one microgrid in one period; prices are in pico per Wh."""
 
     retail: int
     feed_in: int
@@ -37,7 +37,7 @@ class Place:
     renewable: int
     export_max: int
     turbine_best: int
-    """Wh at which the turbine's last Wh costs no more than the grid's."""
+    """Turbine output up to which its marginal cost does not exceed the retail price."""
     linear: int
     quadratic: int
     shortage: int
@@ -46,14 +46,14 @@ class Place:
 
     @property
     def most(self) -> int:
-        """Green energy that can be put anywhere at all."""
+        """Maximum green energy that load, export and curtailment can absorb."""
         return self.load + self.export_max + self.renewable
 
-    def use(self, green: int) -> Use:
-        """Find the cheapest use of `green` Wh, 0..`most`; of two equal ones the load's.
+    def use(self, green: int) -> Dispatch:
+        """Return the cheapest dispatch of `green` Wh, 0..`most`; ties go to the load.
 
-        The load takes green energy in falling order of what it saves, and so do the outlets,
-        export and curtailment; the two falling lists are merged.
+        The load and the outlets (export and curtailment) each take green energy in order of falling
+        marginal value. The two merit orders are merged.
         """
         first_price, second_price = max(self.feed_in, 0), min(self.feed_in, 0)
         exports_first = self.feed_in >= 0
@@ -67,7 +67,7 @@ class Place:
         power = self.load - used
         turbine = min(self.turbine_best, power)
         demanded = min(used, self.demand)
-        return Use(
+        return Dispatch(
             buy=power - turbine,
             turbine=turbine,
             export=first if exports_first else second,
@@ -77,14 +77,14 @@ class Place:
         )
 
     def cost(self, green: int) -> int:
-        """Cost in pico of the best use, shortage included; convex in `green`."""
+        """Return the optimal dispatch cost in pico, with shortage; convex in `green`."""
         use = self.use(green)
         turbine = (self.linear + self.quadratic * use.turbine) * use.turbine
         short = self._loss(self.demand - use.green_demanded)
         return turbine + short + self.retail * use.buy - self.feed_in * use.export
 
     def _loss(self, short: int) -> int:
-        """Loss in pico of so much demand that is not met, that of the lowest steps first."""
+        """Return the shortage cost in pico of unmet demand, shedding the lowest steps first."""
         loss = self.shortage * short
         for energy, pico in reversed(self.steps):
             part = min(short, energy)
@@ -93,18 +93,18 @@ class Place:
         return loss
 
     def _worth(self, price: int) -> int:
-        """How many Wh of the load are worth at least `price` when met by green energy."""
-        # What a Wh saves, the loss of its step and the power that it replaces, falls from the first
-        # to the last. So each step says how far its own energy goes, and the most counts.
-        most = self.load + 1 - self._first_power(price)
+        """Return the Wh of load for which green energy has a marginal value of >= `price`."""
+        # The marginal value (the step's shortage cost plus the displaced power) is decreasing, so
+        # each step yields a candidate limit and the largest one applies.
+        limit = self.load + 1 - self._first_power(price)
         end, lower = self.demand, self.load + 1
         for energy, pico in reversed(self.steps):
-            most = max(most, min(end, lower - self._first_power(price - pico)))
+            limit = max(limit, min(end, lower - self._first_power(price - pico)))
             end -= energy
-        return max(most, min(end, lower - self._first_power(price - self.shortage)))
+        return max(limit, min(end, lower - self._first_power(price - self.shortage)))
 
     def _first_power(self, price: int) -> int:
-        """Find the first Wh of other power that costs `price` or more; load + 1 without one."""
+        """Return the first Wh of turbine or grid power costing >= `price`, or load + 1."""
         if self.quadratic:
             first = -(-(price - self.linear + self.quadratic) // (2 * self.quadratic))
         else:
@@ -115,26 +115,26 @@ class Place:
         return self.turbine_best + 1 if self.retail >= price else self.load + 1
 
 
-def places(window: Window, period: int) -> list[Place]:
-    """Every microgrid in one period."""
+def build_dispatch_problems(window: Window, period: int) -> list[DispatchProblem]:
+    """Return the dispatch problem of every microgrid in one period."""
     retail = int(window.retail_pico[period])
     linear, quadratic = window.turbine_linear_pico[:, 0], window.turbine_quadratic_pico[:, 0]
-    most, saving = window.upper[Column.TURBINE, :, period], retail - linear
-    # Up to where a Wh of the turbine costs what one from the grid does.
-    best = np.where(saving > 0, most, 0)
+    upper, saving = window.upper[Column.TURBINE, :, period], retail - linear
+    # Run the turbine up to where its marginal cost reaches the retail price.
+    best = np.where(saving > 0, upper, 0)
     best = np.where(quadratic, (saving + quadratic) // np.maximum(2 * quadratic, 1), best)
     columns = (
         window.load_wh[:, period],
         window.green_demand_wh[:, period],
         window.renewable_wh[:, period],
         window.upper[Column.EXPORT, :, period],
-        best.clip(0, most),
+        best.clip(0, upper),
         linear,
         quadratic,
         window.shortage_pico[:, 0],
     )
     rows = zip(*(column.tolist() for column in columns), _steps(window, period), strict=True)
-    return [Place(retail, int(window.feed_in_pico[period]), *row) for row in rows]
+    return [DispatchProblem(retail, int(window.feed_in_pico[period]), *row) for row in rows]
 
 
 def _steps(window: Window, period: int) -> list[tuple[tuple[int, int], ...]]:

@@ -1,7 +1,7 @@
-"""A plan judged exactly: whether it keeps every rule, what it costs, and what moves in it.
+"""Exact feasibility check and cost of a plan.
 
-A plan is an int64 array (columns, microgrids, periods) in the order of `Column`. `plain` says the
-same number by number.
+A plan is an int64 array (columns, microgrids, periods) in the order of `Column`. The module
+`reference` has a scalar implementation of the same checks.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 LOW_BITS = 2**32 - 1
 
 
-def fault(window: Window, plan: IntArray) -> ClearingVerdict:
-    """Name the first rule that a plan breaks, or `ACCEPTED`.
+def check_feasibility(window: Window, plan: IntArray) -> ClearingVerdict:
+    """Return the first constraint that a plan violates, or `ACCEPTED`.
 
-    Limits come first: all other sums are below 2^63 only within them.
+    Bounds are checked first, because the other sums stay below 2^63 only within them.
 
     Source: [AEPS22], eqs. (8)-(12).
     """
@@ -44,13 +44,13 @@ def fault(window: Window, plan: IntArray) -> ClearingVerdict:
 
 
 def _content_before(window: Window, plan: IntArray) -> IntArray:
-    """(M, T): what each storage holds at the start of each period."""
+    """Return each storage's content at the start of each period, shape (M, T)."""
     start = window.content_start_uwh[:, np.newaxis]
     return np.concatenate([start, plan[Column.CONTENT, :, :-1]], axis=1)
 
 
 def _content_gain(window: Window, plan: IntArray) -> IntArray:
-    """(M, T): micro-Wh that each period adds to each storage."""
+    """Return each storage's change of content per period in micro-Wh, shape (M, T)."""
     whole = plan[Column.MISSING] - plan[Column.DISCHARGE]
     gain: IntArray = window.efficiency_ppm * plan[Column.CHARGE] + UWH_PER_WH * whole
     return gain
@@ -68,7 +68,7 @@ def cost_terms(window: Window, plan: IntArray) -> IntArray:
     marginal = window.turbine_linear_pico + window.turbine_quadratic_pico * turbine
     short = window.green_demand_wh - plan[Column.GREEN_DEMANDED]
     np.multiply(short, window.shortage_pico, out=terms[0])
-    # Of what is short the lowest steps are first, which lose less than the first step.
+    # The lowest steps are shed first, and they cost less than the first step.
     for energy, pico in zip(window.step_wh[::-1], window.step_pico[::-1], strict=True):
         part = np.minimum(short, energy)
         terms[0] -= part * (window.shortage_pico - pico)
@@ -82,7 +82,7 @@ def cost_terms(window: Window, plan: IntArray) -> IntArray:
 
 
 def exact_sums(terms: IntArray) -> list[int]:
-    """Sum over all but the middle axis, (any, M, any), exact whatever the size of the terms.
+    """Sum over all but the middle axis, (any, M, any), without overflow for any int64 terms.
 
     Upper and lower 32 bits are summed apart, so up to 2^31 terms cannot wrap.
     """

@@ -1,6 +1,7 @@
-"""The same judgements number by number in Python's whole numbers: slow, and hard to get wrong.
+"""Scalar reference implementation of the certificate check, in Python integers.
 
-Written from the equations and not from `plan` and `bound`, so that a mistake there shows.
+It is slow but simple. It was written from the equations, independently of `plan` and `bound`, so
+that tests expose errors in those modules.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ UWH = 10**6
 
 
 def limits_plain(bid: MicrogridBid, period: int, *, trade: bool) -> dict[Column, tuple[int, int]]:
-    """Least and most of every column of one microgrid in one period."""
+    """Return the lower and upper bound of every column of one microgrid in one period."""
     load, demand = bid.load_wh[period], bid.green_demand_wh[period]
     renewable, store = bid.renewable_wh[period], bid.storage
     last = period == len(bid.load_wh) - 1
@@ -49,7 +50,7 @@ def limits_plain(bid: MicrogridBid, period: int, *, trade: bool) -> dict[Column,
 
 
 def feasible_plain(bids: Sequence[MicrogridBid], plan: Table, *, trade: bool) -> bool:
-    """Whether a plan keeps every limit and every equation."""
+    """Return whether a plan satisfies every bound and every equation."""
     for number, bid in enumerate(bids):
         before = bid.storage.content_start_uwh
         efficiency = bid.storage.charge_permille * bid.storage.discharge_permille
@@ -160,12 +161,12 @@ def _slopes(
     return slopes
 
 
-def _parabola_minimum(quadratic: int, slope: int, most: int) -> int:
-    """Floor of the least quadratic x^2 + slope x with real x in 0..most."""
+def _parabola_minimum(quadratic: int, slope: int, upper: int) -> int:
+    """Return the floor of min quadratic x^2 + slope x over real x in 0..upper."""
     if slope >= 0:
         return 0
-    if -slope >= 2 * quadratic * most:
-        return quadratic * most**2 + slope * most
+    if -slope >= 2 * quadratic * upper:
+        return quadratic * upper**2 + slope * upper
     return -(slope**2) // (4 * quadratic)
 
 
@@ -176,30 +177,32 @@ def accepted_plain(
     certificate: Certificate,
     gap_ppb: int,
 ) -> bool:
-    """Whether a certificate proves its clearing: `verify` once more, without its reasons.
+    """Return whether a certificate is valid: the reference for `verify`, without reasons.
 
-    Terms, bids, weights and gap are taken to be in order.
+    Terms, bids, weights and gap are assumed to be valid.
     """
     shape = len(bids), len(terms.retail_micro_per_kwh)
     plan = unpack(certificate.plan, (len(Column), *shape))
     duals = unpack(certificate.duals, (len(Row), *shape))
     balance = unpack(certificate.balance_duals, (1, shape[1]))
-    kept = [column for column in Column if column not in {Column.SELL, Column.PURCHASE}]
-    packed = unpack(certificate.alone_plan, (len(kept), *shape))
+    alone_columns = [column for column in Column if column not in {Column.SELL, Column.PURCHASE}]
+    packed = unpack(certificate.alone_plan, (len(alone_columns), *shape))
     alone_duals = unpack(certificate.alone_duals, (len(Row), *shape))
     if plan is None or duals is None or balance is None or packed is None or alone_duals is None:
         return False
     alone: list[list[list[int]]] = [[[0] * shape[1] for _ in bids] for _ in Column]
-    for column, numbers in zip(kept, packed.tolist(), strict=True):
+    for column, numbers in zip(alone_columns, packed.tolist(), strict=True):
         alone[column] = numbers
     together = _costs_plain(terms, bids, plan.tolist(), duals.tolist(), balance[0].tolist())
     apart = _costs_plain(terms, bids, alone, alone_duals.tolist(), None)
     if together is None or apart is None:
         return False
     joint = [sum(column) for column in zip(*together, strict=True)]
-    dearest = max(0, *terms.retail_micro_per_kwh) + max(bid.shortage_micro_per_kwh for bid in bids)
-    each = dearest + 2 * terms.fee_per_side_micro_per_kwh
-    rounding = 1000 * (shape[1] * each + terms.end_micro_per_kwh)
+    max_price = max(0, *terms.retail_micro_per_kwh) + max(
+        bid.shortage_micro_per_kwh for bid in bids
+    )
+    per_wh = max_price + 2 * terms.fee_per_side_micro_per_kwh
+    rounding = 1000 * (shape[1] * per_wh + terms.end_micro_per_kwh)
     gaps = [(joint, len(bids)), *((row, 1) for row in apart)]
     if any(
         (row[0] - row[3]) * 10**9 > max(gap_ppb * row[2], 10**9 * count * rounding)
@@ -225,9 +228,9 @@ def _costs_plain(
     duals: Table,
     balance: Sequence[int] | None,
 ) -> list[tuple[int, int, int, int]] | None:
-    """Cost, first cost, turnover and bound of each microgrid; None for a plan that cannot be.
+    """Return each microgrid's cost, first cost, turnover and bound; None if infeasible.
 
-    Without duals of the balances there is no trade.
+    Trade is forbidden if `balance` is None.
     """
     trade = balance is not None
     if not feasible_plain(bids, plan, trade=trade):
@@ -245,9 +248,9 @@ def _costs_plain(
 
 def _transfers_plain(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
     """Shares of the surplus less savings in nano, rounded so that they sum to zero."""
-    surplus, whole = sum(savings), sum(weights)
+    surplus, total_weight = sum(savings), sum(weights)
     exact = [
-        Fraction(weight * surplus, 1000 * whole) - Fraction(saving, 1000)
+        Fraction(weight * surplus, 1000 * total_weight) - Fraction(saving, 1000)
         for weight, saving in zip(weights, savings, strict=True)
     ]
     down = [amount.__floor__() for amount in exact]

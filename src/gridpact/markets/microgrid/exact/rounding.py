@@ -1,7 +1,7 @@
-"""From a plan that is off by a few Wh to one that keeps every rule exactly.
+"""Repair of a rounded plan into an exactly feasible integer plan.
 
-Of the rough plan, contents of storages and net trades are followed and brought to whole Wh that
-fit; everything else then follows at least cost (`dispatch`).
+The storage contents and net trades follow the rough plan, adjusted to feasible integer Wh. The
+module `dispatch` then sets all other variables at minimum cost.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model.microgrids import Column
-from gridpact.markets.microgrid.exact.dispatch import places
-from gridpact.markets.microgrid.exact.plan import fault
+from gridpact.markets.microgrid.exact.dispatch import build_dispatch_problems
+from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.trade import Trade
 from gridpact.markets.microgrid.exact.verdicts import ClearingVerdict
 from gridpact.markets.microgrid.exact.window import UWH_PER_WH, Window
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 
 
 def repair(window: Window, rough: IntArray) -> IntArray | None:
-    """Find an exactly feasible plan near `rough`, (columns, M, T), or None.
+    """Return an exactly feasible plan near `rough`, shape (columns, M, T), or None.
 
-    Contents and trades follow `rough` to about a Wh, so it costs little more than `rough` does; how
-    much more the certificate tells. Without trade there always is a result, with trade whenever the
-    rough trades nearly match. The same arguments give the same plan on every machine.
+    Contents and trades follow `rough` to about one Wh, so the cost rises little; the certificate
+    bounds the increase. Repair always succeeds without trade, and with trade if the rough trades
+    nearly balance. The result is the same on every machine.
     """
     rough = rough.clip(window.lower, window.upper)
     plan = np.zeros_like(rough)
@@ -35,15 +35,15 @@ def repair(window: Window, rough: IntArray) -> IntArray | None:
     for period in range(window.periods):
         if not _settle_trade(window, rough, plan, period):
             return None
-    return plan if fault(window, plan) is ClearingVerdict.ACCEPTED else None
+    return plan if check_feasibility(window, plan) is ClearingVerdict.ACCEPTED else None
 
 
 def _follow_content(window: Window, rough: IntArray, plan: IntArray, microgrid: int) -> None:
-    """Charge, discharge and content of one storage, in whole Wh of charge and discharge.
+    """Set one storage's charge, discharge and content, with integer Wh of charge and discharge.
 
-    The content stays as it is while it is less than a Wh from the rough one. Otherwise it goes to
-    the rough one or up to a Wh above, so that what is needed at the end is not missed by a
-    fraction; nothing is charged and discharged in one period.
+    The content is unchanged while it is within one Wh of the rough content. Otherwise it moves to
+    the rough content or up to one Wh above, so that the final requirement is not missed by a
+    fraction. No period both charges and discharges.
     """
     efficiency = int(window.efficiency_ppm[microgrid, 0])
     content = int(window.content_start_uwh[microgrid])
@@ -65,7 +65,7 @@ def _follow_content(window: Window, rough: IntArray, plan: IntArray, microgrid: 
         elif need <= -UWH_PER_WH:
             discharge = min(-need // UWH_PER_WH, discharge_max[period])
         content += efficiency * charge - UWH_PER_WH * discharge
-        # Just as many whole Wh as keep the end, when the rough plan has some or charging fails.
+        # Use the fewest integer Wh of slack that satisfy the final content requirement.
         missing = max(0, -(-(low - content) // UWH_PER_WH))
         content += UWH_PER_WH * missing
         plan[Column.CHARGE, microgrid, period] = charge
@@ -75,24 +75,26 @@ def _follow_content(window: Window, rough: IntArray, plan: IntArray, microgrid: 
 
 
 def _settle_trade(window: Window, rough: IntArray, plan: IntArray, period: int) -> bool:
-    """Trades of one period that sum to zero, and with them all uses; whether there are any."""
-    at = places(window, period)
+    """Balance one period's trades and dispatch the rest; return False if infeasible."""
+    problems = build_dispatch_problems(window, period)
     now = (slice(None), period)
     green = window.renewable_wh[now] + plan[Column.DISCHARGE][now] - plan[Column.CHARGE][now]
-    most = np.array([place.most for place in at], np.int64)
-    lows = np.maximum(-window.upper[Column.PURCHASE][now], green - most)
+    capacity = np.array([problem.most for problem in problems], np.int64)
+    lows = np.maximum(-window.upper[Column.PURCHASE][now], green - capacity)
     highs = np.minimum(window.upper[Column.SELL][now], green)
     if (lows > highs).any():
         return False
-    # Who trades does so with what its rough uses leave, so that rounding moves the trade and not
-    # a use that is at its limit; who does not trade stays out.
+    # A trader trades the energy that its rough dispatch leaves, so that rounding changes the trade
+    # and not a variable at its bound. Other microgrids start with no trade.
     traded = rough[Column.SELL][now] - rough[Column.PURCHASE][now]
     wanted = np.where(traded != 0, green - _uses(rough)[now], 0)
-    trade = Trade(at, green.tolist(), wanted.clip(lows, highs).tolist(), window.fee_pico)
+    trade = Trade(problems, green.tolist(), wanted.clip(lows, highs).tolist(), window.fee_pico)
     if not trade.balance(lows.tolist(), highs.tolist()):
         return False
-    for microgrid, (place, have, sold) in enumerate(zip(at, trade.green, trade.sold, strict=True)):
-        use = place.use(have - sold)
+    for microgrid, (problem, have, sold) in enumerate(
+        zip(problems, trade.green, trade.sold, strict=True)
+    ):
+        use = problem.use(have - sold)
         column = plan[:, microgrid, period]
         column[Column.SELL], column[Column.PURCHASE] = max(sold, 0), max(-sold, 0)
         column[Column.BUY], column[Column.TURBINE] = use.buy, use.turbine
@@ -103,7 +105,7 @@ def _settle_trade(window: Window, rough: IntArray, plan: IntArray, period: int) 
 
 
 def _uses(rough: IntArray) -> IntArray:
-    """(M, T): green energy that stays with each microgrid."""
+    """Return the green energy that each microgrid uses, exports or curtails, shape (M, T)."""
     own: IntArray = rough[Column.GREEN_DEMANDED] + rough[Column.GREEN_OTHER]
     own += rough[Column.EXPORT] + rough[Column.CURTAIL]
     return own

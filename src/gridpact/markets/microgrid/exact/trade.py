@@ -1,33 +1,33 @@
-"""Net trades of one period, brought to balance Wh by Wh where a Wh costs least."""
+"""Greedy balancing of one period's net trades, at the lowest marginal cost."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from gridpact.markets.microgrid.exact.dispatch import Place
+from gridpact.markets.microgrid.exact.dispatch import DispatchProblem
 
 STEPS_PER_MICROGRID = 64
-"""Shares into which a large imbalance is cut; from so many Wh each downwards, single Wh."""
+"""Steps per microgrid in which a large imbalance is removed; smaller ones move by single Wh."""
 EXCHANGES_PER_MICROGRID = 16
-"""Most single Wh that then still change hands for less cost, times microgrids."""
+"""Maximum number of cost-reducing 1 Wh exchanges after balancing, per microgrid."""
 
 
 @dataclass(slots=True)
 class Trade:
-    """What each microgrid sells, negative when it purchases, in one period."""
+    """Net sales of each microgrid in one period; negative for purchases."""
 
-    at: list[Place]
+    at: list[DispatchProblem]
     green: list[int]
-    """Wh that each has before trade."""
+    """Green energy of each microgrid before trade, in Wh."""
     sold: list[int]
     fee_pico: int
 
     def balance(self, lows: Sequence[int], highs: Sequence[int]) -> bool:
-        """Move `sold` within its limits until it sums to zero; False when that cannot be.
+        """Adjust `sold` within its bounds until it sums to zero; return False if impossible.
 
-        While more is sold than purchased or the reverse, the microgrid whom it costs least moves,
-        the first of equal ones. Then single Wh change hands as long as that lowers the cost.
+        Each step goes to the microgrid with the lowest marginal cost, the first one in a tie.
+        Single Wh are then exchanged while that lowers the total cost.
         """
         while excess := sum(self.sold):
             step = max(1, abs(excess) // (STEPS_PER_MICROGRID * len(self.at)))
@@ -37,7 +37,7 @@ class Trade:
         return True
 
     def _move_all(self, step: int, moves: int, lows: Sequence[int], highs: Sequence[int]) -> bool:
-        """So many moves by `step`, each where it costs least; False when there is no room."""
+        """Apply `step` `moves` times at the lowest cost; return False if bounds prevent it."""
         count = range(len(self.at))
         costs = [self._cost(i, step, lows, highs) for i in count]
         for _ in range(moves):
@@ -49,7 +49,7 @@ class Trade:
         return True
 
     def _exchange(self, lows: Sequence[int], highs: Sequence[int]) -> None:
-        """Let one sell a Wh more and another a Wh less while the two together cost less."""
+        """Shift single Wh of sales between microgrids while that lowers the total cost."""
         count = range(len(self.at))
         more = [self._cost(i, 1, lows, highs) for i in count]
         less = [self._cost(i, -1, lows, highs) for i in count]
@@ -70,11 +70,11 @@ class Trade:
         then = now + step
         if not lows[i] <= then <= highs[i]:
             return None
-        place, have = self.at[i], self.green[i]
+        problem, have = self.at[i], self.green[i]
         fees = self.fee_pico * (abs(then) - abs(now))
-        return place.cost(have - then) - place.cost(have - now) + fees
+        return problem.cost(have - then) - problem.cost(have - now) + fees
 
 
 def _order(cost: int | None) -> tuple[bool, int]:
-    """Sorts costs from the least, those that cannot be at the end."""
+    """Return a sort key that puts low costs first and infeasible moves last."""
     return (cost is None, cost or 0)

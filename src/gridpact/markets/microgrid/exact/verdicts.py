@@ -1,4 +1,4 @@
-"""What the check of a clearing says: accepted, or the first thing that is wrong."""
+"""Result codes of the certificate check."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from enum import IntEnum
 
 
 class ClearingVerdict(IntEnum):
-    """The outcome of one check, in the order in which faults are looked for."""
+    """Result of a certificate check; failures are listed in the order in which they are tested."""
 
     ACCEPTED = 0
     BIDS_WRONG = 1
@@ -16,35 +16,35 @@ class ClearingVerdict(IntEnum):
     OVERFLOW = 3
     """A dual is so large that 64 bits could not hold its products."""
     LIMIT_BROKEN = 4
-    """A quantity of the plan is below its least or above its most."""
+    """A variable of the plan is outside its bounds."""
     GREEN_UNBALANCED = 5
-    """Green energy used, stored and given away is not what was generated and taken."""
+    """The green energy balance does not hold."""
     POWER_UNBALANCED = 6
     """The load is not met exactly."""
     STORAGE_WRONG = 7
-    """A content does not follow from the one before."""
+    """A storage content does not follow from the previous one."""
     TRADE_UNBALANCED = 8
     """Sales and purchases of a period differ."""
     COST_WRONG = 9
-    """A cost claimed is not that of the plan."""
+    """A claimed cost differs from the plan's cost."""
     GAP_TOO_WIDE = 10
     """The duals do not prove that the plan is within the published gap of the best."""
     ALONE_LIMIT_BROKEN = 11
-    """As above, in the plan of a microgrid without trade."""
+    """This and the following codes are the same failures in a stand-alone plan."""
     ALONE_GREEN_UNBALANCED = 12
     ALONE_POWER_UNBALANCED = 13
     ALONE_STORAGE_WRONG = 14
     ALONE_COST_WRONG = 15
     ALONE_GAP_TOO_WIDE = 16
-    """The disagreement point of a microgrid is not proved to be its best without trade."""
+    """A microgrid's disagreement point is not proved to be its stand-alone optimum."""
     SURPLUS_NEGATIVE = 17
-    """Together costs more than alone; the plans without trade are the better ones."""
+    """The joint plan costs more than the stand-alone plans."""
     TRADE_WITHOUT_SURPLUS = 18
-    """Energy changes hands though nobody gains."""
+    """Energy is traded although the surplus is zero."""
     TRANSFERS_WRONG = 19
-    """Transfers of the window are not those of the rule."""
+    """The window's transfers do not follow the bargaining rule."""
     FIRST_TRANSFERS_WRONG = 20
-    """Transfers of the first period are not those of the rule."""
+    """The first period's transfers do not follow the bargaining rule."""
 
 
 ALONE = {
@@ -55,4 +55,4 @@ ALONE = {
     ClearingVerdict.COST_WRONG: ClearingVerdict.ALONE_COST_WRONG,
     ClearingVerdict.GAP_TOO_WIDE: ClearingVerdict.ALONE_GAP_TOO_WIDE,
 }
-"""The same fault in a plan without trade."""
+"""The stand-alone counterpart of each failure code."""

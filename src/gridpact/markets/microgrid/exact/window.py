@@ -1,8 +1,8 @@
-"""The bids of a window as arrays: what is refused at the door, and the limits of every column.
+"""The bids of a window as arrays, with input validation and the bounds of every column.
 
-Shapes are (microgrids, periods), with a column or a row of the equations first where there are
-several. Prices are pico per Wh here: 1000 times micro per kWh, so that price x Wh is pico. All
-numbers stay within bounds that this module proves at the door, so no later sum in 64 bits wraps.
+Shapes are (microgrids, periods), with a leading axis for columns or equation rows where needed.
+Prices are in pico per Wh (1000 times micro per kWh), so that price x Wh is pico. Validation bounds
+all numbers so that no later 64-bit sum overflows.
 """
 
 from __future__ import annotations
@@ -35,8 +35,10 @@ UWH_PER_WH = 10**6
 TERM_MAX = 2**59
 """Largest price x energy in pico, hence of one term of a cost: 576,000 currency units."""
 DUAL_TERM_MAX = 2**61
-"""Largest dual x energy in pico: four times the room that prices have. A price and two duals, times
-an energy, stay below 2^63."""
+"""Largest dual x energy in pico, four times the limit for prices.
+
+A price plus two duals, times an energy, stays below 2^63.
+"""
 DUAL_MAX = 2**41
 """Pico per Wh; 10^6 times the sum of two of them stays below 2^63."""
 SERIES = ("load_wh", "green_demand_wh", "renewable_wh")
@@ -55,7 +57,7 @@ class Window:
     """(T,), per Wh"""
     feed_in_pico: IntArray
     shortage_pico: IntArray
-    """(M, 1); of the first step where green demand has several."""
+    """Shape (M, 1): shortage cost, that of the first step if the green demand has several."""
     step_wh: IntArray
     """(lower steps, M, T): parts of the green demand, none where every bid has one loss."""
     step_pico: IntArray
@@ -73,40 +75,40 @@ class Window:
     fee_pico: int
     end_pico: int
     energy_max_wh: int
-    """Largest Wh of any limit, content included."""
+    """Largest upper bound of any column, including the storage content, in Wh."""
 
     @property
     def microgrids(self) -> int:
-        """How many, M."""
+        """Number of microgrids, M."""
         return int(self.load_wh.shape[0])
 
     @property
     def periods(self) -> int:
-        """How many, T."""
+        """Number of periods, T."""
         return int(self.load_wh.shape[1])
 
 
 def check(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> list[Problem]:
-    """List everything that is wrong with a window; nothing when it can be cleared.
+    """Return all problems of a window; the list is empty if it can be cleared.
 
     Every window that passes has an exactly feasible plan without trade.
     """
-    # What is missing counts in whole Wh, and must fit below the maximum.
-    problems = misfits(terms, bids, room_uwh=UWH_PER_WH - 1)
+    # The final slack is an integer number of Wh, so it needs headroom below the capacity.
+    problems = check_consistency(terms, bids, room_uwh=UWH_PER_WH - 1)
     if not problems:
         _check_magnitude(terms, bids, problems)
     return problems
 
 
-def misfits(
+def check_consistency(
     terms: MicrogridTerms, bids: Sequence[MicrogridBid], room_uwh: int = 0
 ) -> list[Problem]:
-    """List numbers out of range and what contradicts itself, but no limits of 64-bit sums.
+    """Return range errors and inconsistencies, without checking for 64-bit overflow.
 
     Args:
-        terms: of the window.
-        bids: of its microgrids.
-        room_uwh: what a storage must have above the content that is due at the end.
+        terms: the window's prices.
+        bids: the microgrids' bids.
+        room_uwh: headroom that a storage needs above its required final content.
     """
     problems: list[Problem] = []
     if not 1 <= len(bids) <= MICROGRIDS_MAX:
@@ -133,7 +135,7 @@ def misfits(
 
 
 def _check_ranges(where: str, value: Wire, problems: list[Problem]) -> None:
-    """Types and ranges of the single fields, as the wire has them."""
+    """Check each field's type and range against the wire format."""
     try:
         msgspec.convert(msgspec.to_builtins(value), type(value), strict=True)
     except (msgspec.ValidationError, TypeError) as error:
@@ -169,16 +171,16 @@ def _check_storage(where: str, store: Storage, room_uwh: int, problems: list[Pro
         fact = f"{start} is not in {low}..{high}; keep it within the storage"
         problems.append(Problem(f"{where}.content_start_uwh", fact))
     elif end > low and high - end < room_uwh:
-        most = max(low, high - room_uwh)
+        max_end = max(low, high - room_uwh)
         fact = f"{end} leaves less than {room_uwh} uWh below content_max_uwh {high}"
-        problems.append(Problem(f"{where}.content_end_uwh", f"{fact}; lower it to {most}"))
+        problems.append(Problem(f"{where}.content_end_uwh", f"{fact}; lower it to {max_end}"))
 
 
 def _check_magnitude(
     terms: MicrogridTerms, bids: Sequence[MicrogridBid], problems: list[Problem]
 ) -> None:
-    """Multiply the dearest Wh with the most Wh of all bids: the bound of every 64-bit sum."""
-    energy = max(map(_most_wh, bids))
+    """Check that the highest price times the largest energy cannot overflow 64-bit sums."""
+    energy = max(map(_max_energy_wh, bids))
     price = PICO_PER_NANO * max(
         *map(abs, terms.retail_micro_per_kwh),
         *map(abs, terms.feed_in_micro_per_kwh),
@@ -193,17 +195,17 @@ def _check_magnitude(
         problems.append(Problem("bids", f"{fact}; {remedy}"))
 
 
-def _most_wh(bid: MicrogridBid) -> int:
-    """No less than the upper limit of any column of a bid, in Wh, and at least 1."""
+def _max_energy_wh(bid: MicrogridBid) -> int:
+    """Return an upper bound in Wh on every column of a bid; at least 1."""
     store = bid.storage
-    most = max(*bid.load_wh, *bid.renewable_wh)
-    return max(1, most + store.energy_max_wh, -(-store.content_max_uwh // UWH_PER_WH))
+    peak_wh = max(*bid.load_wh, *bid.renewable_wh)
+    return max(1, peak_wh + store.energy_max_wh, -(-store.content_max_uwh // UWH_PER_WH))
 
 
 def _turbine_pico(bid: MicrogridBid) -> int:
-    """No less than the turbine's cost per Wh and its marginal cost, at full use."""
-    most = min(bid.turbine.energy_max_wh, max(bid.load_wh))
-    slope = 2 * bid.turbine.quadratic_pico_per_wh2 * most
+    """Return an upper bound on the turbine's mean and marginal cost per Wh."""
+    max_wh = min(bid.turbine.energy_max_wh, max(bid.load_wh))
+    slope = 2 * bid.turbine.quadratic_pico_per_wh2 * max_wh
     return PICO_PER_NANO * bid.turbine.linear_micro_per_kwh + slope
 
 
@@ -219,7 +221,7 @@ def window_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Window:
 
 
 def unbounded_window(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Window:
-    """Return the same arrays for floats: products of price and energy may not fit 64 bits."""
+    """Return the arrays without the overflow check, for use by floating-point solvers."""
     load = _array([bid.load_wh for bid in bids])
     demand = _array([bid.green_demand_wh for bid in bids])
     renewable = _array([bid.renewable_wh for bid in bids])
@@ -244,44 +246,45 @@ def unbounded_window(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Win
         upper=upper,
         fee_pico=terms.fee_per_side_micro_per_kwh * PICO_PER_NANO,
         end_pico=terms.end_micro_per_kwh * PICO_PER_NANO,
-        energy_max_wh=max(map(_most_wh, bids)),
+        energy_max_wh=max(map(_max_energy_wh, bids)),
     )
 
 
 def _steps(bids: Sequence[MicrogridBid], periods: int) -> tuple[IntArray, IntArray]:
     """Energies and losses of all lower steps."""
     steps = [lower_steps(bid) for bid in bids]
-    most = max(map(len, steps))
-    step_wh = np.zeros((most, len(bids), periods), np.int64)
-    step_pico = np.zeros((most, len(bids), 1), np.int64)
+    max_steps = max(map(len, steps))
+    step_wh = np.zeros((max_steps, len(bids), periods), np.int64)
+    step_pico = np.zeros((max_steps, len(bids), 1), np.int64)
     for number, listed in enumerate(steps):
-        for place, step in enumerate(listed):
-            step_wh[place, number] = step.energy_wh
-            step_pico[place, number] = step.shortage_micro_per_kwh * PICO_PER_NANO
+        for index, step in enumerate(listed):
+            step_wh[index, number] = step.energy_wh
+            step_pico[index, number] = step.shortage_micro_per_kwh * PICO_PER_NANO
     return step_wh, step_pico
 
 
 def _limits(
     bids: Sequence[MicrogridBid], load: IntArray, demand: IntArray, renewable: IntArray
 ) -> tuple[IntArray, IntArray]:
-    """Least and most of every column, all finite and from the bid alone.
+    """Return the lower and upper bounds of every column; all are finite and depend on one bid.
 
-    Nobody buys or makes more than the load, uses more green energy than its two demands, curtails
-    more than it generates, gives away more than it generates and discharges, or takes more than
-    it uses and charges. MISSING ends at what the storage could lack, in whole Wh.
+    Grid purchases and turbine output are at most the load. Green use is at most the two demands,
+    and curtailment at most the generation. Sales and exports are at most generation plus discharge,
+    and purchases at most load plus charge. MISSING is at most the possible final deficit, in whole
+    Wh.
     """
     stores = [bid.storage for bid in bids]
     lower = np.zeros((len(Column), *load.shape), np.int64)
     upper = np.zeros((len(Column), *load.shape), np.int64)
-    most = _array([[store.energy_max_wh] for store in stores])
+    storage_max = _array([[store.energy_max_wh] for store in stores])
     upper[Column.BUY] = load
     upper[Column.TURBINE] = np.minimum(load, [[bid.turbine.energy_max_wh] for bid in bids])
-    upper[Column.CHARGE] = upper[Column.DISCHARGE] = most
-    upper[Column.EXPORT] = upper[Column.SELL] = renewable + most
+    upper[Column.CHARGE] = upper[Column.DISCHARGE] = storage_max
+    upper[Column.EXPORT] = upper[Column.SELL] = renewable + storage_max
     upper[Column.CURTAIL] = renewable
     upper[Column.GREEN_DEMANDED] = demand
     upper[Column.GREEN_OTHER] = load - demand
-    upper[Column.PURCHASE] = load + most
+    upper[Column.PURCHASE] = load + storage_max
     upper[Column.CONTENT] = _array([[store.content_max_uwh] for store in stores])
     lower[Column.CONTENT] = _array([[store.content_min_uwh] for store in stores])
     for number, store in enumerate(stores):

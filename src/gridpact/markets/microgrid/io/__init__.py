@@ -1,1 +1,1 @@
-"""Files of microgrids, and the days that ship with the package."""
+"""Input files and built-in scenarios of the microgrid market."""

@@ -1,4 +1,4 @@
-"""Scenarios of microgrids that are no TOML file: those that ship, and the user's own windows."""
+"""Microgrid scenarios that are built in or come from a JSON window file."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ from gridpact.core.model import (
     Tariff,
     TieRule,
 )
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.microgrid.demand_steps import lower_steps
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
 from gridpact.markets.microgrid.settings import Bargaining, Site, SiteStep
@@ -37,13 +38,12 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 START_S = 1_717_200_000
-"""2024-06-01 00:00 UTC: files of windows name no date."""
-HOUR_S = 3600
+"""2024-06-01 00:00 UTC, the start assumed for window files, which have no date."""
 QUARTERS = 4
 NAMES = ("north", "east", "south", "west")
 UWH_PER_WH = 10**6
 ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=200_000 * 10**6)
-"""Deep enough for what a microgrid of megawatts may owe in an hour."""
+"""Deposit that covers the hourly liabilities of a megawatt-scale microgrid."""
 NO_AGENT = AgentPolicy(season_days=1, quoting=Quoting.TRUTHFUL, shade_max_percent=0)
 
 
@@ -73,14 +73,17 @@ def standin_window() -> MicrogridWindow:
 
 
 def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str, ...]) -> Scenario:
-    names = [each.lower() for each in window.ids]
+    names = [microgrid_id.lower() for microgrid_id in window.ids]
     if len(set(names)) != len(names):
         message = "ids differ by capital letters only; give each another"
         raise InputError([Problem(f"{name}: microgrids", message)])
     terms = window.terms
     prices = zip(terms.retail_micro_per_kwh, terms.feed_in_micro_per_kwh, strict=True)
     fee = terms.fee_per_side_micro_per_kwh
-    slots = [Slot(START_S + HOUR_S * hour, HOUR_S) for hour in range(len(window.bids[0].load_wh))]
+    slots = [
+        Slot(START_S + SECONDS_PER_HOUR * hour, SECONDS_PER_HOUR)
+        for hour in range(len(window.bids[0].load_wh))
+    ]
     profiles = Profiles(
         slots=tuple(slots),
         days=((0, len(slots)),),
@@ -113,7 +116,7 @@ def _of_window(window: MicrogridWindow, name: str, days: int, sources: tuple[str
         time_zone="UTC",
         first_day=datetime.fromtimestamp(START_S, UTC).date(),
         days=days,
-        slot_length_s=HOUR_S,
+        slot_length_s=SECONDS_PER_HOUR,
         market_id="microgrids",
         tie=TieRule.PRO_RATA,
         orders_per_slot=1,
@@ -156,21 +159,23 @@ def rural_quarters(days: int = 1) -> Scenario:
     """
     homes = replace(builtin_scenario(), days=days)
     profiles = load_profiles(homes)
-    per_hour = HOUR_S // homes.slot_length_s
+    per_hour = SECONDS_PER_HOUR // homes.slot_length_s
     traded = slice(profiles.history, None)
     load, sun = (_quarters(wh[:, traded], per_hour) for wh in (profiles.load_wh, profiles.pv_wh))
-    first_day = slice(*(place // per_hour for place in profiles.days[0]))
+    first_day = slice(*(index // per_hour for index in profiles.days[0]))
     return replace(
         homes,
         name="rural-quarters",
         seed=1,
-        slot_length_s=HOUR_S,
+        slot_length_s=SECONDS_PER_HOUR,
         market_id="microgrids",
         network=None,
         carbon=None,
         metering=MeteringPolicy(),
         profiles=Profiles(
-            slots=tuple(Slot(slot.start_s, HOUR_S) for slot in profiles.slots[::per_hour]),
+            slots=tuple(
+                Slot(slot.start_s, SECONDS_PER_HOUR) for slot in profiles.slots[::per_hour]
+            ),
             days=tuple((first // per_hour, end // per_hour) for first, end in profiles.days),
             history=0,
             load_wh=load,

@@ -1,4 +1,4 @@
-"""Keys of a scenario file that microgrids have: plants beside sun and battery, what is green."""
+"""Reading the scenario keys of microgrids: turbines, green demand and forecast errors."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem
 from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import PICO_PER_NANO, QUANTITY_MAX
 from gridpact.markets.microgrid.settings import (
     Bargaining,
     Site,
@@ -26,38 +26,36 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader
 
 PERMILLE = 1000
-PICO_PER_NANO = 1000
 SQUARE_MAX = 2**13
 """Micro-currency per kW^2 and hour, so that slots of half a minute still fit a bid."""
 LONGEST_DAY_S = 25 * 3600
 PLACES_MAX = 2_500
-"""Members times slots of a day: the proof of a clearing has up to 90 bytes for each, and the ledger
-takes 250,000."""
+"""Limit on members x slots per day: a certificate needs up to 90 of its 250,000 bytes for each."""
 OF_HOMES = ("forecast", "planning", "quoting", "season_days", "shade_max_percent")
-USUAL = Bargaining()
+DEFAULTS = Bargaining()
 
 
 class MicrogridSettings(SettingsReader):
-    """[market] with prices and forecasts, [participant.microgrid]."""
+    """Reader of the microgrid keys in `[market]` and of `[participant.microgrid]`."""
 
     any_prices = False
 
     def market(self, market: TableReader, agents: TableReader) -> Bargaining:
-        """Read prices of the bargain and how wrong forecasts are."""
+        """Read the bargaining prices and the forecast errors."""
         market.refuse(OF_ORDERS, "microgrids bid costs and limits, not orders")
         agents.refuse(OF_HOMES, "microgrids forecast and plan by rules of their own")
         return Bargaining(
             end_micro_per_kwh=market.integer(
-                "end_micro_per_kwh", 0, QUANTITY_MAX, default=USUAL.end_micro_per_kwh
+                "end_micro_per_kwh", 0, QUANTITY_MAX, default=DEFAULTS.end_micro_per_kwh
             ),
             price_max_micro_per_kwh=market.integer(
-                "price_max_micro_per_kwh", 1, QUANTITY_MAX, default=USUAL.price_max_micro_per_kwh
+                "price_max_micro_per_kwh", 1, QUANTITY_MAX, default=DEFAULTS.price_max_micro_per_kwh
             ),
             forecast_error_permille=market.integer(
-                "forecast_error_permille", 0, PERMILLE, default=USUAL.forecast_error_permille
+                "forecast_error_permille", 0, PERMILLE, default=DEFAULTS.forecast_error_permille
             ),
             forecast_news_permille=market.integer(
-                "forecast_news_permille", 0, PERMILLE, default=USUAL.forecast_news_permille
+                "forecast_news_permille", 0, PERMILLE, default=DEFAULTS.forecast_news_permille
             ),
         )
 
@@ -82,12 +80,12 @@ class MicrogridSettings(SettingsReader):
         return replace(site, lower_steps=steps)
 
     def problems(self, scenario: Scenario) -> list[Problem]:
-        """Name slots too short to plan a day, assets that nobody plans, prices beyond the most."""
-        found = []
+        """Report windows that are too large, unsupported assets and prices above the maximum."""
+        errors = []
         slots = LONGEST_DAY_S // scenario.slot_length_s
         if slots > PERIODS_MAX:
             shortest = -(-LONGEST_DAY_S // PERIODS_MAX)
-            found.append(
+            errors.append(
                 Problem(
                     "slot_length_s",
                     f"{scenario.slot_length_s} makes {slots} slots of a day of 25 hours; "
@@ -95,7 +93,7 @@ class MicrogridSettings(SettingsReader):
                 )
             )
         if slots * len(scenario.members) > PLACES_MAX:
-            found.append(
+            errors.append(
                 Problem(
                     "slot_length_s",
                     f"{scenario.slot_length_s} makes {slots} slots of a day of 25 hours, with "
@@ -105,22 +103,23 @@ class MicrogridSettings(SettingsReader):
             )
         ids = {member.participant_id for member in scenario.members}
         for member in scenario.members:
-            found.extend(_member_problems(member, ids))
-        most = bargaining_of(scenario).price_max_micro_per_kwh
+            errors.extend(_member_problems(member, ids))
+        price_max = bargaining_of(scenario).price_max_micro_per_kwh
         for member in scenario.members:
             site = site_of(member)
             turbine = site.turbine
             slope = 2 * turbine.quadratic_pico_per_wh2 * turbine.energy_max_wh // PICO_PER_NANO
-            dearest = max(site.shortage_micro_per_kwh, turbine.linear_micro_per_kwh + slope)
-            if dearest > most:
-                found.append(
+            highest_price = max(site.shortage_micro_per_kwh, turbine.linear_micro_per_kwh + slope)
+            if highest_price > price_max:
+                errors.append(
                     Problem(
                         f"participant {member.participant_id}: microgrid",
-                        f"states {dearest} micro-currency per kWh as loss or cost of the turbine; "
-                        f"allowed: up to {most}; raise market.price_max_micro_per_kwh",
+                        f"states {highest_price} micro-currency per kWh as loss or cost of "
+                        f"the turbine; allowed: up to {price_max}; "
+                        "raise market.price_max_micro_per_kwh",
                     )
                 )
-        return found
+        return errors
 
 
 def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:

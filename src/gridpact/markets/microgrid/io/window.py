@@ -1,6 +1,6 @@
-"""A window of microgrids from a JSON file: powers in kW, energies in kWh, money per kWh.
+"""Reading a microgrid window from JSON, with powers in kW, energies in kWh and prices per kWh.
 
-Numbers are read as decimal text and rounded once. Everything that is wrong is told at once.
+Numbers are parsed as decimals and rounded once. All problems are reported together.
 """
 
 from __future__ import annotations
@@ -23,22 +23,22 @@ from gridpact.core.model.microgrids import (
 )
 from gridpact.core.quantize import whole_from_decimal
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
-from gridpact.markets.microgrid.demand_steps import fitted_steps, with_steps
+from gridpact.markets.microgrid.demand_steps import fit_steps, with_steps
 
 UWH_PER_KWH = 10**9
 PICO_PER_WH2 = 10**6
 """Pico-currency per Wh^2 in one currency per kWh^2."""
 CONTENT_MAX_KWH = 2 * 10**9
 END_MICRO_PER_KWH = MICRO_PER_CURRENCY
-"""Of stored energy that is missing after the window, unless a file says otherwise."""
+"""Default penalty for stored energy that is missing at the end of the window."""
 LOSS = "shortage_loss_usd_per_kwh"
 DIGITS_MAX = 40
-"""Of a number's exponent: beyond, its exact value would fill the memory."""
+"""Largest decimal exponent; the exact value of a larger number could exhaust the memory."""
 
 
 @dataclass(frozen=True, slots=True)
 class MicrogridWindow:
-    """What a file holds: M bids for the same periods."""
+    """Contents of a window file: the terms, and M bids for the same periods."""
 
     ids: tuple[str, ...]
     terms: MicrogridTerms
@@ -46,13 +46,13 @@ class MicrogridWindow:
 
 
 def load_microgrids(path: Path) -> MicrogridWindow:
-    """Terms and bids of a file like `gridpact/data/microgrids/aeps22.json`.
+    """Load the terms and bids of a file like `gridpact/data/microgrids/aeps22.json`.
 
-    Green demand above the load counts as the load, and its lowest steps are cut first. Stored
-    energy is stated inside the storage and counts at its output from here on.
+    Green demand is capped at the load, reducing its lowest steps first. The file gives the energy
+    inside the storage, which is converted to deliverable energy at the output.
 
     Raises:
-        InputError: the file cannot be read, or all that is wrong in it.
+        InputError: the file cannot be read, or all its problems.
     """
     try:
         document = json.loads(
@@ -69,7 +69,7 @@ def load_microgrids(path: Path) -> MicrogridWindow:
 
 
 class _Reader:
-    """Reads fields; notes what is wrong and goes on with 0."""
+    """Field parser that collects problems and continues with a placeholder value."""
 
     def __init__(self, file: str) -> None:
         self.file = file
@@ -109,9 +109,9 @@ class _Reader:
             self.note("microgrids", "is no list of microgrids; give one at least")
             listed = []
         ids, bids = [], []
-        for number, one in enumerate(listed):
+        for number, entry in enumerate(listed):
             where = f"microgrids[{number}]"
-            table = self.table(where, one)
+            table = self.table(where, entry)
             ids.append(str(table.get("id", "")))
             if not ids[-1] or ids[-1] in ids[:-1]:
                 self.note(f"{where}.id", f"{ids[-1]!r} is no name of its own; give each another")
@@ -176,21 +176,21 @@ class _Reader:
         steps = self.lower_steps(where, table, stated, bid.shortage_micro_per_kwh, wh)
         if self.problems:
             return bid
-        return with_steps(bid, fitted_steps(steps, stated, bid.green_demand_wh))
+        return with_steps(bid, fit_steps(steps, stated, bid.green_demand_wh))
 
     def lower_steps(
         self, where: str, table: dict[str, Any], demand: list[int], loss_before: int, wh: Decimal
     ) -> list[GreenStep]:
-        """Parts of the green demand with smaller and smaller losses."""
+        """Read the lower steps of the green demand, which have falling shortage costs."""
         listed = table.get("lower_steps", [])
         if not isinstance(listed, list) or len(listed) >= STEPS_MAX:
             message = f"is no list of up to {STEPS_MAX - 1} steps; join the lowest"
             self.note(f"{where}.lower_steps", message)
             return []
         steps, left = [], demand
-        for number, one in enumerate(listed):
+        for number, entry in enumerate(listed):
             at = f"{where}.lower_steps[{number}]"
-            step = self.table(at, one)
+            step = self.table(at, entry)
             energy = self.whole_list(f"{at}.green_demand_kw", step, wh)
             loss = self.whole(f"{at}.{LOSS}", step, MICRO_PER_CURRENCY)
             left = [rest - part for rest, part in zip(left, energy, strict=False)]
@@ -200,7 +200,7 @@ class _Reader:
             elif not any(energy):
                 self.note(f"{at}.green_demand_kw", "is 0 in every period; remove the step")
             elif min(left, default=0) < 0:
-                message = f"is more than is left of the green demand in period {_least(left)}"
+                message = f"is more than is left of the green demand in period {_argmin(left)}"
                 self.note(f"{at}.green_demand_kw", f"{message}; steps are part of it; lower one")
             if loss >= loss_before:
                 allowed = f"{Decimal(loss_before) / MICRO_PER_CURRENCY}, that of the step before"
@@ -226,8 +226,8 @@ class _Reader:
             return []
         low = -QUANTITY_MAX if signed else 0
         return [
-            self.rounded(f"{where}[{place}]", value, factor, low, QUANTITY_MAX)
-            for place, value in enumerate(values)
+            self.to_integer(f"{where}[{index}]", value, factor, low, QUANTITY_MAX)
+            for index, value in enumerate(values)
         ]
 
     def whole(
@@ -241,18 +241,22 @@ class _Reader:
         signed: bool = False,
     ) -> int:
         value = table.get(where.rpartition(".")[2])
-        return self.rounded(where, value, factor, -high if signed else low, high)
+        return self.to_integer(where, value, factor, -high if signed else low, high)
 
-    def rounded(self, where: str, value: object, factor: Decimal | int, low: int, high: int) -> int:
-        """Return number x factor as an integer; after noting a problem, the least allowed one."""
+    def to_integer(
+        self, where: str, value: object, factor: Decimal | int, low: int, high: int
+    ) -> int:
+        """Return value x factor as an integer, or a valid placeholder after a problem."""
         if not isinstance(value, Decimal) or not _is_plain(value):
-            self.note(where, f"{_shown(value)} is no number; give one")
+            self.note(where, f"{_format_value(value)} is no number; give one")
             return max(low, 0)
         top, bottom = Decimal(factor).as_integer_ratio()
         whole = whole_from_decimal(value, top, bottom)
         if not low <= whole <= high:
-            least, most = Decimal(low) / Decimal(factor), Decimal(high) / Decimal(factor)
-            message = f"{value} is out of range; allowed: {least:g}..{most:g}; correct the unit"
+            minimum, maximum = Decimal(low) / Decimal(factor), Decimal(high) / Decimal(factor)
+            message = (
+                f"{value} is out of range; allowed: {minimum:g}..{maximum:g}; correct the unit"
+            )
             self.note(where, message)
             return max(low, 0)
         return whole
@@ -264,15 +268,15 @@ class _Reader:
         return Decimal(0)
 
 
-def _least(numbers: list[int]) -> int:
-    """Place of the smallest number."""
+def _argmin(numbers: list[int]) -> int:
+    """Return the index of the smallest number."""
     return numbers.index(min(numbers))
 
 
 def _is_plain(value: Decimal) -> bool:
-    """Finite, and of a size that can be written out."""
+    """Return whether a number is finite and small enough to expand exactly."""
     return value.is_finite() and abs(value.adjusted()) <= DIGITS_MAX
 
 
-def _shown(value: object) -> str:
+def _format_value(value: object) -> str:
     return "nothing" if value is None else repr(str(value)[:40])

@@ -1,1 +1,1 @@
-"""What a day of microgrids came to, for people."""
+"""Reports of the microgrid market."""

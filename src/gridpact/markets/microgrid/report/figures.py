@@ -1,4 +1,4 @@
-"""The plots of microgrids that bargain."""
+"""Plots of the microgrid market."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ UWH_PER_KWH = 10**9
 COLOURS = ("bid", "offer", "trade", "pv", "grid", "load")
 REST_COLOUR = "grid-light"
 DRAWN_MAX = len(COLOURS)
-"""Microgrids in one plot; its CSV has all."""
+"""Maximum number of microgrids in one plot; the CSV has all of them."""
 
 
 class Part(NamedTuple):
-    """One of several amounts that lie on top of each other."""
+    """One series of a stacked plot."""
 
     name: str
     colour: str
     values: Sequence[int]
-    """By slot."""
+    """Value of each slot."""
 
 
 @dataclass(frozen=True, slots=True)
 class Drawing:
-    """What all plots of a run are drawn from."""
+    """Data that all plots of a run share."""
 
     result: RunResult
     outcome: MicrogridOutcome
@@ -42,20 +42,20 @@ class Drawing:
 
     @property
     def names(self) -> list[str]:
-        """Of the microgrids."""
+        """Ids of the microgrids."""
         return [member.participant_id for member in self.result.scenario.members]
 
     @property
     def currency(self) -> str:
-        """Of all amounts."""
+        """Currency of all amounts."""
         return self.result.scenario.currency
 
     def largest(self, amounts: Sequence[int], count: int = DRAWN_MAX) -> list[int]:
         """Choose the microgrids with the largest amounts, in their order."""
         return sorted(sorted(range(len(amounts)), key=lambda i: (-amounts[i], i))[:count])
 
-    def stacked(self, read: Callable[[MicrogridSlot], Sequence[int]]) -> list[Part]:
-        """Choose what to stack in a plot: the largest amounts, and the others as one."""
+    def stack(self, read: Callable[[MicrogridSlot], Sequence[int]]) -> list[Part]:
+        """Return the series of a stacked plot: the largest microgrids, and the rest combined."""
         table = list(zip(*map(read, self.outcome.slots), strict=True))
         totals = [sum(values) for values in table]
         shown = self.largest(totals)
@@ -75,7 +75,7 @@ class Drawing:
     def by_step(
         self, values: Sequence[int], join: Callable[[list[int]], int] = sum
     ) -> Sequence[int]:
-        """Join the values of slots that one step of the time axis stands for."""
+        """Aggregate slot values to the steps of the time axis."""
         if not self.timeline.by_day:
             return values
         days = [slot.state.tariff.billing_day for slot in self.result.slots]
@@ -83,7 +83,7 @@ class Drawing:
         return [join([value for _, value in row]) for _, row in rows]
 
     def layout(self, unit: str, *, per_step: bool = False) -> Spec:
-        """One panel with its unit."""
+        """Return the layout of a single panel with its unit."""
         step = f" per {'day' if self.timeline.by_day else 'slot'}" if per_step else ""
         layout = one_panel(self.timeline)
         layout["showlegend"] = True
@@ -91,10 +91,10 @@ class Drawing:
         return layout
 
     def csv(self, columns: dict[str, Callable[[int, int], int]]) -> str:
-        """Every slot and microgrid, with what each column reads of them."""
+        """Return a CSV row per slot and microgrid; `columns` maps names to value getters."""
         rows: list[list[int | float | str]] = [
-            [_start(slot.slot.start_s), name, *(read(place, i) for read in columns.values())]
-            for place, slot in enumerate(self.result.slots)
+            [_start(slot.slot.start_s), name, *(read(index, i) for read in columns.values())]
+            for index, slot in enumerate(self.result.slots)
             for i, name in enumerate(self.names)
         ]
         return csv_text(["slot_start", "microgrid", *columns], rows)
@@ -110,7 +110,7 @@ def net_sold_wh(slot: MicrogridSlot, number: int) -> int:
 
 
 def position_figure(drawing: Drawing) -> Figure:
-    """Sold less bought of each microgrid, by slot."""
+    """Plot each microgrid's net sales by slot."""
     slots = drawing.outcome.slots
     traded = [
         sum(slot.sent_wh[i] + slot.received_wh[i] for slot in slots)
@@ -125,7 +125,7 @@ def position_figure(drawing: Drawing) -> Figure:
         label="What each microgrid sells to the others and buys from them over time",
         data=[_steps(drawing, part) for part in parts],
         layout=drawing.layout("kWh"),
-        csv=drawing.csv({"sold_wh": lambda place, i: net_sold_wh(slots[place], i)}),
+        csv=drawing.csv({"sold_wh": lambda index, i: net_sold_wh(slots[index], i)}),
     )
 
 
@@ -135,7 +135,7 @@ def storage_figure(drawing: Drawing) -> Figure:
     data = [
         _steps(drawing, part, per_kwh=UWH_PER_KWH, join=lambda values: values[-1])
         | {"stackgroup": "all"}
-        for part in drawing.stacked(lambda slot: slot.content_uwh)
+        for part in drawing.stack(lambda slot: slot.content_uwh)
     ]
     layout = drawing.layout("kWh")
     layout["legend"]["traceorder"] = "normal"
@@ -144,15 +144,15 @@ def storage_figure(drawing: Drawing) -> Figure:
         label="What the storage of each microgrid holds after each slot",
         data=data,
         layout=layout,
-        csv=drawing.csv({"content_uwh": lambda place, i: slots[place].content_uwh[i]}),
+        csv=drawing.csv({"content_uwh": lambda index, i: slots[index].content_uwh[i]}),
     )
 
 
 def penalty_figure(drawing: Drawing) -> Figure:
-    """Compensation that each microgrid paid for what it did not deliver, stacked by slot."""
+    """Plot each microgrid's compensation for undelivered energy, stacked by slot."""
     slots, timeline = drawing.outcome.slots, drawing.timeline
     data = []
-    for part in drawing.stacked(lambda slot: slot.penalty_nano):
+    for part in drawing.stack(lambda slot: slot.penalty_nano):
         paid = [nano / NANO_PER_CURRENCY for nano in drawing.by_step(part.values)]
         drawn = bars_of(timeline, part.name, paid, part.colour)
         data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:,.2f}} {drawing.currency}"})
@@ -164,12 +164,12 @@ def penalty_figure(drawing: Drawing) -> Figure:
         label="What microgrids paid for energy sold and not delivered, over time",
         data=data,
         layout=layout,
-        csv=drawing.csv({"penalty_nano": lambda place, i: slots[place].penalty_nano[i]}),
+        csv=drawing.csv({"penalty_nano": lambda index, i: slots[index].penalty_nano[i]}),
     )
 
 
 def cost_figure(drawing: Drawing) -> Figure:
-    """Costs of all microgrids together, by slot: without trade, and as it was."""
+    """Plot the total cost of all microgrids by slot, with and without trade."""
     outcome, timeline = drawing.outcome, drawing.timeline
     hover = f"%{{y:,.2f}} {drawing.currency}"
     data = []
@@ -186,8 +186,8 @@ def cost_figure(drawing: Drawing) -> Figure:
         layout=drawing.layout(drawing.currency, per_step=True),
         csv=drawing.csv(
             {
-                "alone_cost_nano": lambda place, i: outcome.alone_cost_nano[place][i],
-                "cost_nano": lambda place, i: outcome.slots[place].cost_nano[i],
+                "alone_cost_nano": lambda index, i: outcome.alone_cost_nano[index][i],
+                "cost_nano": lambda index, i: outcome.slots[index].cost_nano[i],
             }
         ),
     )

@@ -1,4 +1,4 @@
-"""What reports say of microgrids that bargain."""
+"""Report of the microgrid market."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from gridpact.markets.microgrid.report.figures import (
     position_figure,
     storage_figure,
 )
-from gridpact.markets.microgrid.report.totals import Sums, sums_of, telling, together
+from gridpact.markets.microgrid.report.totals import Sums, select_table_rows, sums_of, together
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.market import MarketReport
 from gridpact.simulation.reports.page.elements import (
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 
 class MicrogridReport(MarketReport):
-    """Who sold and bought, what it saved, what did not come, what storages held."""
+    """Report with trades, savings, undelivered energy and storage contents."""
 
     placed = "bid"
     generation = "renewables"
@@ -67,20 +67,20 @@ class MicrogridReport(MarketReport):
         self.together = together(self.sums)
 
     @property
-    def _cleared(self) -> int:
+    def _cleared_count(self) -> int:
         return sum(not slot.refused for slot in self.outcome.slots)
 
     @property
     def _with_loss(self) -> int:
-        """Slots whose gain lies in later ones."""
+        """Number of slots with a negative surplus, whose gain falls in later slots."""
         return sum(slot.first_surplus_nano < 0 for slot in self.outcome.slots)
 
     def gains_nano(self) -> dict[str, int]:
-        """Give what trade saved each microgrid, against its own plan without trade."""
-        return {name: each.gain_nano for name, each in zip(self.names, self.sums, strict=True)}
+        """Return each microgrid's savings compared with its stand-alone plan."""
+        return {name: totals.gain_nano for name, totals in zip(self.names, self.sums, strict=True)}
 
     def bills_text(self) -> str:
-        """Say why bills alone do not show what trade brought."""
+        """Explain why the bills alone do not show the gain from trade."""
         return (
             "A bill has what passes the meter. Fuel of the turbine and green demand that was not "
             "met are not on it, so a bill may be higher than at the tariffs alone although trade "
@@ -88,7 +88,7 @@ class MicrogridReport(MarketReport):
         )
 
     def comparison(self, account: Account, digits: int) -> str:
-        """Tell a microgrid what trade saved it, which its bill alone does not show."""
+        """Describe a microgrid's savings from trade, which its bill alone does not show."""
         gain_nano = self.gains_nano()[account.participant_id]
         brought = "changed nothing for you"
         if change := change_of(gain_nano):
@@ -100,11 +100,11 @@ class MicrogridReport(MarketReport):
         )
 
     def own_energy(self, account: Account) -> str:
-        """Say nothing: microgrids agree on trades with each other before they deliver."""
+        """Return no text, because microgrids agree on their trades before delivery."""
         return ""
 
     def headline(self) -> Html:
-        """Say how much was sold, and what it saved."""
+        """State the traded energy and the savings."""
         if not self.totals.traded_wh:
             return joined("Microgrids sold each other ", tag("b", "nothing"), ".")
         energy = tag("b", f"{kwh_text(self.totals.traded_wh)}{NO_BREAK}kWh")
@@ -114,7 +114,7 @@ class MicrogridReport(MarketReport):
         return joined("Microgrids sold each other ", energy, f", which {verb} ", amount, ".")
 
     def lead(self) -> str:
-        """Say how it is cleared and what the headline compares."""
+        """Describe the rolling clearing and the baseline of the savings."""
         return (
             f"{counted(len(self.names), 'microgrid')}, {counted(len(self.result.slots), 'slot')} "
             f"{lengths_text(self.result)}. Every slot clears the rest of the day from newer "
@@ -123,7 +123,7 @@ class MicrogridReport(MarketReport):
         )
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
-        """Cost, delivery, compensation, clearings."""
+        """Return the key figures: cost, delivery, compensation and cleared slots."""
         sums, sold_wh = self.together, self.totals.traded_wh
         less = "more" if sums.gain_nano < 0 else "less"
         later = f"in {count_text(self._with_loss)} the gain lies in later slots"
@@ -145,14 +145,14 @@ class MicrogridReport(MarketReport):
             ),
             (
                 "Slots cleared",
-                f"{count_text(self._cleared)} of {count_text(len(self.outcome.slots))}",
+                f"{count_text(self._cleared_count)} of {count_text(len(self.outcome.slots))}",
                 later if self._with_loss else "each with a proof",
             ),
         )
 
     def table(self) -> list[tuple[str, ...]]:
-        """Give a row for each microgrid; of many, for those that matter and for all together."""
-        chosen = telling(self.sums)
+        """Return a row per microgrid; if there are many, only the extremes and the total."""
+        chosen = select_table_rows(self.sums)
         rows = [(self.names[i], self.sums[i]) for i in chosen]
         if len(chosen) < len(self.names):
             rows.append((f"all {count_text(len(self.names))}", self.together))
@@ -162,22 +162,22 @@ class MicrogridReport(MarketReport):
             *(
                 (
                     name,
-                    kwh_text(each.sold_wh),
-                    kwh_text(each.purchased_wh),
-                    kwh_text(each.missing_wh),
-                    money_text(each.penalty_nano),
-                    money_text(each.transfer_nano, signed=True),
-                    money_text(each.cost_nano),
-                    money_text(each.gain_nano, signed=True),
+                    kwh_text(totals.sold_wh),
+                    kwh_text(totals.purchased_wh),
+                    kwh_text(totals.missing_wh),
+                    money_text(totals.penalty_nano),
+                    money_text(totals.transfer_nano, signed=True),
+                    money_text(totals.cost_nano),
+                    money_text(totals.gain_nano, signed=True),
                 )
-                for name, each in rows
+                for name, totals in rows
             ),
         ]
 
     def facts(self) -> dict[str, str]:
-        """Give volume and tariffs, count clearings, and say what `table` left out."""
-        totals, shown = self.totals, len(telling(self.sums))
-        slots = f"{count_text(self._cleared)} of {counted(len(self.outcome.slots), 'slot')}"
+        """Return the volume, tariffs and cleared slots, and note the rows `table` omits."""
+        totals, shown = self.totals, len(select_table_rows(self.sums))
+        slots = f"{count_text(self._cleared_count)} of {counted(len(self.outcome.slots), 'slot')}"
         losses = f"; in {count_text(self._with_loss)} the gain lies in later slots"
         facts = {
             "Traded": f"{kwh_text(totals.traded_wh)} kWh, "
@@ -187,22 +187,22 @@ class MicrogridReport(MarketReport):
         }
         if shown == len(self.names):
             return facts
-        lost = len(sides_of(each.gain_nano for each in self.sums).lost)
-        whole = (
+        lost = len(sides_of(sums.gain_nano for sums in self.sums).lost)
+        note = (
             f"{count_text(lost)} of {count_text(len(self.names))} lost by trade; above are the "
             f"largest gains{' and losses' if lost else ''}, report.html and run.json have all"
         )
-        return {"Microgrids": whole} | facts
+        return {"Microgrids": note} | facts
 
     def sections(self, timeline: Timeline) -> list[Section]:
-        """Write sums, then trade and costs over time."""
+        """Return the sections on totals, trade and costs."""
         drawing = Drawing(self.result, self.outcome, timeline)
         many = len(self.names) > DRAWN_MAX
         some = f" {timeline.note}" if timeline.note else ""
         some += f" Drawn are the {DRAWN_MAX} that trade most; the CSV has all." if many else ""
         return [
             Section("microgrids", "Microgrids", self._sums_table()),
-            self._plotted(
+            self._plot_section(
                 "trade",
                 "Who sold, who bought",
                 "Above zero a microgrid sells to the others, below it buys, as agreed. Who serves "
@@ -210,7 +210,7 @@ class MicrogridReport(MarketReport):
                 f"is.{some}",
                 position_figure(drawing),
             ),
-            self._plotted(
+            self._plot_section(
                 "costs",
                 "Costs",
                 "All microgrids together, as it was and on the same days without trade. Storage "
@@ -220,11 +220,11 @@ class MicrogridReport(MarketReport):
         ]
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write penalties and storages over time."""
+        """Return the sections on penalties and storage."""
         drawing = Drawing(self.result, self.outcome, timeline)
         return [
             self._penalties(drawing),
-            self._plotted(
+            self._plot_section(
                 "storage",
                 "Storage",
                 "What the storages hold after each slot, one on top of the other, counted at their "
@@ -234,7 +234,7 @@ class MicrogridReport(MarketReport):
         ]
 
     def words(self) -> dict[str, str]:
-        """Explain what a clearing rests on."""
+        """Return the glossary entries on the proof and the baseline."""
         return {
             "Proof": "Every clearing carries duals that bound its cost; replicas check integers "
             "and solve nothing.",
@@ -244,14 +244,16 @@ class MicrogridReport(MarketReport):
         }
 
     def summary(self) -> dict[str, object]:
-        """Give clearings, and the sums of each microgrid."""
+        """Return the clearing counts and each microgrid's totals."""
         slots = zip(self.result.slots, self.outcome.slots, strict=True)
         return {
-            "cleared": self._cleared,
-            "refused": {str(slot.slot.start_s): one.refused for slot, one in slots if one.refused},
+            "cleared": self._cleared_count,
+            "refused": {
+                str(slot.slot.start_s): result.refused for slot, result in slots if result.refused
+            },
             "negative_first_surplus": self._with_loss,
             "microgrids": {
-                name: asdict(each) for name, each in zip(self.names, self.sums, strict=True)
+                name: asdict(totals) for name, totals in zip(self.names, self.sums, strict=True)
             },
         }
 
@@ -270,21 +272,21 @@ class MicrogridReport(MarketReport):
         rows = [
             (
                 name,
-                money_text(each.gain_nano, signed=True),
-                money_text(each.cost_nano),
-                money_text(each.alone_cost_nano),
-                kwh_text(each.sold_wh),
-                kwh_text(each.purchased_wh),
-                kwh_text(each.missing_wh),
-                money_text(each.penalty_nano),
-                money_text(each.transfer_nano, signed=True),
+                money_text(totals.gain_nano, signed=True),
+                money_text(totals.cost_nano),
+                money_text(totals.alone_cost_nano),
+                kwh_text(totals.sold_wh),
+                kwh_text(totals.purchased_wh),
+                kwh_text(totals.missing_wh),
+                money_text(totals.penalty_nano),
+                money_text(totals.transfer_nano, signed=True),
             )
-            for name, each in (
+            for name, totals in (
                 *zip(self.names, self.sums, strict=True),
                 ("All together", self.together),
             )
         ]
-        words = (
+        caption = (
             "Sold and bought is what arrived. A transfer pays for all trade of a slot, whatever "
             "comes; penalties compensate buyers for what did not. Cost is after everything: grid, "
             "turbine, fees, green demand that was not met, transfers, penalties. Gain is how much "
@@ -294,21 +296,21 @@ class MicrogridReport(MarketReport):
         columns = [field.name for field in fields(Sums)]
         csv = csv_text(
             ["microgrid", *columns],
-            [[name, *astuple(each)] for name, each in zip(self.names, self.sums, strict=True)],
+            [[name, *astuple(totals)] for name, totals in zip(self.names, self.sums, strict=True)],
         )
         link = csv_link(csv, f"{self.result.scenario.name}-microgrids.csv")
-        return joined(tag("p", words), table, save_row(link))
+        return joined(tag("p", caption), table, save_row(link))
 
     def _penalties(self, drawing: Drawing) -> Section:
         missing_wh = self.together.missing_wh
         if not missing_wh:
-            whole = tag("p", "Everything that was sold was delivered.")
-            return Section("penalties", "Penalties", whole)
-        words = (
+            note = tag("p", "Everything that was sold was delivered.")
+            return Section("penalties", "Penalties", note)
+        caption = (
             f"{kwh_text(missing_wh)} kWh were sold and did not come. The seller pays the retail "
             "price and the buyer's loss of green energy for each kWh."
         )
-        return self._plotted("penalties", "Penalties", words, penalty_figure(drawing))
+        return self._plot_section("penalties", "Penalties", caption, penalty_figure(drawing))
 
-    def _plotted(self, name: str, title: str, words: str, figure: Figure) -> Section:
-        return plotted(name, title, words, figure, self.result.scenario.name)
+    def _plot_section(self, name: str, title: str, caption: str, figure: Figure) -> Section:
+        return plotted(name, title, caption, figure, self.result.scenario.name)

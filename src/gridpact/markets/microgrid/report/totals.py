@@ -1,4 +1,4 @@
-"""Sums of a run for each microgrid: the same in tables, at the terminal and in `run.json`."""
+"""Totals of a run by microgrid, shared by the tables, the terminal and `run.json`."""
 
 from __future__ import annotations
 
@@ -11,37 +11,37 @@ if TYPE_CHECKING:
     from gridpact.markets.microgrid.outcome import MicrogridOutcome
 
 ROWS_MAX = 12
-"""Microgrids up to which a short table has them all."""
+"""Maximum number of microgrids that a short table lists in full."""
 ENDS_SHOWN = 5
-"""Of many, how many of those that gained, and of those that lost."""
+"""Number of winners, and of losers, that a short table shows otherwise."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sums:
-    """One microgrid over all slots; names are those of the keys in `run.json`."""
+    """One microgrid's totals over all slots; the fields are keys of `run.json`."""
 
     sold_wh: int
-    """Delivered, as what is purchased."""
+    """Delivered sales; `purchased_wh` also counts delivered energy."""
     purchased_wh: int
     missing_wh: int
-    """Sold and not delivered."""
+    """Energy sold but not delivered."""
     penalty_nano: int
-    """Paid for that."""
+    """Compensation paid for undelivered energy."""
     transfer_nano: int
     """+ received."""
     cost_nano: int
-    """After everything."""
+    """Realised cost, including transfers and penalties."""
     alone_cost_nano: int
-    """Without trade."""
+    """Cost without trade."""
 
     @property
     def gain_nano(self) -> int:
-        """What trade brought."""
+        """Savings from trade."""
         return self.alone_cost_nano - self.cost_nano
 
 
 def sums_of(outcome: MicrogridOutcome, number: int) -> Sums:
-    """Add up one microgrid, by its place in the scenario."""
+    """Return the totals of the microgrid with this index in the scenario."""
     slots = outcome.slots
     return Sums(
         sold_wh=sum(slot.sent_wh[number] for slot in slots),
@@ -61,10 +61,10 @@ def together(sums: list[Sums]) -> Sums:
     return Sums(*map(sum, zip(*map(astuple, sums), strict=True)))
 
 
-def telling(sums: list[Sums]) -> list[int]:
-    """Choose the microgrids of a short table, by place: all, or the outer ends of the gains.
+def select_table_rows(sums: list[Sums]) -> list[int]:
+    """Return the indexes of the microgrids in a short table: all, or the extremes by gain.
 
-    Of many it has those that gained most, then those that lost, the largest loss last.
+    The largest gains come first, and the largest loss comes last.
     """
     if len(sums) <= ROWS_MAX:
         return list(range(len(sums)))

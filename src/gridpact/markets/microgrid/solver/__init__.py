@@ -1,7 +1,7 @@
-"""Clearing with floats: plans of least cost, the duals that prove it, and what is bargained.
+"""Floating-point clearing: least-cost plans, their duals and the bargaining solution.
 
-The only package that solves quadratic programmes. What leaves it for a ledger is rounded elsewhere
-and checked exactly against its duals.
+This is the only package that solves quadratic programmes. Results for a ledger are rounded and then
+verified exactly against their duals.
 """
 
 from gridpact.markets.microgrid.solver.bargain import MicrogridClearing, clear_microgrids

@@ -1,8 +1,8 @@
-"""What microgrids bargain for: how the gain of trading is shared, in closed form.
+"""The weighted Nash bargaining solution for the gains from trade, in closed form.
 
-The product of gains (C_alone - C_together + y), each with its weight as exponent, is largest under
-sum y = 0 where every gain is its weight's share of the surplus; so transfers need no solver.
-Only transfers, and hence net costs, are determined: plans, pair flows and pair prices are not.
+The weighted product of the gains (C_alone - C_together + y), subject to sum y = 0, is maximal when
+each gain is its weight's share of the surplus, so the transfers need no solver. Only transfers and
+net costs are unique; plans, pairwise flows and pairwise prices are not.
 """
 
 from __future__ import annotations
@@ -26,38 +26,38 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
 SURPLUS_MIN = 1e-10
-"""Of dearest price x largest energy: what solvers aim at, and so cannot tell from 0."""
+"""Smallest surplus that solvers can tell from 0, relative to highest price x largest energy."""
 IDLE_KWH = 1e-6
-"""A thousandth of a Wh: who sells and purchases less in a period has not traded."""
+"""Net trade below this, a thousandth of a Wh per period, counts as no trade."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class MicrogridClearing:
-    """A window cleared: M microgrids, T periods, money in currency."""
+    """Clearing result of a window with M microgrids and T periods; money is in currency."""
 
     alone: Solution
-    """Each for itself."""
+    """Stand-alone solution, the disagreement point."""
     together: Solution
-    """With trade; the plans of `alone` where trade gains nothing."""
+    """Joint solution; equal to `alone` if trade gains nothing."""
     weights: FloatArray
     """Shape (M,), sum 1: shares of the surplus."""
     surplus: float
-    """What trade saves all together; 0 where the solvers cannot tell it from 0."""
+    """Total savings from trade; 0 if they are within the solvers' tolerance."""
     transfers: FloatArray
     """Shape (M, T), + received from the others. Each period sums to 0; over the window they leave
     each microgrid with its share of the surplus."""
     prices_middle: FloatArray
-    """Shape (T,): between feed-in and retail; which prices of pairs come nearest to."""
+    """Shape (T,): midpoint of feed-in and retail, to which pair prices are fitted."""
 
     @property
     def disagreement_costs(self) -> FloatArray:
-        """Shape (M,): of the window without trade."""
+        """Shape (M,): cost of the window without trade."""
         costs: FloatArray = self.alone.costs.sum(axis=1)
         return costs
 
     @property
     def net_costs(self) -> FloatArray:
-        """Shape (M,): of the window after transfers."""
+        """Shape (M,): cost of the window after transfers."""
         costs: FloatArray = (self.together.costs - self.transfers).sum(axis=1)
         return costs
 
@@ -68,7 +68,7 @@ class MicrogridClearing:
 
     @property
     def period_surpluses(self) -> FloatArray:
-        """Shape (T,): what trade saves in each period.
+        """Shape (T,): savings from trade in each period.
 
         A storage moves benefit between periods, so a part can be negative, and then all lose by
         their weights in that period.
@@ -78,7 +78,7 @@ class MicrogridClearing:
 
     @property
     def paid_without_trade(self) -> NDArray[np.bool_]:
-        """Shape (M, T): a transfer of one who trades nothing then: no price per kWh carries it."""
+        """Shape (M, T): whether a transfer has no trade, so no price per kWh can carry it."""
         idle = np.abs(self.together.net_sales_kwh) <= IDLE_KWH
         limit = 1e-9 * max(float(np.abs(self.transfers).max()), 1e-9)
         flags: NDArray[np.bool_] = idle & (np.abs(self.transfers) > limit)
@@ -89,9 +89,10 @@ class MicrogridClearing:
         return proportional_flows(self.together.net_sales_kwh[:, period])
 
     def pair_prices(self, period: int) -> tuple[FloatArray, FloatArray]:
-        """Prices (M, M), NaN where nothing flows, and what they leave to pay on the side (M,).
+        """Return prices (M, M), NaN without flow, and the remaining side payments (M,).
 
-        A report: many prices pay the same transfers; see `prices.pair_prices`.
+        They are for reporting only, because many prices give the same transfers; see
+        `prices.pair_prices`.
         """
         return pair_prices(
             self.flows_kwh(period), self.transfers[:, period], float(self.prices_middle[period])
@@ -103,7 +104,7 @@ def clear_microgrids(
     bids: Sequence[MicrogridBid],
     weights: Sequence[float] | None = None,
 ) -> MicrogridClearing:
-    """Clear a window: the plan of least cost, and what the microgrids pay each other for it.
+    """Clear a window: find the least-cost plan and the transfers between the microgrids.
 
     Args:
         weights: bargaining power, one positive number for each; equal when left out.

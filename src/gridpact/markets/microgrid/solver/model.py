@@ -1,4 +1,4 @@
-"""What a window of microgrids asks to be minimised: bids as floats, in kWh and currency.
+"""Quadratic programme of a microgrid window, in floats with units of kWh and currency.
 
 min 1/2 x'Qx + c'x over lower <= x <= upper with the equations of `Row` and, where microgrids trade,
 sales = purchases in every period. Arrays have the shape (M, T, 12) of columns or (M, T, 3) of rows,
@@ -24,7 +24,7 @@ from gridpact.core.units import WH_PER_KWH
 from gridpact.markets.microgrid.exact.window import (
     UWH_PER_WH,
     Window,
-    misfits,
+    check_consistency,
     unbounded_window,
 )
 
@@ -53,19 +53,19 @@ class Programme:
     constants: FloatArray
     """Shape (M, T, 3): right-hand sides of the equations, kWh."""
     kept: FloatArray
-    """Shape (M,): share of charged energy that comes out again."""
+    """Shape (M,): round-trip efficiency of each storage."""
     shortage: FloatArray
     """Shape (M, T): cost, in currency, of leaving all green demand unmet; the plan's cost counts
     from here."""
 
     @property
     def microgrids(self) -> int:
-        """M."""
+        """Number of microgrids, M."""
         return int(self.cost.shape[0])
 
     @property
     def periods(self) -> int:
-        """T."""
+        """Number of periods, T."""
         return int(self.cost.shape[1])
 
     @property
@@ -80,15 +80,15 @@ class Programme:
         return (Column.GREEN_DEMANDED, *lower, Column.GREEN_OTHER)
 
     def costs(self, plan: FloatArray) -> FloatArray:
-        """Shape (M, T): what a plan costs each microgrid in each period, in currency."""
+        """Return a plan's cost for each microgrid and period in currency, shape (M, T)."""
         cost: FloatArray = (plan * (self.cost + 0.5 * self.curvature * plan)).sum(axis=2)
         return cost + self.shortage
 
     def turnovers(self, plan: FloatArray) -> FloatArray:
-        """Shape (M,): the sizes of all costs and revenues of a plan, in currency.
+        """Return the sum of a plan's absolute costs and revenues in currency, shape (M,).
 
-        What a gap is relative to: unlike the cost it is not near zero because sales and expenses
-        cancel. Unmet green demand counts with what it costs.
+        Gaps are relative to this turnover, because the cost can approach zero when sales and
+        expenses cancel. Unmet green demand counts at its shortage cost.
         """
         terms = plan * (self.cost + 0.5 * self.curvature * plan)
         for column in self.serving[1:-1]:
@@ -101,12 +101,12 @@ class Programme:
     def only(self, microgrid: int) -> Programme:
         """Return the programme of one microgrid."""
         part = slice(microgrid, microgrid + 1)
-        return Programme(**{one.name: getattr(self, one.name)[part] for one in fields(self)})
+        return Programme(**{field.name: getattr(self, field.name)[part] for field in fields(self)})
 
 
 @lru_cache(maxsize=4)
 def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
-    """Build `Programme.matrix`; kept, since in a rolling market only numbers beside it change.
+    """Build `Programme.matrix`, cached because a rolling market changes only the vectors.
 
     Columns after those of `Column` serve lower steps of green demand.
     """
@@ -124,7 +124,7 @@ def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
 
 
 def _cell(kept: float, columns: int) -> Any:
-    """Build the equations of one microgrid in one period, but for the content before."""
+    """Build the equations of one microgrid and period, without the previous content's term."""
     cell = sparse.lil_array((len(Row), columns))
     cell[[Row.GREEN, Row.POWER], len(Column) :] = 1.0
     for row, column, value in (
@@ -151,7 +151,7 @@ def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Program
     Raises:
         InputError: everything that is out of range or contradicts itself in terms and bids.
     """
-    if problems := misfits(terms, bids):
+    if problems := check_consistency(terms, bids):
         raise InputError(problems)
     return programme_in(unbounded_window(terms, bids))
 
@@ -160,9 +160,9 @@ def programme_in(window: Window) -> Programme:
     """Write the joint programme of a window; its limits are those of the exact checks."""
     per_kwh = np.full(len(Column), WH_PER_KWH)
     per_kwh[Column.CONTENT] = UWH_PER_KWH
-    most = window.upper.copy()
-    most[Column.GREEN_DEMANDED] -= window.step_wh.sum(axis=0)
-    lower, upper = (np.moveaxis(each, 0, -1) / per_kwh for each in (window.lower, most))
+    upper_wh = window.upper.copy()
+    upper_wh[Column.GREEN_DEMANDED] -= window.step_wh.sum(axis=0)
+    lower, upper = (np.moveaxis(bound, 0, -1) / per_kwh for bound in (window.lower, upper_wh))
     step_kwh = np.moveaxis(window.step_wh, 0, -1) / WH_PER_KWH
     step_loss = np.moveaxis(window.step_pico, 0, -1) / PICO_PER_WH
     loss = window.shortage_pico / PICO_PER_WH
@@ -181,11 +181,11 @@ def programme_in(window: Window) -> Programme:
     constants[..., Row.GREEN] = window.renewable_wh / WH_PER_KWH
     constants[..., Row.POWER] = window.load_wh / WH_PER_KWH
     constants[:, 0, Row.STORED] = window.content_start_uwh / UWH_PER_KWH
-    nothing = np.zeros_like(step_kwh)
+    zeros = np.zeros_like(step_kwh)
     return Programme(
-        cost=np.concatenate([cost / PICO_PER_WH, nothing - step_loss], axis=-1),
-        curvature=np.concatenate([curvature, nothing], axis=-1),
-        lower=np.concatenate([lower, nothing], axis=-1),
+        cost=np.concatenate([cost / PICO_PER_WH, zeros - step_loss], axis=-1),
+        curvature=np.concatenate([curvature, zeros], axis=-1),
+        lower=np.concatenate([lower, zeros], axis=-1),
         upper=np.concatenate([upper, step_kwh], axis=-1),
         constants=constants,
         kept=window.efficiency_ppm[:, 0] / PPM,

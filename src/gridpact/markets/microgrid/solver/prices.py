@@ -1,7 +1,7 @@
-"""Who sells how much to whom, and at which price: a reading of transfers that pairs understand.
+"""Pairwise flows and prices that are consistent with the bargained transfers.
 
-Only what each receives in all is determined. Of the prices that pay it, these are the nearest to
-a middle price; where none do, the rest is paid on the side.
+Only each microgrid's total transfer is unique. Among the prices that pay it, these are the nearest
+to a middle price. If no prices pay it, the remainder is a side payment.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 
 
 def proportional_flows(net_sales_kwh: FloatArray) -> FloatArray:
-    """Each seller serves each buyer in proportion to both: shape (M, M), kWh from row to column.
+    """Return pro-rata flows in kWh from seller (row) to buyer (column), shape (M, M).
 
-    The same whatever the names and the order, and every trader is connected with every other.
+    The result does not depend on names or order, and all traders form one connected graph.
 
     Args:
-        net_sales_kwh: shape (M,), + sold, - purchased; its sum is 0 but for rounding.
+        net_sales_kwh: shape (M,), + sold, - purchased; its sum is 0 up to rounding.
     """
     sold, bought = np.maximum(net_sales_kwh, 0.0), np.maximum(-net_sales_kwh, 0.0)
     total = max(sold.sum(), bought.sum())

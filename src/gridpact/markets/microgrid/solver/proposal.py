@@ -12,6 +12,7 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.model import Agreement, Certificate, MicrogridBid, MicrogridTerms
 from gridpact.core.model.microgrids import Column
 from gridpact.core.quantize import round_half_even
+from gridpact.core.units import PICO_PER_NANO
 from gridpact.markets.microgrid.exact import (
     Solution,
     Window,
@@ -30,23 +31,22 @@ if TYPE_CHECKING:
 
 WH_PER_KWH = 1000.0
 UWH_PER_KWH = 1e9
-PICO_PER_NANO = 1000
 LARGEST = 2**53
 
 
 @dataclass(frozen=True, slots=True)
 class Proposal:
-    """A certificate, with what a report says of it."""
+    """A certificate with its surplus figures for reports."""
 
     certificate: Certificate
     surplus_nano: int
-    """What trade saves all together over the window."""
+    """Total savings from trade over the window."""
     first_surplus_nano: int
     """The first period's part; negative when storage moves the gain to later periods."""
 
 
 class RepairError(GridpactError):
-    """A solver's plan has no exactly feasible one beside it."""
+    """No exactly feasible plan was found near the solver's plan."""
 
 
 def propose(
@@ -61,8 +61,8 @@ def propose(
     """
     window = window_of(terms, bids)
     programme = programme_in(window)
-    together = _whole(window, solve_together(programme))
-    alone = _whole(without_trade(window), solve_alone(programme))
+    together = _to_integer_solution(window, solve_together(programme))
+    alone = _to_integer_solution(without_trade(window), solve_alone(programme))
     certificate = certificate_of(window, together, alone, weights)
     surplus = sum(certificate.alone_cost_nano) - sum(certificate.cost_nano)
     if surplus <= 0:
@@ -79,7 +79,7 @@ def plan_alone(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> list[Agre
         InputError, SolveError, RepairError: as `propose`.
     """
     window = without_trade(window_of(terms, bids))
-    plan = _whole(window, solve_alone(programme_in(window))).plan[:, :, 0].tolist()
+    plan = _to_integer_solution(window, solve_alone(programme_in(window))).plan[:, :, 0].tolist()
     return [
         Agreement(
             transfer_nano=0,
@@ -95,19 +95,19 @@ def plan_alone(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> list[Agre
     ]
 
 
-def _whole(window: Window, solved: Solved) -> Solution:
+def _to_integer_solution(window: Window, solved: Solved) -> Solution:
     plan = np.moveaxis(solved.plan_kwh, -1, 0) * WH_PER_KWH
     # A plan on the ledger has one column for all steps of the demand: the order serves the first.
     plan[Column.GREEN_DEMANDED] += plan[len(Column) :].sum(axis=0)
     plan = plan[: len(Column)]
     plan[Column.CONTENT] *= UWH_PER_KWH / WH_PER_KWH
-    repaired = repair(window, _rounded(plan, "plan"))
+    repaired = repair(window, _round_array(plan, "plan"))
     if repaired is None:
         raise RepairError("the plan found cannot be brought to whole Wh; nobody trades")
     duals = np.moveaxis(solved.duals, -1, 0) * PICO_PER_WH
     balance = solved.balance_duals * PICO_PER_WH
-    return Solution(repaired, _rounded(duals, "duals"), _rounded(balance, "balance_duals"))
+    return Solution(repaired, _round_array(duals, "duals"), _round_array(balance, "balance_duals"))
 
 
-def _rounded(values: FloatArray, name: str) -> IntArray:
+def _round_array(values: FloatArray, name: str) -> IntArray:
     return round_half_even(values, name=name, low=-LARGEST, high=LARGEST)

@@ -1,8 +1,8 @@
-"""A market that clears its rest of the day before every period and executes the first of it.
+"""Rolling-horizon market: clear the rest of the day before each period, and execute the first.
 
-With perfect forecasts the executed plan costs what one clearing of the whole day does. What is paid
-for a period is read in two ways: by the first periods of both plans, as the paper has it, and by
-what trade is still worth before and after; only the second adds up to the day's shares.
+With perfect forecasts, the executed plan costs the same as one clearing of the whole day. A
+period's transfers are computed in two ways: from the first periods of both plans, as in the paper,
+and from the remaining value of trade before and after. Only the second sums to the day's shares.
 """
 
 from __future__ import annotations
@@ -33,17 +33,19 @@ FLOAT_EXACT_MAX = 2**53
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RollingDay:
-    """What was executed, M microgrids and T periods; money in currency."""
+    """Executed periods of a day with M microgrids and T periods; money is in currency."""
 
     costs: FloatArray
-    """Shape (M, T): of the executed periods, before transfers."""
+    """Shape (M, T): costs of the executed periods, before transfers."""
     transfers: FloatArray
     """Shape (M, T): by the first period of each clearing. Source: [AEPS22], after eq. (18)."""
     worth_transfers: FloatArray
-    """Shape (M, T): by what trade was worth before and after each period; with forecasts that come
-    true they leave each with the net cost that one clearing of the day does. Ours."""
+    """Shape (M, T): transfers from the remaining value of trade before and after each period.
+
+    With perfect forecasts they give the same net costs as one clearing of the day. Ours.
+    """
     surpluses: FloatArray
-    """Shape (T,): of the first period of each clearing; negative where trade stores for later."""
+    """Shape (T,): first-period surplus of each clearing; negative if trade stores for later."""
     net_sales_kwh: FloatArray
     """Shape (M, T)."""
 
@@ -51,7 +53,7 @@ class RollingDay:
 def roll(
     terms: MicrogridTerms, bids: Sequence[MicrogridBid], weights: Sequence[float] | None = None
 ) -> RollingDay:
-    """Clear a window period by period, each time from where the storages really are.
+    """Clear a window period by period, each time from the actual storage contents.
 
     Raises:
         InputError: as `clear_microgrids`.
@@ -64,20 +66,22 @@ def roll(
     for period in range(len(terms.retail_micro_per_kwh)):
         clearing = clear_microgrids(terms.since(period), now, weights)
         contents = clearing.together.plan_kwh[:, 0, Column.CONTENT] * UWH_PER_KWH
-        whole = round_half_even(contents, name="content", low=0, high=FLOAT_EXACT_MAX).tolist()
-        now = [_later(bid, content) for bid, content in zip(now, whole, strict=True)]
+        contents_uwh = round_half_even(
+            contents, name="content", low=0, high=FLOAT_EXACT_MAX
+        ).tolist()
+        now = [_later(bid, content) for bid, content in zip(now, contents_uwh, strict=True)]
         cleared.append(clearing)
-    costs = np.array([one.together.costs[:, 0] for one in cleared]).T
-    alone = np.array([one.disagreement_costs for one in cleared]).T
+    costs = np.array([result.together.costs[:, 0] for result in cleared]).T
+    alone = np.array([result.disagreement_costs for result in cleared]).T
     ahead = np.append(alone[:, 1:], np.zeros((len(now), 1)), axis=1)
     saved = alone - ahead - costs
     shares = cleared[0].weights
     return RollingDay(
         costs=costs,
-        transfers=np.array([one.transfers[:, 0] for one in cleared]).T,
+        transfers=np.array([result.transfers[:, 0] for result in cleared]).T,
         worth_transfers=shares[:, None] * saved.sum(axis=0) - saved,
-        surpluses=np.array([one.period_surpluses[0] for one in cleared]),
-        net_sales_kwh=np.array([one.together.net_sales_kwh[:, 0] for one in cleared]).T,
+        surpluses=np.array([result.period_surpluses[0] for result in cleared]),
+        net_sales_kwh=np.array([result.together.net_sales_kwh[:, 0] for result in cleared]).T,
     )
 
 

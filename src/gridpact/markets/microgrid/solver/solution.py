@@ -1,4 +1,4 @@
-"""What solvers give back, and how good it is: judged the same way whoever solved."""
+"""Solver results, and their solver-independent quality measures."""
 
 from __future__ import annotations
 
@@ -19,22 +19,24 @@ if TYPE_CHECKING:
 GAP_MAX = 1e-8
 """Largest gap of a solution, relative to turnover; certificates need 1e-6 after rounding."""
 MISSING_MAX = 1e-9
-"""By how much an equation may miss, relative to the largest energy: far below the Wh that plans
-are rounded to."""
+"""Largest equality residual relative to the largest energy; far below the 1 Wh of rounding."""
 IDLE_SHARE = 1e-3
-"""Dearest price x largest energy counts for the turnover with this share, so that a microgrid
-that moves nothing has something its gap can be relative to."""
+"""Share of highest price x largest energy that is added to the turnover.
+
+It keeps the relative gap of an idle microgrid finite.
+"""
 
 
 class SolveError(GridpactError):
-    """No solver reached the tolerances; with what each of them reached."""
+    """No solver reached the tolerances; `attempts` holds each solver's result."""
 
     def __init__(self, attempts: list[Solution]) -> None:
         self.attempts = tuple(attempts)
         lines = "; ".join(
-            f"{one.solver}: {one.status} after {one.iterations} iterations, relative gap "
-            f"{one.gap:.1e}, equations miss by {one.missing_kwh:.1e} kWh"
-            for one in attempts
+            f"{attempt.solver}: {attempt.status} after {attempt.iterations} iterations, "
+            f"relative gap {attempt.gap:.1e}, equations miss by "
+            f"{attempt.missing_kwh:.1e} kWh"
+            for attempt in attempts
         )
         super().__init__(
             f"no optimum within gap {GAP_MAX:g} and {MISSING_MAX:g} of the largest energy: {lines}"
@@ -43,12 +45,12 @@ class SolveError(GridpactError):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Solution:
-    """A plan of a programme with the duals that prove how good it is."""
+    """A plan of a programme with the duals that bound its optimality gap."""
 
     solver: str
-    """Name of who solved."""
+    """Name of the solver."""
     status: str
-    """Its own word for how it ended."""
+    """Termination status as reported by the solver."""
     iterations: int
     plan_kwh: FloatArray
     """Shape (M, T, 12) and a column for each lower step, as in `Programme`; within all bounds."""
@@ -58,7 +60,7 @@ class Solution:
     balance_duals: FloatArray
     """Shape (T,): of sales - purchases = 0, in currency per kWh."""
     costs: FloatArray
-    """Shape (M, T), currency: what the plan costs each microgrid before anybody pays another."""
+    """Shape (M, T): each microgrid's cost before transfers, in currency."""
     bounds: FloatArray
     """Shape (M,), currency: parts of the lower bound g(y); their sum bounds the cost of any plan of
     all, and without trade each bounds that of its microgrid."""
@@ -74,12 +76,12 @@ class Solution:
 
     @property
     def cost(self) -> float:
-        """Of all microgrids over the window, in currency."""
+        """Total cost of all microgrids over the window, in currency."""
         return float(self.costs.sum())
 
     @property
     def slack(self) -> float:
-        """By how much, in currency, the cost can be above the least possible."""
+        """Absolute duality gap, in currency."""
         return max(float(self.cost - self.bounds.sum()), 0.0)
 
     @property
@@ -102,7 +104,7 @@ def rows_of(programme: Programme, plan: FloatArray) -> tuple[FloatArray, FloatAr
     return rows[:count].reshape(programme.constants.shape), rows[count:]
 
 
-def judged(
+def evaluate_solution(
     programme: Programme,
     solver: str,
     status: str,
@@ -111,7 +113,7 @@ def judged(
     duals: FloatArray,
     balance: FloatArray,
 ) -> Solution:
-    """Measure how good a solver's numbers are."""
+    """Build a `Solution` with the costs, residuals and gap of a solver's result."""
     plan = np.clip(plan, programme.lower, programme.upper)
     rows, traded = rows_of(programme, plan)
     missing = max(np.abs(programme.constants - rows).max(), np.abs(traded).max())
@@ -123,7 +125,7 @@ def judged(
     slope = reduced + programme.curvature * plan
     target = np.where(slope > 0, programme.lower, programme.upper)
     distance = np.abs(plan - target) * (price / energy)
-    whole = float(turnovers.sum()) + IDLE_SHARE * price * energy
+    scale = float(turnovers.sum()) + IDLE_SHARE * price * energy
     return Solution(
         solver=solver,
         status=status,
@@ -136,7 +138,7 @@ def judged(
         turnovers=turnovers,
         missing_kwh=float(missing),
         dual_residual=float(np.minimum(np.abs(slope), distance).max()),
-        gap=float(costs.sum() - bounds.sum()) / whole,
+        gap=float(costs.sum() - bounds.sum()) / scale,
     )
 
 
@@ -148,17 +150,17 @@ def _bounds(programme: Programme, reduced: FloatArray, duals: FloatArray) -> Flo
     best = np.where(
         programme.curvature > 0, np.clip(lowest, programme.lower, programme.upper), ends
     )
-    least = best * (reduced + 0.5 * programme.curvature * best)
+    minima = best * (reduced + 0.5 * programme.curvature * best)
     own = (duals * programme.constants).sum(axis=2) + programme.shortage
-    bounds: FloatArray = own.sum(axis=1) + least.sum(axis=(1, 2))
+    bounds: FloatArray = own.sum(axis=1) + minima.sum(axis=(1, 2))
     return bounds
 
 
 def scales_each(programme: Programme) -> tuple[FloatArray, FloatArray]:
-    """Shape (M,) each: the dearest price, in currency per kWh, and the largest energy, in kWh.
+    """Return each microgrid's highest price (currency per kWh) and largest energy (kWh).
 
-    A turbine's price counts at its full energy; a content counts where nothing else has a size,
-    and 1 where there is nothing at all.
+    A turbine's price is its marginal cost at full output. The storage content is used only if all
+    other energies are zero, and the scale is 1 if everything is zero.
     """
     moves = programme.upper > programme.lower
     price = np.abs(programme.cost) + programme.curvature * programme.upper
@@ -176,7 +178,7 @@ def scales(programme: Programme) -> tuple[float, float]:
 
 
 def is_good(programme: Programme, solution: Solution, gap: float = GAP_MAX) -> bool:
-    """Whether a solution is within the tolerances; one with NaN is not."""
+    """Return whether a solution is within the tolerances; one with NaN is not."""
     _, energy = scales(programme)
     return solution.gap <= gap and solution.missing_kwh <= MISSING_MAX * energy
 
@@ -187,6 +189,6 @@ def good_each(programme: Programme, solution: Solution) -> NDArray[np.bool_]:
     missing = np.abs(programme.constants - rows).max(axis=(1, 2))
     prices, energies = scales_each(programme)
     gaps = solution.costs.sum(axis=1) - solution.bounds
-    wholes = solution.turnovers + IDLE_SHARE * prices * energies
-    good: NDArray[np.bool_] = (gaps <= GAP_MAX * wholes) & (missing <= MISSING_MAX * energies)
+    gap_scales = solution.turnovers + IDLE_SHARE * prices * energies
+    good: NDArray[np.bool_] = (gaps <= GAP_MAX * gap_scales) & (missing <= MISSING_MAX * energies)
     return good

@@ -9,9 +9,9 @@ from gridpact.markets.microgrid.solver.model import Programme, alone
 from gridpact.markets.microgrid.solver.solution import (
     Solution,
     SolveError,
+    evaluate_solution,
     good_each,
     is_good,
-    judged,
 )
 from gridpact.markets.microgrid.solver.sparse import (
     Point,
@@ -21,8 +21,10 @@ from gridpact.markets.microgrid.solver.sparse import (
 )
 
 GAP_LAST = 1e-7
-"""Largest gap of the tightest solution when none is good: where next to nothing costs next to
-nothing, doubles end before. Replicas check the certificate all the same."""
+"""Fallback gap for the best attempt if no solver meets `GAP_MAX`.
+
+Near-zero costs exhaust double precision before that gap. Replicas still verify the certificate.
+"""
 
 
 def solve_together(programme: Programme) -> Solution:
@@ -33,46 +35,52 @@ def solve_together(programme: Programme) -> Solution:
     Raises:
         SolveError: neither PIQP nor Clarabel reaches the tolerances.
     """
-    return _netted(programme, _first_good(programme))
+    return _cancel_opposite_flows(programme, _solve_with_fallback(programme))
 
 
 def solve_alone(programme: Programme) -> Solution:
-    """Find the plan of least cost of each microgrid without trade: the disagreement point.
+    """Find each microgrid's least-cost plan without trade: the disagreement point.
 
-    All are solved at once, and those by themselves that then miss their own tolerances, as small
-    ones beside large ones may.
+    All microgrids are solved together. Any that misses its own tolerances, as a small one beside
+    large ones may, is solved again separately.
 
     Raises:
         SolveError: as `solve_together`, for the first microgrid without a solution.
     """
     programme = alone(programme)
-    found = by_piqp(programme)
-    bad = np.flatnonzero(~good_each(programme, found))
+    solution = by_piqp(programme)
+    bad = np.flatnonzero(~good_each(programme, solution))
     if bad.size:
-        plan, duals = found.plan_kwh, found.duals
+        plan, duals = solution.plan_kwh, solution.duals
         for microgrid in bad.tolist():
-            one = _first_good(programme.only(microgrid))
-            plan[microgrid], duals[microgrid] = one.plan_kwh[0], one.duals[0]
-        found = judged(
-            programme, found.solver, "mended", found.iterations, plan, duals, found.balance_duals
+            single = _solve_with_fallback(programme.only(microgrid))
+            plan[microgrid], duals[microgrid] = single.plan_kwh[0], single.duals[0]
+        solution = evaluate_solution(
+            programme,
+            solution.solver,
+            "mended",
+            solution.iterations,
+            plan,
+            duals,
+            solution.balance_duals,
         )
-    return _netted(programme, found)
+    return _cancel_opposite_flows(programme, solution)
 
 
 def by_piqp(programme: Programme) -> Solution:
-    """Solve a programme with PIQP, whatever it reaches."""
+    """Solve a programme with PIQP, without checking the tolerances."""
     return _solution_of(programme, "PIQP", piqp_point(form_of(programme)))
 
 
 def by_clarabel(programme: Programme) -> Solution:
-    """Solve a programme with Clarabel, whatever it reaches."""
+    """Solve a programme with Clarabel, without checking the tolerances."""
     return _solution_of(programme, "Clarabel", clarabel_point(form_of(programme)))
 
 
 def _solution_of(programme: Programme, solver: str, point: Point) -> Solution:
-    """Bring columns and duals into the shapes of the programme, and judge them."""
+    """Reshape a solver's primal and dual values to the programme, and evaluate them."""
     count = programme.constants.size
-    return judged(
+    return evaluate_solution(
         programme,
         solver,
         point.status,
@@ -83,7 +91,7 @@ def _solution_of(programme: Programme, solver: str, point: Point) -> Solution:
     )
 
 
-def _first_good(programme: Programme) -> Solution:
+def _solve_with_fallback(programme: Programme) -> Solution:
     attempts = []
     for solver in (by_piqp, by_clarabel):
         attempts.append(solver(programme))
@@ -95,44 +103,43 @@ def _first_good(programme: Programme) -> Solution:
     raise SolveError(attempts)
 
 
-def _netted(programme: Programme, found: Solution) -> Solution:
-    """Remove flows that cancel: sold and purchased, charged and discharged.
+def _cancel_opposite_flows(programme: Programme, solution: Solution) -> Solution:
+    """Remove simultaneous sales and purchases, and simultaneous charging and discharging.
 
-    Neither pays, as green energy may be curtailed for nothing, but where it costs nothing either
-    interior points leave some. What the storage no longer loses is curtailed, or exported where
-    there is nothing to curtail and export is no loss. Green energy serves the demand for it first,
-    and its higher steps before lower ones, which matters to the plan where a shortage costs
-    nothing.
+    Neither is profitable, because curtailment is free, but interior-point methods leave some where
+    they cost nothing. The avoided storage loss is curtailed, or exported if there is nothing to
+    curtail and export is not a loss. Green energy is also moved to the highest unserved demand
+    step, which matters if a shortage costs nothing.
     """
-    plan = found.plan_kwh.copy()
+    plan = solution.plan_kwh.copy()
     both = np.minimum(plan[..., Column.SELL], plan[..., Column.PURCHASE])
     plan[..., Column.SELL] -= both
     plan[..., Column.PURCHASE] -= both
-    kept = programme.kept[:, None]
-    cycled = np.minimum(plan[..., Column.CHARGE], plan[..., Column.DISCHARGE] / kept)
-    lost = cycled * (1.0 - kept)
-    room = programme.upper - plan
-    curtailed = np.minimum(lost, room[..., Column.CURTAIL])
-    exported = np.minimum(lost - curtailed, room[..., Column.EXPORT])
+    efficiency = programme.kept[:, None]
+    cycled = np.minimum(plan[..., Column.CHARGE], plan[..., Column.DISCHARGE] / efficiency)
+    lost = cycled * (1.0 - efficiency)
+    headroom = programme.upper - plan
+    curtailed = np.minimum(lost, headroom[..., Column.CURTAIL])
+    exported = np.minimum(lost - curtailed, headroom[..., Column.EXPORT])
     exported[programme.cost[..., Column.EXPORT] > 0.0] = 0.0
     moved = curtailed + exported
     share = np.where(lost > moved, moved / np.where(lost > 0.0, lost, 1.0), 1.0)
     plan[..., Column.CHARGE] -= share * cycled
-    plan[..., Column.DISCHARGE] -= share * cycled * kept
+    plan[..., Column.DISCHARGE] -= share * cycled * efficiency
     plan[..., Column.CURTAIL] += curtailed
     plan[..., Column.EXPORT] += exported
-    for place, column in enumerate(programme.serving, 1):
-        for later in programme.serving[place:]:
+    for index, column in enumerate(programme.serving, 1):
+        for later in programme.serving[index:]:
             short = programme.upper[..., column] - plan[..., column]
             first = np.minimum(short, plan[..., later])
             plan[..., column] += first
             plan[..., later] -= first
-    return judged(
+    return evaluate_solution(
         programme,
-        found.solver,
-        found.status,
-        found.iterations,
+        solution.solver,
+        solution.status,
+        solution.iterations,
         plan,
-        found.duals,
-        found.balance_duals,
+        solution.duals,
+        solution.balance_duals,
     )

@@ -1,7 +1,7 @@
-"""Programmes as sparse matrices, as PIQP and Clarabel take them.
+"""Sparse standard form of a programme, and the interfaces to PIQP and Clarabel.
 
-PIQP (a proximal interior point method, BSD-2) and Clarabel (Apache-2). Numbers are scaled so that
-the largest energy and the dearest price are one; columns that cannot move are left out.
+PIQP (BSD-2) is a proximal interior-point method; Clarabel is Apache-2. Numbers are scaled so that
+the largest energy and the highest price are one, and fixed variables are eliminated.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 ITERATIONS_MAX = 200
 GAP_RELATIVE = 1e-10
 RESIDUAL = 1e-10
-"""What the solvers are asked for, in scaled numbers."""
+"""Feasibility tolerance passed to the solvers, in scaled units."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -41,12 +41,12 @@ class Form:
     """Shape (m,): b."""
     price: float
     energy_kwh: float
-    """What one of a price and of an energy stands for."""
+    """Energy scale in kWh; `price` is the price scale."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Point:
-    """What a solver found, in kWh and currency per kWh."""
+    """A solver's primal and dual values, in kWh and currency per kWh."""
 
     status: str
     iterations: int
@@ -57,7 +57,7 @@ class Point:
 
 
 def form_of(programme: Programme) -> Form:
-    """Scale a programme and lay it out flat."""
+    """Scale a programme and flatten it to standard form."""
     price, energy = scales(programme)
     constants = np.concatenate([programme.constants.ravel(), np.zeros(programme.periods)])
     return Form(
@@ -72,8 +72,8 @@ def form_of(programme: Programme) -> Form:
     )
 
 
-class _Reduced:
-    """A form without columns that cannot move and without rows that are then empty."""
+class _PresolvedForm:
+    """A presolved form, without fixed variables and the rows that they leave empty."""
 
     def __init__(self, form: Form) -> None:
         self.form = form
@@ -88,7 +88,7 @@ class _Reduced:
         self.lower, self.upper = form.lower[self.free], form.upper[self.free]
 
     def point(self, status: str, iterations: int, x: FloatArray, duals: FloatArray) -> Point:
-        """Return a solution with what was left out; `duals` as solvers sign them: y'(A x - b)."""
+        """Undo the presolve; `duals` have the solvers' sign convention, y'(A x - b)."""
         columns = self.form.lower.copy()
         columns[self.free] = x
         rows = np.zeros(len(self.form.constants))
@@ -97,8 +97,8 @@ class _Reduced:
 
 
 def piqp_point(form: Form) -> Point:
-    """Solve with PIQP; its status is for the caller to judge."""
-    reduced = _Reduced(form)
+    """Solve with PIQP; the caller checks the status."""
+    reduced = _PresolvedForm(form)
     solver = piqp.SparseSolver()
     solver.settings.max_iter = ITERATIONS_MAX
     solver.settings.eps_abs = solver.settings.eps_rel = RESIDUAL
@@ -113,8 +113,8 @@ def piqp_point(form: Form) -> Point:
 
 
 def clarabel_point(form: Form) -> Point:
-    """Solve with Clarabel; its status is for the caller to judge."""
-    reduced = _Reduced(form)
+    """Solve with Clarabel; the caller checks the status."""
+    reduced = _PresolvedForm(form)
     count, rows = len(reduced.cost), len(reduced.constants)
     eye = sparse.eye_array(count)
     settings = clarabel.DefaultSettings()
@@ -130,7 +130,7 @@ def clarabel_point(form: Form) -> Point:
         [clarabel.ZeroConeT(rows), clarabel.NonnegativeConeT(2 * count)],
         settings,
     )
-    found = solver.solve()
+    result = solver.solve()
     return reduced.point(
-        str(found.status), found.iterations, np.array(found.x), np.array(found.z)[:rows]
+        str(result.status), result.iterations, np.array(result.x), np.array(result.z)[:rows]
     )

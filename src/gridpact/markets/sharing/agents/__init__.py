@@ -1,1 +1,1 @@
-"""How simulated members share: they live, and their meters tell."""
+"""Simulated members of a sharing community."""

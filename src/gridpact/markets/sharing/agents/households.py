@@ -1,4 +1,4 @@
-"""Members that place no orders: what their meters saw is split afterwards."""
+"""Household agents of a sharing community, which place no orders."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class SharingPlayers(HomePlayers):
-    """Homes that use what they own by the tariff alone."""
+    """Households that schedule their assets against the grid tariff only."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -38,7 +38,7 @@ class SharingPlayers(HomePlayers):
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file."""
+        """Return the market definition for the genesis file."""
         return Market(
             scenario.market_id,
             scenario.slot_length_s,
@@ -47,14 +47,14 @@ class SharingPlayers(HomePlayers):
         )
 
     async def trade(self, index: int) -> Agreed:
-        """Close the gate, behind which nobody waits."""
+        """Close the gate; there are no orders to clear."""
         await self._outbox.move(self._profiles.slots[index : index + 1], Phase.CLOSED)
         return Agreed([0] * len(self.meters), ())
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let homes do what they planned.
+        """Execute the households' schedules.
 
-        The next reading that is late is replaced by what the meter saw in this slot.
+        This slot's metered energy becomes the substitute value for a late reading in the next slot.
         """
         nothing = [0] * len(self.meters)
         delivered = self._population.deliver(index, nothing, [NO_POSITION] * len(self.meters))
@@ -63,37 +63,39 @@ class SharingPlayers(HomePlayers):
         return delivered
 
     def outcome(self) -> Outcome:
-        """Add up who got whose energy."""
+        """Return the shared energy by pair of members, and the households' results."""
         return Outcome(
-            own=self._shared(),
+            own=self._sum_allocations(),
             forecast=NOTHING_COMPARED,
             homes=self._population.homes(),
         )
 
-    def _shared(self) -> SharingOutcome:
-        """Split every slot as the ledger does."""
+    def _sum_allocations(self) -> SharingOutcome:
+        """Allocate every slot as the ledger does, and sum the results."""
         order = sorted(range(len(self.meters)), key=lambda row: self.meters[row].meter_id)
         community = Community(self._rules, [self.meters[row].meter_id for row in order])
         given_wh = np.zeros((len(order), len(order)))
         surplus_wh = np.zeros(len(order), dtype=np.int64)
         slots = 0
         for index, slot in enumerate(self._profiles.slots):
-            seen = [self._registers_wh(row, index) for row in order]
-            export_wh = [export for _, export in seen]
+            registers = [self._registers_wh(row, index) for row in order]
+            export_wh = [export for _, export in registers]
             surplus_wh[order] += export_wh
             if price_of(self._rules, self._prices[index]) is None:
                 continue
-            found = community.split(slot.start_s, export_wh, [taken for taken, _ in seen])
-            shared_wh = np.array(found.shared_wh)
+            allocation = community.split(slot.start_s, export_wh, [taken for taken, _ in registers])
+            shared_wh = np.array(allocation.shared_wh)
             if not shared_wh.any():
                 continue
             slots += 1
             surplus_wh[order] -= shared_wh
-            mixed = np.outer(shared_wh, found.allocated_wh) / shared_wh.sum()
-            given_wh[np.ix_(order, order)] += mixed if found.pairs_wh is None else found.pairs_wh
+            mixed = np.outer(shared_wh, allocation.allocated_wh) / shared_wh.sum()
+            given_wh[np.ix_(order, order)] += (
+                mixed if allocation.pairs_wh is None else allocation.pairs_wh
+            )
         return SharingOutcome(given_wh, tuple(surplus_wh.tolist()), slots)
 
     def _registers_wh(self, row: int, index: int) -> tuple[int, int]:
-        """Return what a member's meter saw come in and go out."""
+        """Return a member's metered import and export."""
         net_wh = int(self.metered_wh[row, index])
         return registers_wh(self._members[row], self._profiles, row, index, net_wh)

@@ -1,4 +1,4 @@
-"""A file of metered energies split by a key, written, and compared with somebody else's split."""
+"""Allocating a file of readings, writing the result, and comparing it with a third party's."""
 
 from __future__ import annotations
 
@@ -34,30 +34,30 @@ HOUR_S = 3600
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Allocations:
-    """What became of metered energies; arrays have the shape (intervals, meters)."""
+    """Allocation of metered energies; arrays have the shape (intervals, meters)."""
 
     metered: Energies
     allocated_wh: IntArray
-    """Of what each meter took, the part that came from the community."""
+    """Part of each meter's consumption that the community supplied."""
     surplus_wh: IntArray
-    """Of what each meter fed in, the part that nobody in the community got."""
+    """Part of each meter's feed-in that was not allocated within the community."""
 
     @property
     def import_wh(self) -> IntArray:
-        """What each meter took."""
+        """Consumption of each meter."""
         return self.metered.amounts[IMPORT]
 
     @property
     def export_wh(self) -> IntArray:
-        """What each meter fed in."""
+        """Feed-in of each meter."""
         return self.metered.amounts[EXPORT]
 
 
 class Difference(NamedTuple):
-    """Two splits that do not agree about a meter in an interval."""
+    """A mismatch between two allocations for one meter and interval."""
 
     start: str
-    """As the file with the difference writes it."""
+    """Start of the interval, as written in the file."""
     meter: str
     what: str
     """`allocated` or `surplus`."""
@@ -67,29 +67,29 @@ class Difference(NamedTuple):
 
 
 def read_metered(path: Path, zone: tzinfo) -> Energies:
-    """Read what meters took and fed in.
+    """Read the meters' consumption and feed-in.
 
     Raises:
-        InputError: all that is wrong with the file; a meter that lacks a row between two others
-            is, since everybody's part would be wrong.
+        InputError: all problems of the file. A gap in a meter's rows is a problem, because it
+            would distort every member's allocation.
     """
-    found = read_energies(
+    energies = read_energies(
         path,
         {IMPORT: energy("import"), EXPORT: energy("export")},
         {SHARE: {"share_percent": PPM_PER_PERCENT}},
         zone,
     )
     problems = []
-    for name, present in zip(found.meters, found.present.T, strict=True):
+    for name, present in zip(energies.meters, energies.present.T, strict=True):
         rows = np.flatnonzero(present)
         missing = np.flatnonzero(~present[rows[0] : rows[-1] + 1])
         if len(missing):
-            label = found.labels[int(rows[0] + missing[0])]
+            label = energies.labels[int(rows[0] + missing[0])]
             message = f"{name} has no row for {label}, and {len(missing)} are missing in all"
             problems.append(Problem(path.name, f"{message}; add them"))
     if problems:
         raise InputError(problems)
-    return found
+    return energies
 
 
 def shares_over_time(metered: Energies) -> list[Share]:
@@ -99,7 +99,7 @@ def shares_over_time(metered: Energies) -> list[Share]:
         return []
     starts_s = metered.starts_s.tolist()
     ends_s = [*starts_s[1:], ALWAYS_S]
-    rows, columns = (places.tolist() for places in np.nonzero(shares_ppm))
+    rows, columns = (indexes.tolist() for indexes in np.nonzero(shares_ppm))
     return [
         Share(metered.meters[column], "", starts_s[row], ends_s[row], int(shares_ppm[row, column]))
         for row, column in zip(rows, columns, strict=True)
@@ -132,84 +132,88 @@ def allocate(rules: SharingRules, metered: Energies) -> Allocations:
         strict=True,
     )
     for row, energies in enumerate(rows):
-        found = community.split(*energies)
-        allocated[row], shared[row] = found.allocated_wh, found.shared_wh
+        allocation = community.split(*energies)
+        allocated[row], shared[row] = allocation.allocated_wh, allocation.shared_wh
     return Allocations(metered, allocated, metered.amounts[EXPORT] - shared)
 
 
-def write_allocations(path: Path, found: Allocations) -> None:
-    """Write a row for each row of the metered file, by time and meter.
+def write_allocations(path: Path, allocations: Allocations) -> None:
+    """Write one row per row of the metered file, sorted by time and meter.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the file cannot be written.
     """
     import polars as pl
 
-    metered = found.metered
+    metered = allocations.metered
     rows, columns = np.nonzero(metered.present)
     table = pl.DataFrame(
         {
             START: pl.Series(metered.labels).gather(rows),
             METER: pl.Series(list(map(cell_text, metered.meters))).gather(columns),
-            "import_wh": found.import_wh[rows, columns],
-            "allocated_wh": found.allocated_wh[rows, columns],
-            "export_wh": found.export_wh[rows, columns],
-            "surplus_wh": found.surplus_wh[rows, columns],
+            "import_wh": allocations.import_wh[rows, columns],
+            "allocated_wh": allocations.allocated_wh[rows, columns],
+            "export_wh": allocations.export_wh[rows, columns],
+            "surplus_wh": allocations.surplus_wh[rows, columns],
         }
     )
     write_atomically(path, table.write_csv().encode())
 
 
 def differences(
-    found: Allocations, path: Path, zone: tzinfo, tolerance_wh: int = 0
+    allocations: Allocations, path: Path, zone: tzinfo, tolerance_wh: int = 0
 ) -> Iterator[Difference]:
-    """Compare with a file that somebody else split, such as the grid operator.
+    """Compare an allocation with that of a third party, such as the grid operator.
 
     Args:
-        path: with `allocated_wh` or `surplus_wh`, or both; in kWh as well.
-        tolerance_wh: differences up to this much are left out, as those of other roundings are.
+        path: a file with `allocated_wh`, `surplus_wh` or both, or their kWh forms.
+        tolerance_wh: differences up to this size are ignored, to allow for other rounding.
+
     Yields:
-        Every disagreement, by time and meter. No row means nothing was allocated.
+        Every difference, by time and meter. A missing row counts as no allocation.
+
     Raises:
-        InputError: all that is wrong with the file.
+        InputError: all problems of the file.
     """
     quantities = {ALLOCATED: energy(ALLOCATED), SURPLUS: energy(SURPLUS)}
     theirs = read_energies(path, {}, quantities, zone)
     if not theirs.amounts:
         names = " or ".join(repr(name) for forms in quantities.values() for name in forms)
         raise InputError([Problem(path.name, f"has no column {names}; name one so in line 1")])
-    ours = {ALLOCATED: found.allocated_wh, SURPLUS: found.surplus_wh}
-    starts_s = np.union1d(found.metered.starts_s, theirs.starts_s)
-    meters = sorted({*found.metered.meters, *theirs.meters})
+    ours = {ALLOCATED: allocations.allocated_wh, SURPLUS: allocations.surplus_wh}
+    starts_s = np.union1d(allocations.metered.starts_s, theirs.starts_s)
+    meters = sorted({*allocations.metered.meters, *theirs.meters})
     labels = dict(zip(theirs.starts_s.tolist(), theirs.labels, strict=True))
-    labels |= dict(zip(found.metered.starts_s.tolist(), found.metered.labels, strict=True))
+    labels |= dict(
+        zip(allocations.metered.starts_s.tolist(), allocations.metered.labels, strict=True)
+    )
     pairs = {
-        what: (
-            _laid_out(found.metered, ours[what], starts_s, meters),
-            _laid_out(theirs, amounts, starts_s, meters),
+        quantity: (
+            _reindex(allocations.metered, ours[quantity], starts_s, meters),
+            _reindex(theirs, amounts, starts_s, meters),
         )
-        for what, amounts in theirs.amounts.items()
+        for quantity, amounts in theirs.amounts.items()
     }
-    apart = {
-        what: np.abs(mine.clip(0) - other.clip(0)) > tolerance_wh
-        for what, (mine, other) in pairs.items()
+    differs = {
+        quantity: np.abs(own.clip(0) - other.clip(0)) > tolerance_wh
+        for quantity, (own, other) in pairs.items()
     }
-    places = np.nonzero(np.logical_or.reduce(list(apart.values())))
-    for row, column in zip(*(place.tolist() for place in places), strict=True):
-        for what, tables in pairs.items():
-            if apart[what][row, column]:
+    cells = np.nonzero(np.logical_or.reduce(list(differs.values())))
+    for row, column in zip(*(indexes.tolist() for indexes in cells), strict=True):
+        for quantity, tables in pairs.items():
+            if differs[quantity][row, column]:
                 known = (int(table[row, column]) for table in tables)
                 sides = (None if wh < 0 else wh for wh in known)
-                yield Difference(labels[int(starts_s[row])], meters[column], what, *sides)
+                yield Difference(labels[int(starts_s[row])], meters[column], quantity, *sides)
 
 
-def _laid_out(
+def _reindex(
     table: Energies, amounts: IntArray, starts_s: IntArray, meters: Sequence[str]
 ) -> IntArray:
-    """Return amounts by other intervals and meters; -1 where there is no row."""
+    """Reindex amounts to the given intervals and meters, with -1 where there is no row."""
     wide = np.full((len(starts_s), len(meters)), -1, dtype=np.int64)
-    places = {name: place for place, name in enumerate(meters)}
-    columns = np.array([places[name] for name in table.meters], dtype=np.int64)
+    indexes = {name: index for index, name in enumerate(meters)}
+    columns = np.array([indexes[name] for name in table.meters], dtype=np.int64)
     rows = np.searchsorted(starts_s, table.starts_s)
     wide[np.ix_(rows, columns)] = np.where(table.present, amounts, -1)
     return wide

@@ -1,7 +1,7 @@
-"""Energies by interval and meter: what was metered, or how somebody else split it.
+"""Reading tables of energy by interval and meter: readings, or a third party's allocation.
 
-One row for each interval and meter, in any order, in any file that meter files may be. All that is
-wrong is told at once, by line.
+There is one row per interval and meter, in any order and in any format of meter files. All problems
+are reported together, by line.
 """
 
 from __future__ import annotations
@@ -32,47 +32,48 @@ if TYPE_CHECKING:
 
 START, METER = "start", "meter"
 INTERVAL_S = 3600
-"""Longest interval of meters."""
+"""Longest supported metering interval."""
 PLACES_MAX = 200_000_000
-"""Intervals times meters: what fits the memory of a small machine."""
+"""Maximum of intervals times meters, so that a table fits the memory of a small machine."""
 _TIME_RULE = "write 2024-06-01 00:15, or with an offset 2024-06-01T00:15+02:00"
 
 
 def energy(name: str) -> Forms:
-    """Return the names of a column of energies."""
+    """Return the accepted names of an energy column, with their factors to Wh."""
     return {f"{name}_wh": 1, f"{name}_kwh": 1000}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Energies:
-    """Numbers of T intervals and M meters."""
+    """A table of quantities for T intervals and M meters."""
 
     file: str
     starts_s: IntArray
     """Shape (T,), in time order."""
     labels: list[str]
-    """The same as the file writes them."""
+    """The start times as written in the file."""
     meters: list[str]
-    """By id."""
+    """Meter ids, sorted."""
     amounts: dict[str, IntArray]
-    """By what was asked for, each of shape (T, M), in whole units; 0 where there is no row."""
+    """Integer values by requested quantity, each of shape (T, M); 0 where there is no row."""
     present: NDArray[np.bool_]
     """Shape (T, M): whether there is a row."""
     registers: dict[str, NDArray[np.bool_]]
-    """By what was asked for, each of shape (M,): whether the meter has a number in any row."""
+    """By requested quantity, shape (M,): whether the meter has a number in any row."""
 
 
 def read_energies(
     path: Path, required: Mapping[str, Forms], optional: Mapping[str, Forms], zone: tzinfo
 ) -> Energies:
-    """Read a file.
+    """Read a table of energies.
 
     Args:
-        required: columns that it must have, by a name of the caller's.
-        optional: columns that it may have; `amounts` lacks those that it does not have.
-        zone: of times without an offset.
+        required: accepted column names of each required quantity.
+        optional: the same for optional quantities; `amounts` omits those that are absent.
+        zone: time zone of times without an offset.
+
     Raises:
-        InputError: all that is wrong with the file.
+        InputError: all problems of the file.
     """
     table = open_table(path, landmarks=(START, METER))
     quantities = {**required, **optional}
@@ -91,10 +92,10 @@ def read_energies(
     rows = reader.read(frame)
     if complaints.count:
         raise InputError(complaints.problems())
-    found = reader.result(rows)
+    energies = reader.result(rows)
     if complaints.count:
         raise InputError(complaints.problems())
-    return found
+    return energies
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -121,35 +122,35 @@ class _Reader:
         self._labels: dict[int, str] = {}
 
     def read(self, frame: pl.DataFrame) -> _Rows:
-        """Read times, meters and numbers, and complain of what is none."""
+        """Parse times, meters and numbers, and report invalid fields."""
         labels = frame["0"].to_list()
         lines = frame["line"].to_list()
-        places: dict[str, int] = {}
-        meters = [places.setdefault(name.strip(), len(places)) for name in frame["1"].to_list()]
-        if "" in places:
+        indexes: dict[str, int] = {}
+        meters = [indexes.setdefault(name.strip(), len(indexes)) for name in frame["1"].to_list()]
+        if "" in indexes:
             for line, meter in zip(lines, meters, strict=True):
-                if meter == places[""]:
+                if meter == indexes[""]:
                     self._complaints.note(line, "has no meter; name it")
         times = self._clock.times(frame["0"])
         if (times < 0).any():
-            times = self._told_apart(times.tolist(), meters, labels, lines)
+            times = self._resolve_clock_changes(times.tolist(), meters, labels, lines)
         self._labels = dict(zip(times.tolist(), labels, strict=True))
         amounts = {
-            quantity: self._numbers(column, factor, frame[str(place)], lines)
-            for place, (quantity, (column, factor)) in enumerate(self._columns.items(), start=2)
+            quantity: self._numbers(column, factor, frame[str(index)], lines)
+            for index, (quantity, (column, factor)) in enumerate(self._columns.items(), start=2)
         }
         return _Rows(
             np.array(lines, dtype=np.int64),
             times,
             np.array(meters, dtype=np.int64),
-            list(places),
+            list(indexes),
             amounts,
         )
 
-    def _told_apart(
+    def _resolve_clock_changes(
         self, times: list[int], meters: list[int], labels: list[str], lines: list[int]
     ) -> IntArray:
-        """Give labels near a change of clocks the first instant after the meter's row before."""
+        """Resolve each ambiguous local time to the first instant after the meter's last row."""
         last_s: dict[int, int] = {}
         for row, (time_s, meter) in enumerate(zip(times, meters, strict=True)):
             if time_s == NOT_A_TIME:
@@ -184,13 +185,13 @@ class _Reader:
         numbers = numbers.scatter(list(second), list(second.values())) if second else numbers
         wrong = above(numbers, QUANTITY_MAX * ONE // factor) | ~above(numbers, -1)
         for row in wrong.arg_true().to_list():
-            what = f"{column} {shown(fields[row])} is not allowed; allowed: 0 to "
+            message = f"{column} {shown(fields[row])} is not allowed; allowed: 0 to "
             self._complaints.note(
-                lines[row], f"{what}{QUANTITY_MAX // factor}; correct the number or the unit"
+                lines[row], f"{message}{QUANTITY_MAX // factor}; correct the number or the unit"
             )
-        whole = whole_wh(numbers.scatter(wrong.arg_true(), 0), Fraction(factor)).copy()
-        whole[empty] = -1
-        return whole
+        values = whole_wh(numbers.scatter(wrong.arg_true(), 0), Fraction(factor)).copy()
+        values[empty] = -1
+        return values
 
     def result(self, rows: _Rows) -> Energies:
         """Return all rows as tables."""
@@ -208,18 +209,18 @@ class _Reader:
         present[interval, meter] = True
         labels = [self._labels[start_s] for start_s in starts_s.tolist()]
         if np.count_nonzero(present) < len(lines):
-            self._repeated(lines, interval, meter, labels, names)
+            self._report_duplicates(lines, interval, meter, labels, names)
         amounts, registers = {}, {}
-        for quantity, whole in rows.amounts.items():
-            for line, name in _partly_empty(whole, lines, meter, names):
+        for quantity, values in rows.amounts.items():
+            for line, name in _partly_empty(values, lines, meter, names):
                 message = f"{self._columns[quantity][0]} is empty, and {name} has numbers elsewhere"
                 self._complaints.note(line, f"{message}; fill it in, with 0 for nothing")
             amounts[quantity] = np.zeros(shape, dtype=np.int64)
-            amounts[quantity][interval, meter] = whole.clip(0)
-            registers[quantity] = np.bincount(meter[whole >= 0], minlength=len(names)) > 0
+            amounts[quantity][interval, meter] = values.clip(0)
+            registers[quantity] = np.bincount(meter[values >= 0], minlength=len(names)) > 0
         return Energies(self._complaints.file, starts_s, labels, names, amounts, present, registers)
 
-    def _repeated(
+    def _report_duplicates(
         self,
         lines: IntArray,
         interval: IntArray,
@@ -227,25 +228,25 @@ class _Reader:
         labels: list[str],
         names: list[str],
     ) -> None:
-        """Complain of rows whose interval and meter an earlier row has."""
-        places = interval * len(names) + meter
-        _, first = np.unique(places, return_index=True)
-        again = np.ones(len(lines), dtype=np.bool_)
-        again[first] = False
-        for row in np.flatnonzero(again).tolist():
+        """Report rows that repeat the interval and meter of an earlier row."""
+        cells = interval * len(names) + meter
+        _, first = np.unique(cells, return_index=True)
+        is_duplicate = np.ones(len(lines), dtype=np.bool_)
+        is_duplicate[first] = False
+        for row in np.flatnonzero(is_duplicate).tolist():
             message = f"{names[meter[row]]} has {labels[interval[row]]} twice; remove one row, or "
             message += "name the time zone if clocks were set back"
             self._complaints.note(int(lines[row]), message)
 
 
 def _partly_empty(
-    whole: IntArray, lines: IntArray, meter: IntArray, names: Sequence[str]
+    values: IntArray, lines: IntArray, meter: IntArray, names: Sequence[str]
 ) -> Iterator[tuple[int, str]]:
     """Yield (line, meter) of empty fields of meters that have numbers in other rows.
 
     A meter whose fields are all empty has no such register.
     """
-    empty = whole < 0
+    empty = values < 0
     if not empty.any():
         return
     filled = np.bincount(meter[~empty], minlength=len(names)) > 0

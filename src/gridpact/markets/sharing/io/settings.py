@@ -1,4 +1,4 @@
-"""Keys of a scenario file that communities have: how energy is shared, and at what price."""
+"""Reading the scenario keys of a sharing community."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ OF_FORECASTS = ("forecast", "quoting", "season_days", "shade_max_percent")
 
 
 class SharingSettings(SettingsReader):
-    """[market] with key, price, shares, participation and priorities."""
+    """Reader of the `[market]` keys for key, price, shares, participation and priorities."""
 
     def market(self, market: TableReader, agents: TableReader) -> Agreement:
-        """Read what the members agreed on."""
+        """Read the community's sharing agreement."""
         market.refuse(OF_ORDERS, "members share what meters saw and place no orders")
         agents.refuse(OF_FORECASTS, "members share what meters saw and forecast nothing")
         key = market.choice("key", KEYS, default="dynamic")
@@ -57,28 +57,30 @@ class SharingSettings(SettingsReader):
         )
 
     def problems(self, scenario: Scenario) -> list[Problem]:
-        """Name strangers, missing shares, and shares above the whole."""
-        agreed = agreement_of(scenario)
+        """Report unknown participants, missing shares, and shares above 100 %."""
+        agreement = agreement_of(scenario)
         members = {member.participant_id for member in scenario.members}
         named = {
-            "shares": {*agreed.shares_ppm, *agreed.pairs_ppm}.union(*agreed.pairs_ppm.values()),
-            "participation_percent": set(agreed.percents),
-            "priority": set(agreed.priorities),
+            "shares": {*agreement.shares_ppm, *agreement.pairs_ppm}.union(
+                *agreement.pairs_ppm.values()
+            ),
+            "participation_percent": set(agreement.percents),
+            "priority": set(agreement.priorities),
         }
-        found = [
+        errors = [
             Problem(f"market.{table}", f"{name} is no participant; correct the name or remove it")
             for table, names in named.items()
             for name in sorted(names - members)
         ]
-        if agreed.key in WITH_SHARES and not (agreed.shares_ppm or agreed.pairs_ppm):
-            key = next(name for name, key in KEYS.items() if key is agreed.key)
+        if agreement.key in WITH_SHARES and not (agreement.shares_ppm or agreement.pairs_ppm):
+            key = next(name for name, key in KEYS.items() if key is agreement.key)
             message = (
                 f"is missing, and key {key} splits by shares; add [market.shares] with percent"
             )
-            found.append(Problem("market.shares", f"{message} of each participant"))
-        if not found:
-            found = [Problem("market.shares", each) for each in rule_problems(rules_of(scenario))]
-        return found
+            errors.append(Problem("market.shares", f"{message} of each participant"))
+        if not errors:
+            errors = [Problem("market.shares", text) for text in rule_problems(rules_of(scenario))]
+        return errors
 
 
 def _shares_ppm(table: TableReader) -> dict[str, int]:

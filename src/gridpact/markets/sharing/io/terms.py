@@ -1,8 +1,7 @@
-"""Terms of a community's meters from CSV: from when to when they take part, how far, what share.
+"""Reading the participation periods, factors and shares of a community's meters from CSV.
 
-All columns but `meter` may be left out or empty: `from` and `to` (first and last day),
-`participation_percent`, `priority`, `share_percent`, and `plant` where the share is one of that
-plant's energy alone.
+All columns except `meter` are optional: `from` and `to` (first and last day),
+`participation_percent`, `priority`, `share_percent`, and `plant` for a share of one plant's energy.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ PPM_PER_PERCENT = WHOLE_PPM // WHOLE_PERCENT
 
 
 class Terms(NamedTuple):
-    """What a file says."""
+    """Contents of a terms file."""
 
     participations: list[Participation]
     shares: list[Share]
@@ -37,10 +36,10 @@ def read_terms(path: Path, zone: tzinfo) -> Terms:
     """Read a file of terms.
 
     Args:
-        zone: of its days.
+        zone: time zone of its dates.
+
     Raises:
-        InputError: all that is wrong with single rows; what does not fit together
-            `rules.rule_problems` tells.
+        InputError: all problems of single rows. `rules.rule_problems` checks consistency.
     """
     table = open_table(path, landmarks=(METER,))
     header = table.header
@@ -64,7 +63,7 @@ def read_terms(path: Path, zone: tzinfo) -> Terms:
 
 
 class _Rows:
-    """Reads rows, notes what is wrong and goes on."""
+    """Row parser that collects problems and continues."""
 
     def __init__(self, complaints: Complaints, zone: tzinfo) -> None:
         self._complaints, self._zone = complaints, zone
@@ -84,8 +83,8 @@ class _Rows:
         )
         priority = self._number(line, "priority", row, (0, QUANTITY_MAX), QUANTITY_MAX)
         if not plant:
-            one = Participation(meter, since_s, until_s, percent, priority)
-            self.terms.participations.append(one)
+            participation = Participation(meter, since_s, until_s, percent, priority)
+            self.terms.participations.append(participation)
         elif row.get("participation_percent") or row.get("priority"):
             message = (
                 "is the share of a plant; give participation and priority in a row without one"
@@ -100,7 +99,7 @@ class _Rows:
     def _day(
         self, line: int, column: str, row: dict[str, str], otherwise_s: int, *, after: int
     ) -> int:
-        """Return the midnight before a day, or `after` one day that after it."""
+        """Return the midnight at the start of a day, or at its end if `after` is 1."""
         text = row.get(column)
         if not text:
             return otherwise_s
@@ -137,6 +136,6 @@ class _Rows:
 
 def unnamed(terms: Terms, meters: Sequence[str]) -> list[str]:
     """Return the meters that no row of the terms names."""
-    named = {one.meter for one in terms.participations}
+    named = {participation.meter for participation in terms.participations}
     named |= {name for share in terms.shares for name in (share.meter, share.plant)}
     return [meter for meter in meters if meter not in named]

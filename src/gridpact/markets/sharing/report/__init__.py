@@ -1,1 +1,1 @@
-"""What reports show of sharing: who got whose energy, and what each gained."""
+"""Reports of energy sharing: allocations between members, and their gains."""

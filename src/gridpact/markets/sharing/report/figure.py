@@ -1,4 +1,4 @@
-"""The plot of who gave how much to whom."""
+"""Heatmap of the energy shared between members."""
 
 from __future__ import annotations
 
@@ -16,28 +16,28 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
 DRAWN_MAX = 40
-"""Members on either axis; the CSV has all."""
+"""Maximum number of members on each axis; the CSV has all of them."""
 
 
 def pairs_figure(names: Sequence[str], given_wh: FloatArray) -> Figure:
-    """Draw energy from plants, one below the other, to members, side by side.
+    """Plot the shared energy, with producers as rows and consumers as columns.
 
     Args:
-        given_wh: shape (members, members), what each row gave to each column.
+        given_wh: energy from each row member to each column member, shape (members, members).
     """
-    plants, takers = (_largest(given_wh.sum(axis=axis)) for axis in (1, 0))
+    plants, consumers = (_largest(given_wh.sum(axis=axis)) for axis in (1, 0))
     layout = frame()
     layout["hovermode"] = "closest"
-    for name, text, rows in (("xaxis", "to", takers), ("yaxis", "from", plants)):
+    for name, text, rows in (("xaxis", "to", consumers), ("yaxis", "from", plants)):
         labels = [names[row] for row in rows]
         layout[name] |= {"type": "category", "showgrid": False, "title": title(text)}
         layout[name] |= {"categoryorder": "array", "categoryarray": labels}
     layout["yaxis"]["autorange"] = "reversed"
     heat = {
         "type": "heatmap",
-        "x": [names[row] for row in takers],
+        "x": [names[row] for row in consumers],
         "y": [names[row] for row in plants],
-        "z": (given_wh[np.ix_(plants, takers)] / WH_PER_KWH).tolist(),
+        "z": (given_wh[np.ix_(plants, consumers)] / WH_PER_KWH).tolist(),
         "colorscale": [[0, "@paper"], [1, "@trade"]],
         "zmin": 0.0,
         "colorbar": {
@@ -49,8 +49,8 @@ def pairs_figure(names: Sequence[str], given_wh: FloatArray) -> Figure:
         "hovertemplate": "%{y} to %{x}: %{z:.1f} kWh<extra></extra>",
     }
     csv_rows: list[list[int | float | str]] = [
-        [names[plant], names[taker], round(float(given_wh[plant, taker]) / WH_PER_KWH, 3)]
-        for plant, taker in zip(*np.nonzero(given_wh), strict=True)
+        [names[plant], names[consumer], round(float(given_wh[plant, consumer]) / WH_PER_KWH, 3)]
+        for plant, consumer in zip(*np.nonzero(given_wh), strict=True)
     ]
     return Figure(
         name="shared-pairs",
@@ -62,6 +62,6 @@ def pairs_figure(names: Sequence[str], given_wh: FloatArray) -> Figure:
 
 
 def _largest(sums: FloatArray) -> list[int]:
-    """Return the places of the largest sums above zero, in their own order."""
+    """Return the indexes of the largest positive sums, in ascending order."""
     order = np.argsort(-sums, kind="stable")[:DRAWN_MAX]
-    return sorted(int(place) for place in order if sums[place] > 0)
+    return sorted(int(index) for index in order if sums[index] > 0)

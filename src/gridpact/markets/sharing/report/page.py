@@ -1,4 +1,4 @@
-"""What reports say of members that share."""
+"""Report of an energy-sharing community."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _SPLIT = {
 
 
 class SharingReport(MarketReport):
-    """Who got how much of whose energy, and what it brought each."""
+    """Report with the energy shared between members, and each member's gain."""
 
     rules = "what members feed in is allocated to what members take, by a key"
     why_worse = "corrections came later than the prices they were paid at"
@@ -61,7 +61,7 @@ class SharingReport(MarketReport):
         self.accounts = {account.participant_id: account for account in accounts_of(result)}
 
     def headline(self) -> Html:
-        """Say how much was shared, and what it brought."""
+        """State the shared energy and the total gain."""
         shared_wh = self.everybody.bought_wh
         if not shared_wh:
             return joined("Members shared ", tag("b", "nothing"), ".")
@@ -70,7 +70,7 @@ class SharingReport(MarketReport):
         return joined("Members shared ", energy, ", which brought them ", gain, ".")
 
     def lead(self) -> str:
-        """Say what the headline compares, and how the energy was split."""
+        """Describe the baseline of the gain, and the allocation key."""
         return (
             "Compared with the feed-in and retail tariffs alone, for the same meter readings. "
             f"{counted(len(self.result.scenario.members), 'member')}, "
@@ -81,7 +81,7 @@ class SharingReport(MarketReport):
 
     @property
     def price_rule(self) -> str:
-        """Say where the price of shared energy comes from."""
+        """Description of how the price of shared energy is set."""
         feed_in = range_text(self.totals.feed_in_micro_per_kwh)
         retail = range_text(self.totals.retail_micro_per_kwh)
         if agreement_of(self.result.scenario).price_micro_per_kwh != MIDDLE:
@@ -91,7 +91,7 @@ class SharingReport(MarketReport):
         return f"the middle between what the grid pays, {feed_in}, and what it asks, {retail}{less}"
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
-        """Shared energy, its part of what was taken and fed in, gain, price."""
+        """Return the key figures: shares of consumption and feed-in, gain and mean price."""
         all_, totals = self.everybody, self.totals
         worse = len(sides_of(self.gains_nano().values()).lost)
         fees = money_with_code(-all_.fees_nano, self.currency)
@@ -120,7 +120,7 @@ class SharingReport(MarketReport):
         )
 
     def facts(self) -> dict[str, str]:
-        """Say what was shared where other markets say what was traded."""
+        """Report the shared energy in place of the traded energy."""
         all_ = self.everybody
         share = percent_text(all_.bought_wh, all_.bought_wh + all_.grid_import_wh)
         slots = counted(self.outcome.slots, "slot")
@@ -130,20 +130,20 @@ class SharingReport(MarketReport):
         return super().facts() | {"Traded": text, "Mean price": f"{price}; {self.price_rule}"}
 
     def sections(self, timeline: Timeline) -> list[Section]:
-        """Write prices over time."""
-        words = (
+        """Return the section on prices over time."""
+        caption = (
             "Shared energy costs more than the feed-in tariff pays, and with the network fee less "
             f"than the retail tariff. {timeline.note}"
         )
         figure = price_figure(self.result, timeline)
-        return [plotted("prices", "Prices and volumes", words, figure, self.result.scenario.name)]
+        return [plotted("prices", "Prices and volumes", caption, figure, self.result.scenario.name)]
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write each member's sums, and who gave to whom."""
+        """Return the sections on totals by member and by pair."""
         return [Section("shared", "What each member shared", self._sums()), self._pairs()]
 
     def words(self) -> dict[str, str]:
-        """Explain what is compared."""
+        """Return the glossary entries on the baseline and on shared energy."""
         return {
             "Without the market": "The same readings, all energy sold at the feed-in tariff and "
             "bought at the retail tariff.",
@@ -153,7 +153,7 @@ class SharingReport(MarketReport):
         }
 
     def summary(self) -> dict[str, object]:
-        """Give what each member shared and gained."""
+        """Return each member's shared energy and gain."""
         return {
             "shared_slots": self.outcome.slots,
             "members": {
@@ -180,8 +180,8 @@ class SharingReport(MarketReport):
         accounts = [*self.accounts.values(), self.everybody]
         digits = money_digits(account.difference_nano for account in accounts)
         rows = [self._row(account, digits) for account in accounts]
-        words = "The gain is against the same readings at the feed-in and retail tariffs."
-        return joined(tag("p", words), wide_table("What each member shared", headings, rows))
+        caption = "The gain is against the same readings at the feed-in and retail tariffs."
+        return joined(tag("p", caption), wide_table("What each member shared", headings, rows))
 
     def _row(self, account: Account, digits: int) -> tuple[str, ...]:
         taken_wh = account.bought_wh + account.grid_import_wh
@@ -203,9 +203,9 @@ class SharingReport(MarketReport):
             return Section(name, title, tag("p", "Nobody shared anything."))
         names = [member.participant_id for member in self.result.scenario.members]
         figure = pairs_figure(names, self.outcome.given_wh)
-        words = (
+        caption = (
             "Energy has no name on it: who gets a part of what all plants fed in gets that part of "
             "each plant's. With shares for each plant it is what these say."
         )
         shown = plot(figure, self.result.scenario.name)
-        return Section(name, title, joined(tag("p", words), shown), (figure,))
+        return Section(name, title, joined(tag("p", caption), shown), (figure,))

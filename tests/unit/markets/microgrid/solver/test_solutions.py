@@ -128,9 +128,9 @@ def test_duals_are_prices() -> None:
 def test_wrong_duals_prove_less() -> None:
     programme = programme_of(*standin())
     found = solve_together(programme)
-    from gridpact.markets.microgrid.solver.solution import judged
+    from gridpact.markets.microgrid.solver.solution import evaluate_solution
 
-    worse = judged(
+    worse = evaluate_solution(
         programme, "none", "", 0, found.plan_kwh, found.duals + 0.01, found.balance_duals
     )
     assert worse.gap > 1e-4
