@@ -1,4 +1,4 @@
-"""Trades of markets from other packages count only when they keep what orders say."""
+"""Trades of plug-in markets are accepted only if they respect the orders."""
 
 from __future__ import annotations
 
@@ -27,17 +27,15 @@ OFFERS = Orders.of(price_micro_per_kwh=[500_000], energy_wh=[1_500])
         ("nothing", 1_100_000, 0, "without energy"),
     ],
 )
-def test_what_breaks_a_promise_to_members_is_refused(
-    monkeypatch, name, price_sum, energy_wh, words
-):
+def test_trades_that_violate_an_order_are_rejected(monkeypatch, name, price_sum, energy_wh, words):
     def match(bids, offers, tie):
-        found = match_quotes(bids, offers, tie)
+        result = match_quotes(bids, offers, tie)
         trades = replace(
-            found.trades,
-            price_sum_micro_per_kwh=found.trades.price_sum_micro_per_kwh * 0 + price_sum,
-            energy_wh=found.trades.energy_wh * 0 + energy_wh,
+            result.trades,
+            price_sum_micro_per_kwh=result.trades.price_sum_micro_per_kwh * 0 + price_sum,
+            energy_wh=result.trades.energy_wh * 0 + energy_wh,
         )
-        return replace(found, trades=trades)
+        return replace(result, trades=trades)
 
     monkeypatch.setattr(matching, "added", lambda _: {name: "theirs:match"})
     monkeypatch.setattr(matching, "load", lambda _: match)

@@ -56,7 +56,7 @@ def read_side(table: str, side: str) -> tuple[list[str], Orders]:
 
 
 def cleared(table: str, tie: TieRule) -> tuple[str, int | None, dict[str, int]]:
-    """Trades as a table, Pa in micro per kWh, and the orders that have something left."""
+    """Return the trades as a table, Pa in micro per kWh, and the orders with unfilled energy."""
     bid_ids, bids = read_side(table, "bid")
     offer_ids, offers = read_side(table, "offer")
     result = match(bids, offers, tie)
@@ -99,7 +99,7 @@ def test_one_pair_trades_at_the_midpoint(tie: TieRule) -> None:
 
 
 @pytest.mark.parametrize("tie", TieRule)
-def test_heads_trade_until_the_offer_asks_more_than_the_bid_pays(tie: TieRule) -> None:
+def test_matching_stops_when_the_best_offer_exceeds_the_best_bid(tie: TieRule) -> None:
     trades, reference, left = cleared(
         """
         s2 offer 500 10
@@ -317,7 +317,7 @@ SHADED = """
 
 
 @pytest.mark.parametrize("tie", TieRule)
-def test_stage_2_trades_what_shaded_quotes_withheld(tie: TieRule) -> None:
+def test_stage_2_trades_the_energy_withheld_by_shaded_quotes(tie: TieRule) -> None:
     trades, reference, left = cleared(SHADED, tie)
     assert trades == expected(
         """
@@ -456,7 +456,7 @@ def test_arrays_may_be_read_only_strided_or_narrow(clear: Clear, change: Change)
 
 
 @pytest.mark.parametrize("tie", TieRule)
-def test_the_book_stays_as_it_was(tie: TieRule) -> None:
+def test_matching_does_not_modify_the_book(tie: TieRule) -> None:
     bids, offers = (mapped(orders, np.copy) for orders in BOOK)
     match(bids, offers, tie)
     for before, after in zip(BOOK, (bids, offers), strict=True):
@@ -484,7 +484,7 @@ def test_results_compare_by_content() -> None:
     assert result.trades != "something else"
 
 
-def test_importing_the_room_does_not_load_the_compiler() -> None:
+def test_importing_the_package_does_not_load_the_compiler() -> None:
     code = "import sys, gridpact.markets.auction; print('numba' in sys.modules)"
     answer = subprocess.run(
         [sys.executable, "-c", code], capture_output=True, check=True, text=True

@@ -34,7 +34,7 @@ def test_the_worked_example_comes_out_to_the_unit() -> None:
     assert bench.account("sol")[1] == 0
 
 
-def test_both_sides_hold_their_worst_case_from_the_barrier_on() -> None:
+def test_both_parties_escrow_their_worst_case_at_the_barrier() -> None:
     bench = DealBench()
     bench.accept(deal(bench, "sol", CONTRACT))
     assert (bench.account("sol")[1], bench.account("bea")[1]) == (0, 0)
@@ -47,7 +47,7 @@ def test_both_sides_hold_their_worst_case_from_the_barrier_on() -> None:
     assert (bench.slot().traded_wh, bench.slot().turnover_nano) == (10_000, 5_500_000_000)
 
 
-def test_who_signed_what_is_in_no_public_entry() -> None:
+def test_contract_terms_appear_in_no_public_entry() -> None:
     bench = DealBench()
     transaction = deal(bench, "sol", CONTRACT)
     bench.accept(transaction)
@@ -63,10 +63,10 @@ def test_a_contract_over_several_slots_has_each_slot_settled_on_its_own() -> Non
     bench = DealBench(slots=3)
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", 1_000, 0, 2_000)))
     bench.walk(Phase.CLEARED, slots=3)
-    found = [
+    result = [
         [one.energy_wh for one in bench.contracts("sol", SLOT + i * LENGTH_S)] for i in range(3)
     ]
-    assert found == [[1_000], [], [2_000]]
+    assert result == [[1_000], [], [2_000]]
     for number, wh in enumerate((1_000, 0, 2_000)):
         bench.settle({"sol": wh, "bea": -wh}, first_s=SLOT + number * LENGTH_S)
     assert bench.sum_nano("sol") == 3 * 550_000_000
@@ -74,7 +74,7 @@ def test_a_contract_over_several_slots_has_each_slot_settled_on_its_own() -> Non
     assert {line.kind for line in bench.lines["bea"]} == {LineKind.PURCHASE, LineKind.NETWORK_FEE}
 
 
-def test_both_sides_together_take_a_contract_back_and_nobody_can_revive_it() -> None:
+def test_a_jointly_terminated_contract_cannot_be_replayed() -> None:
     rules = msgspec.structs.replace(DEFAULT_RULES, handling_fee_nano=7)
     bench = DealBench(rules=rules, slots=2)
     bench.accept(deal(bench, "sol", CONTRACT))
@@ -93,7 +93,7 @@ def test_both_sides_together_take_a_contract_back_and_nobody_can_revive_it() -> 
     assert [one.counterparty for one in bench.deals("sol")] == ["bea"]
 
 
-def test_an_account_that_cannot_hold_the_worst_case_refuses_the_contract_for_both() -> None:
+def test_insufficient_funds_of_one_party_reject_the_contract_for_both() -> None:
     bench = DealBench(deposit_nano=4 * UNIT)
     bench.accept(deal(bench, "sol", CONTRACT))
     bench.walk(Phase.CLEARED)
@@ -117,7 +117,7 @@ def test_one_reading_is_split_among_contracts_by_the_rule(split: Split, sold: li
     assert sales == sold
 
 
-def test_splits_give_nobody_more_than_it_wants_and_lose_nothing() -> None:
+def test_register_splits_respect_contract_volumes_and_conserve_energy() -> None:
     wanted = {3: 7, 1: 0, 8: 5}
     for split in Split:
         for register_wh in range(15):
@@ -126,7 +126,7 @@ def test_splits_give_nobody_more_than_it_wants_and_lose_nothing() -> None:
             assert all(0 <= parts[trade] <= wh for trade, wh in wanted.items())
 
 
-def test_what_a_failed_line_or_a_curtailment_took_is_no_default() -> None:
+def test_line_faults_and_curtailment_are_not_defaults() -> None:
     bench = DealBench("sol", "bea", "cem")
     bench.accept(deal(bench, "sol", CONTRACT), deal(bench, "sol", terms_of("sol", "cem", 4_000)))
     bench.walk(Phase.CLEARED)
@@ -143,7 +143,7 @@ def test_what_a_failed_line_or_a_curtailment_took_is_no_default() -> None:
     assert (score.credit_micro, score.transmissions, score.line_faults) == (100_000_000, 1, 1)
 
 
-def test_only_the_grid_company_knows_of_faults_and_only_before_the_slot_is_settled() -> None:
+def test_only_the_grid_operator_reports_faults_and_only_before_settlement() -> None:
     bench = DealBench()
     bench.accept(deal(bench, "sol", CONTRACT))
     bench.walk(Phase.DELIVERED)
@@ -155,7 +155,7 @@ def test_only_the_grid_company_knows_of_faults_and_only_before_the_slot_is_settl
     bench.refuse(fault(bench, 0, 1), Verdict.READING_CLOSED)
 
 
-def test_a_late_reading_changes_who_kept_the_contract() -> None:
+def test_a_late_reading_changes_the_defaults() -> None:
     bench = DealBench()
     bench.accept(deal(bench, "sol", CONTRACT))
     bench.settle({"sol": 8_000, "bea": -10_000}, last=Phase.SETTLED)

@@ -1,4 +1,4 @@
-"""What registered devices can do bounds the contracts of their owner: [XIONG23], (4) and (5)."""
+"""Registered device limits bound their owner's contracts; see [XIONG23], (4) and (5)."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from gridpact.ledger.rules.device_limits import most_wh
 from gridpact.markets.bilateral import contracts
 
 SLOT_WH = 9_000 * LENGTH_S // 3600
-"""What the roof gives in a slot at its most."""
+"""Maximum output of the rooftop plant in one slot."""
 LOAD = {"technology": "load", "p_max_w": 0, "p_min_w": -2_000, "q_min_var": 0}
 
 
-def test_all_contracts_of_a_slot_together_stay_within_what_a_plant_can_give() -> None:
+def test_total_sales_of_a_slot_are_limited_by_the_plant() -> None:
     bench = DealBench("sol", "bea", "cem")
     register_device(bench, "sol")
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", SLOT_WH - 100)))
@@ -38,7 +38,7 @@ def test_all_contracts_of_a_slot_together_stay_within_what_a_plant_can_give() ->
     assert [bench.events[f"claim/cem/{nonce}"] for nonce in (2, 3)] == [Verdict.ACCEPTED] * 2
 
 
-def test_a_registered_load_bounds_what_its_owner_buys_and_not_what_it_sells() -> None:
+def test_a_registered_load_limits_purchases_but_not_sales() -> None:
     bench = DealBench()
     register_device(bench, "bea", **LOAD)
     most = 2_000 * LENGTH_S // 3600
@@ -50,7 +50,7 @@ def test_a_registered_load_bounds_what_its_owner_buys_and_not_what_it_sells() ->
     assert told == [Verdict.BEYOND_DEVICES, Verdict.ACCEPTED, Verdict.ACCEPTED]
 
 
-def test_each_slot_of_a_contract_counts_and_one_beyond_refuses_it_all() -> None:
+def test_one_slot_over_the_limit_rejects_the_whole_contract() -> None:
     bench = DealBench(slots=2)
     register_device(bench, "sol")
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", 1, SLOT_WH + 1)))
@@ -85,7 +85,7 @@ def test_batteries_count_in_both_directions_beside_a_load() -> None:
     assert power_limits([load]) == PowerLimits(None, 2_000)
 
 
-def test_a_wh_that_has_begun_counts() -> None:
+def test_the_limit_is_rounded_up_to_a_wh() -> None:
     limits = PowerLimits(1_000, None)
     assert [most_wh(limits, Side.OFFER, length_s) for length_s in (900, 901, 3600)] == [
         250,
@@ -120,6 +120,6 @@ def test_no_order_of_contracts_leads_beyond_a_plant(seed: int) -> None:
     assert excess_wh(DealBench("ann", "bob", "cem"), seed) <= 0
 
 
-def test_broken_twin_of_limits(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_mutant_without_limits_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(contracts, "can_do", lambda *_: True)
     assert excess_wh(DealBench("ann", "bob", "cem"), 0) > 0

@@ -1,4 +1,4 @@
-"""Published offers: for everybody to see, until their gate closes, and apart from contracts."""
+"""Published offers are public until their gate closes, and independent of contracts."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_offers_end_with_the_gate_of_their_first_slot() -> None:
     assert listed(bench) == []
 
 
-def test_only_its_member_takes_an_offer_back() -> None:
+def test_only_the_owner_can_withdraw_an_offer() -> None:
     bench = DealBench()
     bench.accept(contract_offer(bench, "sol", 1), contract_offer(bench, "sol", 2))
     bench.refuse(take_back(bench, "bea", 1), Verdict.UNKNOWN_ORDER)
@@ -73,7 +73,7 @@ def test_a_contract_leaves_no_trace_in_public_offers() -> None:
     assert bench.entry(KEY) == before
 
 
-def test_a_member_has_so_many_offers_from_a_slot_on_and_leaves_without_any() -> None:
+def test_offers_per_slot_are_capped_and_removed_when_the_member_leaves() -> None:
     bench = DealBench(slots=2)
     for _ in range(OFFERS_MAX):
         bench.accept(contract_offer(bench, "sol"))

@@ -1,4 +1,4 @@
-"""What two members trade with each other counts in scores up to a limit, and in money always."""
+"""A pair's volume is capped for scores, but always paid in full."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ CAPPED = msgspec.structs.replace(DEFAULT_RULES, scored_pair_wh=20_000)
 
 
 def credit_after(rules: BilateralRules, *, kept_wh: int = 80_000) -> dict[str, int]:
-    """Ann sells Bob 80 kWh over two slots, Cem sells Dan 20; Ann delivers what is said."""
+    """Let Ann sell Bob 80 kWh over two slots and Cem sell Dan 20, with Ann's delivery as given."""
     bench = DealBench("ann", "bob", "cem", "dan", rules=rules, slots=2)
     bench.accept(deal(bench, "ann", terms_of("ann", "bob", 40_000)))
     bench.accept(deal(bench, "bob", terms_of("ann", "bob", 40_000), first_s=SLOT + LENGTH_S))
@@ -26,8 +26,8 @@ def credit_after(rules: BilateralRules, *, kept_wh: int = 80_000) -> dict[str, i
     bench.settle({"ann": kept_wh - 40_000, "bob": -40_000}, first_s=SLOT + LENGTH_S)
     assert bench.sum_nano("ann", LineKind.SALE) == kept_wh * 550_000
     assert bench.entry(f"pairs/ann/{MARKET}/{DAY}") is None
-    found = {name: bench.score(name) for name in bench.members}
-    return {name: score.credit_micro for name, score in found.items() if score is not None}
+    result = {name: bench.score(name) for name in bench.members}
+    return {name: score.credit_micro for name, score in result.items() if score is not None}
 
 
 def test_pairs_count_alike_beyond_the_limit_and_are_paid_in_full() -> None:
@@ -40,7 +40,7 @@ def test_pairs_count_alike_beyond_the_limit_and_are_paid_in_full() -> None:
     }
 
 
-def test_a_wh_that_is_missing_beyond_the_limit_is_still_a_default() -> None:
+def test_a_shortfall_of_one_wh_above_the_cap_is_still_a_default() -> None:
     credit = credit_after(CAPPED, kept_wh=79_999)
     assert "ann" not in credit or credit["ann"] == 0
     assert credit["cem"] == 50_000_000
@@ -50,11 +50,11 @@ def test_a_wh_that_is_missing_beyond_the_limit_is_still_a_default() -> None:
     ("pair_wh", "counted"), [(10, (10, 9, 10)), (20, (5, 4, 5)), (10**6, (1, 0, 1))]
 )
 def test_all_of_a_day_counts_in_proportion(pair_wh: int, counted: tuple[int, int, int]) -> None:
-    found = cap_for_scores(Delivery("ann", "bob", 10, 9, 10, failed=True), pair_wh, 10)
-    assert found == Delivery("ann", "bob", *counted, failed=True)
+    result = cap_for_scores(Delivery("ann", "bob", 10, 9, 10, failed=True), pair_wh, 10)
+    assert result == Delivery("ann", "bob", *counted, failed=True)
 
 
-def test_both_directions_count_together_and_contracts_taken_back_do_not() -> None:
+def test_both_directions_count_together_and_terminated_contracts_do_not() -> None:
     bench = DealBench("ann", "bob", "cem")
     first = terms_of("ann", "bob", 3_000)
     bench.accept(deal(bench, "ann", first), deal(bench, "bob", terms_of("bob", "ann", 500)))

@@ -1,4 +1,4 @@
-"""Damages, fines and who gets them, by hand: [XIONG23], (32)-(34)."""
+"""Hand-computed damages, fines and fine shares; see [XIONG23], (32)-(34)."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ LITERAL = msgspec.structs.replace(DEFAULT_RULES, penalties=PAPER_PENALTIES)
 
 
 def two_days(second: dict[str, int], rules: BilateralRules = DEFAULT_RULES) -> DealBench:
-    """All keep two contracts over 10 kWh on the first day, then meters see something else."""
+    """Fulfil two 10 kWh contracts on the first day, then apply the given readings."""
     bench = DealBench(*MEMBERS, rules=rules)
     for number, metered_wh in enumerate((KEPT, KEPT | second)):
         start_s = SLOT + number * LENGTH_S
@@ -60,7 +60,7 @@ def credit(bench: DealBench) -> dict[str, int]:
     return {name: one.credit_micro // 10**6 for name, one in scores.items() if one is not None}
 
 
-def test_a_fine_grows_with_the_credit_lost_and_goes_to_those_who_kept_their_contracts() -> None:
+def test_a_fine_grows_with_the_credit_lost_and_goes_to_compliant_members() -> None:
     bench = two_days({"sol": 7_000})
     assert credit(bench) == {"ann": 75, "bea": 75, "cem": 75, "sol": 35}
     # 3 kWh at .75 - .55 - .04, and 15 points: 15 % of that.
@@ -69,13 +69,13 @@ def test_a_fine_grows_with_the_credit_lost_and_goes_to_those_who_kept_their_cont
     assert paid(bench, LineKind.FINE_SHARE) == {"ann": 36_000_000, "cem": 36_000_000}
 
 
-def test_a_buyer_pays_what_its_seller_lost_against_the_feed_in_tariff() -> None:
+def test_a_defaulting_buyer_pays_the_sellers_loss_against_the_feed_in_tariff() -> None:
     bench = two_days({"bea": -4_000})
     assert paid(bench, LineKind.DAMAGES) == {"bea": -900_000_000, "sol": 900_000_000}
     assert bench.sum_nano("sol") == 2 * 5_500_000_000
 
 
-def test_two_who_both_default_pay_both_losses_to_others() -> None:
+def test_a_joint_default_pays_both_losses_to_other_members() -> None:
     bench = two_days({"sol": 5_000, "bea": -6_000})
     assert paid(bench, LineKind.DAMAGES) == {}
     # Sol: 5 kWh at .16, 25 points; Bea: 4 kWh at .15, 20 points.
@@ -90,7 +90,7 @@ def test_the_papers_rules_take_one_unit_a_point_and_no_loss_of_a_joint_default()
     assert paid(bench, LineKind.FINE_SHARE) == {"ann": 45 * UNIT // 2, "cem": 45 * UNIT // 2}
 
 
-def test_what_a_fine_by_points_may_cost_is_held_once_a_round() -> None:
+def test_the_pledge_for_point_fines_is_escrowed_once_per_round() -> None:
     bench = DealBench(*MEMBERS, rules=LITERAL, slots=2)
     for number in range(2):
         bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000, number=number)))
@@ -108,7 +108,7 @@ def test_where_nobody_with_credit_is_left_the_fund_gets_the_fine() -> None:
     assert bench.sum_nano("bea", LineKind.DAMAGES) == 1_600_000_000
 
 
-def test_who_has_no_credit_to_lose_pays_the_floor() -> None:
+def test_a_member_without_credit_pays_the_minimum_fine() -> None:
     assert fine_nano(PENALTIES, 1_001, 0) == 101
     assert fine_nano(PAPER_PENALTIES, 1_001, 0) == 0
     assert fine_nano(PENALTIES, 10**9, 100_000_000) == 10**9
@@ -134,14 +134,14 @@ def test_a_greater_shortfall_never_costs_less() -> None:
     paid_nano = []
     for missing_wh in range(0, 1_001, 50):
         parts = msgspec.structs.replace(NEW_MEMBER, credit_micro=60_000_000)
-        found = FileSettlement(scores={"sol": parts, "bea": parts})
-        day = Round(found, PAPER, DEFAULT_RULES)
+        result = FileSettlement(scores={"sol": parts, "bea": parts})
+        day = Round(result, PAPER, DEFAULT_RULES)
         contract = FileContract("", "", 0, "sol", "bea", 1_000, PRICE, 0)
         day.slot(
             0, [contract], {"sol": Registers(1_000 - missing_wh, 0), "bea": Registers(0, 1_000)}
         )
         day.end(1)
-        paid_nano.append(-found.sum_nano("sol", LineKind.DAMAGES, LineKind.FINE))
+        paid_nano.append(-result.sum_nano("sol", LineKind.DAMAGES, LineKind.FINE))
     assert paid_nano[0] == 0
     assert all(less < more for less, more in pairwise(paid_nano))
 

@@ -1,4 +1,4 @@
-"""The best choice of blocks against all choices, on random days that are small enough for that."""
+"""Branch and bound against exhaustive search, on small random days."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ def best_nano(day: Day) -> int:
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_no_choice_gains_more(seed: int) -> None:
+def test_no_selection_has_higher_welfare(seed: int) -> None:
     day = random_day(seed)
     choice = choose_blocks(day)
     assert clear_day(day, choice.accepted) == choice.cleared
     assert (choice.cleared.gain_nano, choice.gap_nano) == (best_nano(day), 0)
 
 
-def test_a_block_is_missed_only_where_members_could_serve_it() -> None:
+def test_paradoxically_rejected_blocks_are_servable() -> None:
     """500 Wh are offered at 0.10. With the block a bid of 0.25 would give way and set the price."""
     offer, bid = (Side.OFFER, 100_000, 500), (Side.BID, 250_000, 200)
     some, none = Ladder([offer, bid], BAND), Ladder([bid], BAND)

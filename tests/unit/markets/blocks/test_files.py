@@ -54,8 +54,8 @@ def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
 
 def test_slots_may_be_times(tmp_path: Path) -> None:
     rows = "a,2024-06-01 11:00,bid,1 1 1,0.2,yes,,\nb,2024-06-01 11:15,offer,1,0.1,,,\n"
-    found = read_day(written(tmp_path, rows))
-    assert found.slots == [f"2024-06-01T11:{minute}:00Z" for minute in ("00", "15", "30")]
+    result = read_day(written(tmp_path, rows))
+    assert result.slots == [f"2024-06-01T11:{minute}:00Z" for minute in ("00", "15", "30")]
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_slots_may_be_times(tmp_path: Path) -> None:
         ("".join(f"a{n},1,bid,1,0.2,yes,4000,\n" for n in range(25)), "can begin in 100025 ways"),
     ],
 )
-def test_what_is_wrong_is_named(tmp_path: Path, rows: str, message: str) -> None:
+def test_invalid_rows_are_reported(tmp_path: Path, rows: str, message: str) -> None:
     with pytest.raises(InputError) as error:
         read_day(written(tmp_path, rows))
     assert message in str(error.value)
@@ -97,12 +97,12 @@ def test_a_misspelt_column_is_not_passed_over(tmp_path: Path) -> None:
 
 def test_files_of_other_markets_are_read_too(tmp_path: Path) -> None:
     header = "order_id,participant,slot,side,price_micro_per_kwh,energy_wh,submitted_ms\n"
-    found = read_day(written(tmp_path, "a,ann,1,bid,200000,500,3\n", header))
-    assert found.day.slots[0].bids_wh == 500
+    result = read_day(written(tmp_path, "a,ann,1,bid,200000,500,3\n", header))
+    assert result.day.slots[0].bids_wh == 500
 
 
 def test_a_cycle_does_not_hide_behind_a_child(tmp_path: Path) -> None:
-    """Only those in the cycle are named, not what hangs on it."""
+    """Only the blocks in the cycle are reported, not their descendants."""
     rows = "a,1,bid,1,0.2,yes,,b\nb,1,bid,1,0.2,yes,,a\nc,1,bid,1,0.2,yes,,a\n"
     with pytest.raises(InputError) as error:
         read_day(written(tmp_path, rows))

@@ -51,7 +51,7 @@ def test_without_a_proposal_no_block_is_accepted_and_the_ledger_goes_on() -> Non
     assert bench.net_wh("ann") == [0, -100, -100, 0]
 
 
-def test_the_proposal_with_the_largest_gain_counts_whatever_comes_first() -> None:
+def test_the_proposal_with_the_highest_welfare_wins_in_any_order() -> None:
     """Tom's 400 Wh gain more than Ann's 300 Wh, and 500 Wh are there."""
     roots = set()
     for first in ((0, 1), (1, 0)):
@@ -105,7 +105,7 @@ def test_a_linked_block_needs_its_parent() -> None:
     assert bench.net_wh("sol") == [300, 400, 0, 0]
 
 
-def test_orders_are_taken_back_by_the_slot_in_which_they_begin() -> None:
+def test_orders_are_cancelled_by_their_first_slot() -> None:
     bench = BlockBench("ann", "sol")
     first = bench.party("ann").nonce + 1
     bench.accept(
@@ -145,7 +145,7 @@ def test_a_slot_that_is_still_open_when_the_day_clears_takes_no_more_orders() ->
 
 
 @pytest.mark.parametrize(("wanted_wh", "got_wh"), [(200, 100), (400, 66)])
-def test_wanting_more_than_is_needed_gains_nothing(wanted_wh: int, got_wh: int) -> None:
+def test_overbidding_the_demand_gains_nothing(wanted_wh: int, got_wh: int) -> None:
     """Ann and Tom each need 200 Wh, and 200 Wh are there."""
     bench = BlockBench("ann", "sol", "tom", slots=1)
     bench.accept(
@@ -156,7 +156,7 @@ def test_wanting_more_than_is_needed_gains_nothing(wanted_wh: int, got_wh: int) 
     assert bench.bill("ann").bought_wh == got_wh
 
 
-def test_nobody_trades_what_cannot_be_added_up() -> None:
+def test_an_overflowing_slot_trades_nothing() -> None:
     """Three orders on each side of the largest energy, at nearly the largest price."""
     dear = msgspec.structs.replace(TARIFF, retail_micro_per_kwh=QUANTITY_MAX)
     bench = BlockBench("ann", "sol", slots=1, prices=dear)

@@ -1,4 +1,4 @@
-"""Goal: a clearing counts because it proves itself, the best one does, and none leaves all free.
+"""Only certified clearings are accepted, the best one wins, and none releases all escrow.
 
 The figures are those of `bargain_harness`, worked out by hand there.
 """
@@ -71,12 +71,12 @@ def sound() -> Certificate:
 
 
 def free(bench: Bench) -> bool:
-    """Whether nothing is held for anybody."""
+    """Return whether no account has escrow."""
     return all(bench.account(name) == (DEPOSIT, 0) for name in bids_of())
 
 
 def transfers(bench: Bench, *names: str) -> dict[str, int]:
-    """What was agreed that each receives."""
+    """Return the agreed transfer of each microgrid."""
     agreed = {name: bench.agreement(name) for name in names or bids_of()}
     return {name: each.transfer_nano for name, each in agreed.items() if each is not None}
 
@@ -103,7 +103,7 @@ def test_the_bargain_of_three_by_hand(bench: Bench, sound: Certificate) -> None:
     assert bench.entry(KEY) is None
 
 
-def test_without_a_clearing_nobody_trades_and_all_is_free(bench: Bench) -> None:
+def test_without_a_clearing_nobody_trades_and_escrow_is_released(bench: Bench) -> None:
     bench.move(Phase.CLEARED)
     slot = bench.slot()
     assert (slot.phase, slot.orders) == (Phase.CLEARED, 3)
@@ -112,7 +112,7 @@ def test_without_a_clearing_nobody_trades_and_all_is_free(bench: Bench) -> None:
     assert [bench.agreement(name) for name in bids_of()] == [None] * 3
 
 
-def test_a_slot_without_bids_goes_its_way() -> None:
+def test_a_slot_without_bids_advances() -> None:
     bench = bargain_bench()
     bench.move(Phase.CLOSED)
     bench.refuse(bench.clearing(certified(bids_of())), Verdict.NOT_CLEARING)
@@ -142,7 +142,7 @@ def test_only_the_first_slot_of_a_window_is_agreed() -> None:
     assert bench.agreement("ann", NEXT) is None
 
 
-def test_what_merely_passes_through_is_no_trade() -> None:
+def test_pass_through_energy_is_not_a_trade() -> None:
     """Free of fees a plan may let the sun sell and purchase the same; it would then owe
     compensation for energy that is not its own."""
     prices = SlotTariff(300_000, 80_000, 0, "north", TARIFF.billing_day)
@@ -248,7 +248,7 @@ TAMPERED: dict[str, tuple[Verdict, Callable[[Certificate], Certificate]]] = {
 
 
 @pytest.mark.parametrize("name", list(TAMPERED))
-def test_whatever_is_tampered_with_is_refused_by_its_name(
+def test_each_tampering_is_rejected_with_its_code(
     bench: Bench, sound: Certificate, name: str
 ) -> None:
     verdict, change = TAMPERED[name]
@@ -257,7 +257,7 @@ def test_whatever_is_tampered_with_is_refused_by_its_name(
     assert free(bench)
 
 
-def test_two_wrongs_that_cancel_are_no_clearing(bench: Bench, sound: Certificate) -> None:
+def test_offsetting_errors_are_rejected(bench: Bench, sound: Certificate) -> None:
     """A nano from the sun to Ann: the sum is right, the shares are not."""
     shifted = nudged("first_transfer_nano", 0, 1)(nudged("first_transfer_nano", 2, -1)(sound))
     bench.refuse(bench.clearing(shifted), Verdict.CLEARING_FIRST_TRANSFERS_WRONG)
@@ -266,7 +266,7 @@ def test_two_wrongs_that_cancel_are_no_clearing(bench: Bench, sound: Certificate
 # Competing clearings
 
 
-def test_the_cheapest_counts_whatever_the_order_and_the_proposer() -> None:
+def test_the_cheapest_clearing_wins_regardless_of_order_and_proposer() -> None:
     bids = bids_of(2)
     best = certified(bids)
     worse, worst = (less_green(best, bids, wh) for wh in (1, 1_000))
@@ -285,7 +285,7 @@ def test_the_cheapest_counts_whatever_the_order_and_the_proposer() -> None:
     assert len(roots) == 1
 
 
-def test_who_copies_a_clearing_leaves_no_trace_of_its_order(sound: Certificate) -> None:
+def test_duplicate_clearings_commute(sound: Certificate) -> None:
     """Equal costs: the smaller hash, and of one and the same certificate the smaller salt."""
     other = with_other_duals(sound, bids_of())
     assert other != sound
@@ -303,7 +303,7 @@ def test_who_copies_a_clearing_leaves_no_trace_of_its_order(sound: Certificate) 
 # Who is left out
 
 TINY = bid_of([3, 2], [0, 0], [5, 0], storage=Storage(7, 700, 700, 0, 9 * 10**6, 10**6, 7 * 10**6))
-"""Whole Wh cost so small a storage more than any share of its turnover."""
+"""For so small a storage, rounding to Wh costs more than any share of its turnover."""
 
 
 def test_a_tiny_microgrid_can_be_proved_with_the_others() -> None:
@@ -327,8 +327,8 @@ def test_one_bid_that_is_left_out_does_not_keep_others_from_clearing() -> None:
     assert (bench.slot().orders, bench.slot().traded_wh) == (4, 4_000)
 
 
-def test_who_leaves_out_somebody_without_need_loses(sound: Certificate) -> None:
-    """However cheap the others' clearing is: leaving out whoever has the largest bill is cheap."""
+def test_an_unnecessary_exclusion_ranks_lower(sound: Certificate) -> None:
+    """Cost cannot decide, because excluding the largest bill would always look cheapest."""
     pair = {name: bid for name, bid in bids_of().items() if name != "ann"}
     two = certified(pair)
     assert sum(two.cost_nano) < sum(sound.cost_nano)
@@ -341,7 +341,7 @@ def test_who_leaves_out_somebody_without_need_loses(sound: Certificate) -> None:
         assert bench.slot().traded_wh == 4_000
 
 
-def test_of_two_who_bid_the_same_the_order_does_not_say_who_is_left_out() -> None:
+def test_exclusion_among_identical_bids_is_independent_of_order() -> None:
     """Their clearings without one or the other are the same bytes, even salted alike."""
     bids = {**bids_of(), "bob": bids_of()["ann"]}
     two = certified({name: bids[name] for name in ("ann", "sun")})
@@ -358,7 +358,7 @@ def test_of_two_who_bid_the_same_the_order_does_not_say_who_is_left_out() -> Non
     "left_out",
     [("eve",), ("bob", "ann"), ("ann", "ann"), ("ann", "eve"), ("ann", "bob", "sun")],
 )
-def test_who_is_left_out_has_bid_and_is_named_once_in_order(
+def test_exclusions_must_be_bidders_sorted_and_unique(
     bench: Bench, sound: Certificate, left_out: tuple[str, ...]
 ) -> None:
     bench.refuse(bench.clearing(sound, *left_out), Verdict.LEFT_OUT_WRONG)

@@ -1,4 +1,4 @@
-"""Goal: a bid holds what it can cost, one bid stops nobody else, and every refusal has its name.
+"""A bid escrows its worst case, cannot block other bids, and is rejected with a specific code.
 
 The figures are those of `bargain_harness`, worked out by hand there.
 """
@@ -59,7 +59,7 @@ def held(bench: Bench, member: str, start_s: int = SLOT) -> SlotBid:
 
 
 @pytest.mark.parametrize("name", list(EXPOSURE))
-def test_a_bid_holds_the_most_that_the_slot_can_cost(bench: Bench, name: str) -> None:
+def test_a_bid_escrows_its_worst_case_cost(bench: Bench, name: str) -> None:
     bid = bids_of()[name]
     bench.accept(bench.microgrid(name, bid))
     assert bench.account(name) == (DEPOSIT - EXPOSURE[name], EXPOSURE[name])
@@ -122,7 +122,7 @@ REFUSED: dict[str, tuple[Verdict, Callable[[Bench], Signed]]] = {
 
 
 @pytest.mark.parametrize("name", list(REFUSED))
-def test_what_cannot_be_a_bid_is_named_and_leaves_no_trace(name: str) -> None:
+def test_invalid_bids_are_rejected_without_changing_the_state(name: str) -> None:
     """Eve's meter comes after the slot has opened; the guest is a member without an account."""
     bench = bargain_bench("ann", parties=[("guest", Role.MEMBER)])
     bench.join("eve", deposit_nano=DEPOSIT)
@@ -135,7 +135,7 @@ def test_what_cannot_be_a_bid_is_named_and_leaves_no_trace(name: str) -> None:
     bench.accept(bench.microgrid("ann", ANN))
 
 
-def test_one_bid_a_slot_and_none_behind_the_gate(bench: Bench) -> None:
+def test_one_bid_per_slot_and_none_after_gate_closure(bench: Bench) -> None:
     bench.accept(bench.microgrid("ann", ANN))
     bench.refuse(bench.microgrid("ann", ANN), Verdict.TOO_MANY_ORDERS)
     bench.move(Phase.CLOSED)
@@ -144,7 +144,7 @@ def test_one_bid_a_slot_and_none_behind_the_gate(bench: Bench) -> None:
 
 
 def test_a_bid_of_any_other_price_fits_beside_the_dearest() -> None:
-    """What fits alone fits together: prices and energies are bounded by the market's own most."""
+    """Bids that are admissible alone are admissible together, given the market's price cap."""
     bench = bargain_bench("ann", "bob", deposit_nano=10**6 * UNIT)
     most_wh = TERM_MAX // (1000 * PRICE_MAX)
     cheap = bid_of([most_wh], [most_wh], [0], shortage=0)
@@ -154,8 +154,8 @@ def test_a_bid_of_any_other_price_fits_beside_the_dearest() -> None:
     bench.accept(bench.microgrid("ann", cheap), bench.microgrid("bob", dear))
 
 
-def test_a_quantity_that_no_agreement_can_state_is_refused() -> None:
-    """Free of charge everything fits a sum; but what is sold must be one number of the wire."""
+def test_a_quantity_beyond_the_wire_range_is_rejected() -> None:
+    """Zero prices cannot overflow a sum, but a sale must still fit one wire quantity."""
     free = SlotTariff(1, 0, 0, "north", TARIFF.billing_day)
     rules = BargainRules(1_000, price_max_micro_per_kwh=1, end_micro_per_kwh=0, weights=[])
     bench = bargain_bench("ann", prices=free, rules=rules)
@@ -165,7 +165,7 @@ def test_a_quantity_that_no_agreement_can_state_is_refused() -> None:
     bench.accept(bench.microgrid("ann", msgspec.structs.replace(bid, storage=NO_STORAGE)))
 
 
-def test_a_cancelled_bid_frees_what_it_held_and_makes_room(bench: Bench) -> None:
+def test_a_cancelled_bid_releases_its_escrow_and_can_be_replaced(bench: Bench) -> None:
     bench.accept(bench.microgrid("ann", ANN))
     bench.refuse(bench.cancel("ann", 9), Verdict.UNKNOWN_ORDER)
     bench.refuse(bench.cancel("bob", 1), Verdict.UNKNOWN_ORDER)
@@ -203,7 +203,7 @@ def fits(bench: Bench, periods: int, start_s: int, *others: int) -> None:
     bench.accept(bench.microgrid("ann", bids_of(periods)["ann"], slot_s=start_s))
 
 
-def test_the_window_shrinks_to_the_end_of_what_was_opened_together() -> None:
+def test_the_window_ends_with_the_slots_opened_together() -> None:
     bench = bargain_bench(slots=3)
     for place in range(3):
         here = 3 - place
@@ -259,7 +259,7 @@ def test_the_price_of_missing_content_counts_where_the_window_is_one_slot() -> N
         assert bench.account("ann")[1] == EXPOSURE["ann"] + more_nano
 
 
-def test_a_turbine_may_be_what_the_slot_costs() -> None:
+def test_the_deposit_covers_the_turbine_cost() -> None:
     """Of 1,000 Wh at 0.085, and 15 pico x 1,000^2; 3,000 Wh are no more than 3,000 Wh of load."""
     for most_wh, more_nano in ((1_000, 85_000_000 + 15_000), (9_000, 255_000_000 + 135_000)):
         bench = bargain_bench("ann")

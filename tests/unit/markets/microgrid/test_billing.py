@@ -1,4 +1,4 @@
-"""Goal: what was agreed is paid, what did not come is compensated, and every Wh has two sides.
+"""Agreed transfers are paid, shortfalls are compensated, and energy is conserved.
 
 The figures are those of `bargain_harness`, worked out by hand there; `C` is the compensation of
 0.36 for a kWh that the sun does not deliver.
@@ -44,22 +44,22 @@ def settled(metered: dict[str, tuple[int, int]], *, proposed: bool = True) -> Be
 def lines(bench: Bench, name: str) -> list[tuple[str, int, int]]:
     """(kind, Wh, nano) of the lines that the last block wrote for a member."""
     assert bench.result is not None
-    found = [
+    result = [
         decode(BillLine, document.data)
         for document in bench.result.documents
         if document.owner == name
     ]
-    return [(line.kind.name.lower(), line.energy_wh, line.amount_nano) for line in found]
+    return [(line.kind.name.lower(), line.energy_wh, line.amount_nano) for line in result]
 
 
 def total(bench: Bench, name: str) -> int:
-    """What a member has gained since its deposit."""
+    """Return a member's balance change since its deposit."""
     available, escrow = bench.account(name)
     assert escrow == 0
     return available - DEPOSIT
 
 
-def test_who_does_as_planned_owes_no_compensation() -> None:
+def test_delivery_as_planned_owes_no_compensation() -> None:
     bench = settled(PLAN)
     assert lines(bench, "ann") == [
         ("transfer", 0, -660_000_000),
@@ -112,7 +112,7 @@ def test_a_shortfall_is_shared_in_proportion_and_compensated() -> None:
 
 
 @pytest.mark.parametrize("generated_wh", [0, 999, 1_000, 1_001, 2_500, 4_999, 5_000, 9_000])
-def test_what_a_buyer_pays_in_all_does_not_depend_on_delivery(generated_wh: int) -> None:
+def test_a_buyers_total_cost_does_not_depend_on_delivery(generated_wh: int) -> None:
     """Compensation refunds import and green loss, less the fee that was saved.
 
     Ann's loss of 0.06 for green energy that did not come is on no ledger.
@@ -147,7 +147,7 @@ def test_more_than_planned_goes_to_the_grid_and_more_load_comes_from_it() -> Non
     assert (bench.slot().grid_import_wh, bench.slot().grid_export_wh) == (500, 1_100)
 
 
-def test_own_use_is_what_was_planned_and_no_more_than_the_load() -> None:
+def test_own_use_is_the_planned_amount_capped_at_the_load() -> None:
     """More load than planned does not take from buyers; less load leaves more for them."""
     more = settled({**PLAN, "sun": (2_000, 5_000)})
     assert lines(more, "sun")[1:] == [
@@ -169,7 +169,7 @@ def test_without_a_clearing_everybody_settles_with_the_grid_alone() -> None:
     assert (bench.slot().grid_import_wh, bench.slot().grid_export_wh) == (4_000, 4_000)
 
 
-def test_who_is_metered_and_did_not_bid_settles_with_the_grid() -> None:
+def test_a_metered_member_without_a_bid_settles_with_the_grid() -> None:
     bench = bargain_bench(*bids_of(), "eve")
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids_of().items()))
     bench.move(Phase.CLOSED)
@@ -192,7 +192,7 @@ def test_a_missing_reading_stops_settlement_until_somebody_reports() -> None:
 
 
 def test_sums_of_a_bill_have_the_sides_of_the_bargain() -> None:
-    """What a seller compensates lowers its sales, what a buyer gets lowers its purchases."""
+    """Compensation reduces the seller's sales total and the buyer's purchases total."""
     bench = settled({**PLAN, "sun": (1_000, 3_000)})
     ann, sun = bench.bill("ann"), bench.bill("sun")
     assert (ann.purchases_nano, ann.sales_nano) == (-120_000_000, 0)  # 540 - 660
@@ -212,7 +212,7 @@ def corrected(*readings: tuple[str, int, int]) -> Bench:
     return bench
 
 
-def test_a_sellers_later_reading_changes_what_its_buyers_are_owed() -> None:
+def test_a_sellers_late_reading_changes_its_buyers_compensation() -> None:
     bench = corrected(("sun", 1_000, 3_000))
     assert lines(bench, "ann") == [
         ("purchase", 3_000, 0),

@@ -110,7 +110,7 @@ def test_money_in_another_unit_scales_everything() -> None:
         msgspec.structs.replace(bid, shortage_micro_per_kwh=3 * bid.shortage_micro_per_kwh)
         for bid in bids
     ]
-    found = []
+    result = []
     for factor, one, own in ((1, case.terms, bids), (3, terms, dear)):
         solutions = []
         for solution in (case.together, case.alone):
@@ -118,8 +118,8 @@ def test_money_in_another_unit_scales_everything() -> None:
             plan[Column.BUY] += plan[Column.TURBINE]
             plan[Column.TURBINE] = 0
             solutions.append(Solution(plan, factor * solution.duals, factor * solution.balance))
-        found.append(certificate_of(window_of(one, own), *solutions, [1, 1]))
-    small, large = found
+        result.append(certificate_of(window_of(one, own), *solutions, [1, 1]))
+    small, large = result
     assert verify(terms, dear, [1, 1], large, 0) is ClearingVerdict.ACCEPTED
     for name in ("cost_nano", "alone_cost_nano", "transfer_nano", "first_transfer_nano"):
         assert getattr(large, name) == [3 * money for money in getattr(small, name)]
@@ -140,7 +140,7 @@ def test_microgrids_in_another_order_get_the_same() -> None:
     assert verdict is ClearingVerdict.ACCEPTED
 
 
-def test_who_has_nothing_changes_no_cost_and_needs_no_trade() -> None:
+def test_an_empty_microgrid_changes_no_cost_and_does_not_trade() -> None:
     case = two_hours()
     nobody = MicrogridBid([0, 0], [0, 0], [0, 0], 0, NO_TURBINE, NO_STORAGE)
     bids = [*case.bids, nobody]
@@ -149,13 +149,13 @@ def test_who_has_nothing_changes_no_cost_and_needs_no_trade() -> None:
         Solution(np.pad(one.plan, room), np.pad(one.duals, room), one.balance)
         for one in (case.together, case.alone)
     ]
-    found = certificate_of(window_of(case.terms, bids), *wider, [1, 1, 0])
-    assert found.cost_nano == [10_000, 904_000, 0]
-    assert found.transfer_nano == [195_000, -195_000, 0]
-    assert verify(case.terms, bids, [1, 1, 0], found, 300_000) is ClearingVerdict.ACCEPTED
+    result = certificate_of(window_of(case.terms, bids), *wider, [1, 1, 0])
+    assert result.cost_nano == [10_000, 904_000, 0]
+    assert result.transfer_nano == [195_000, -195_000, 0]
+    assert verify(case.terms, bids, [1, 1, 0], result, 300_000) is ClearingVerdict.ACCEPTED
 
 
-def test_a_gap_is_a_share_of_turnover_or_what_whole_wh_cost() -> None:
+def test_the_gap_tolerance_is_a_share_of_turnover_or_the_rounding_cost() -> None:
     """A Wh in each of two hours at 100,000 + 60,000 + 2 x 5,000 micro per kWh."""
     case = two_hours()
     rounding = rounding_pico(case.window)

@@ -1,4 +1,4 @@
-"""Green demand in steps: who is served first, what a buyer gains, and that one step is no step."""
+"""Stepped green demand: service order, buyers' gains, and equivalence of a single step."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from gridpact.markets.microgrid.solver.proposal import propose
 from gridpact.markets.microgrid.solver.sparse import form_of
 
 HIGH, LOW = 100_000, 20_000
-"""What each half of a green demand is worth, micro per kWh."""
+"""Shortage cost of each half of a green demand, in micro per kWh."""
 
 
 def halved(bid: MicrogridBid, *losses: int) -> MicrogridBid:
@@ -75,8 +75,8 @@ def test_cvxpy_finds_the_same_cost() -> None:
 def test_a_lower_step_is_served_when_all_above_it_are() -> None:
     terms, bids = standin()
     programme = programme_of(terms, [halved(bid, 40_000, LOW, 5_000) for bid in bids])
-    for found in (solve_together(programme), solve_alone(programme)):
-        served = found.plan_kwh[..., programme.serving]
+    for result in (solve_together(programme), solve_alone(programme)):
+        served = result.plan_kwh[..., programme.serving]
         room = programme.upper[..., programme.serving] - served
         for place in range(1, len(programme.serving)):
             waits = served[..., place] > 1e-6
@@ -84,7 +84,7 @@ def test_a_lower_step_is_served_when_all_above_it_are() -> None:
             assert room[..., :place].max(axis=2)[waits].max() <= 1e-6
 
 
-def test_steps_save_what_one_loss_cannot_say() -> None:
+def test_steps_cost_less_than_a_single_mean_shortage_cost() -> None:
     """All together pay 26,120 instead of the 27,338 that the mean loss for all demand comes to."""
     terms, bids = in_halves()
     stepped = clear_microgrids(terms, bids)
@@ -103,19 +103,19 @@ def test_steps_save_what_one_loss_cannot_say() -> None:
 
 @pytest.mark.parametrize("seed", range(4))
 def test_nobody_with_steps_does_worse_than_alone(seed: int) -> None:
-    """To the nano, in a certificate that both checks accept."""
+    """This holds to the nano, in a certificate that both verifiers accept."""
     terms, bids = random_bids(4, 12, seed)
     bids = [
         with_steps(bid, [GreenStep([wh // 3 for wh in bid.green_demand_wh], part)])
         for bid, part in zip(bids, (0, 1_000, 10_000, 15_000), strict=True)
     ]
-    found = propose(terms, bids, [1] * 4).certificate
-    assert verify(terms, bids, [1] * 4, found, GAP_PPB_DEFAULT) is ClearingVerdict.ACCEPTED
-    assert accepted_plain(terms, bids, [1] * 4, found, GAP_PPB_DEFAULT)
-    rows = zip(found.cost_nano, found.transfer_nano, found.alone_cost_nano, strict=True)
+    result = propose(terms, bids, [1] * 4).certificate
+    assert verify(terms, bids, [1] * 4, result, GAP_PPB_DEFAULT) is ClearingVerdict.ACCEPTED
+    assert accepted_plain(terms, bids, [1] * 4, result, GAP_PPB_DEFAULT)
+    rows = zip(result.cost_nano, result.transfer_nano, result.alone_cost_nano, strict=True)
     assert all(cost - received < alone for cost, received, alone in rows)
     plain = [without_steps(bid) for bid in bids]
-    assert verify(terms, plain, [1] * 4, found, GAP_PPB_DEFAULT) is not ClearingVerdict.ACCEPTED
+    assert verify(terms, plain, [1] * 4, result, GAP_PPB_DEFAULT) is not ClearingVerdict.ACCEPTED
 
 
 def test_two_steps_of_nearly_one_loss_are_nearly_one_step() -> None:
@@ -132,7 +132,7 @@ def test_two_steps_of_nearly_one_loss_are_nearly_one_step() -> None:
 
 
 def test_a_rolling_day_keeps_its_steps() -> None:
-    """With forecasts that come true it costs what one clearing does."""
+    """With perfect forecasts it costs the same as one clearing."""
     terms, bids = in_halves()
     short = [
         changed(
@@ -150,8 +150,8 @@ def test_a_rolling_day_keeps_its_steps() -> None:
     assert roll(terms, short).costs.sum() == pytest.approx(whole, rel=1e-6)
 
 
-def test_what_is_cut_is_cut_from_the_lowest() -> None:
+def test_reductions_apply_to_the_lowest_step_first() -> None:
     steps = [GreenStep([30, 30, 30], 2), GreenStep([20, 20, 20], 1)]
-    found = fit_steps(steps, [100, 100, 49], [90, 40, 49])
-    assert [step.energy_wh for step in found] == [[30, 0, 30], [10, 0, 19]]
+    result = fit_steps(steps, [100, 100, 49], [90, 40, 49])
+    assert [step.energy_wh for step in result] == [[30, 0, 30], [10, 0, 19]]
     assert fit_steps([], [1], [0]) == []

@@ -13,7 +13,7 @@ from gridpact.node import SimulatedKeys
 
 
 class GreenBargains(CertificateBench):
-    """The three of `bargain_harness`; certificates of the sun's roof go with what it sells."""
+    """Build the three microgrids of `bargain_harness`, with certificates attached to sales."""
 
     def __init__(self) -> None:
         keys = SimulatedKeys(7)
@@ -26,7 +26,7 @@ class GreenBargains(CertificateBench):
         self.barrier()
 
 
-def test_buyers_get_the_certificates_of_what_was_delivered() -> None:
+def test_buyers_get_certificates_for_the_delivered_energy() -> None:
     """The sun sells 3,000 Wh to Ann and 1,000 to Bob, and generates 4,200 instead of 5,000: after
     its own 1,000 there are 2,400 for Ann and 800 for Bob."""
     bench = GreenBargains()

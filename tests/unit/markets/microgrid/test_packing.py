@@ -1,4 +1,4 @@
-"""Packed columns byte by byte, and every other way to write the same numbers refused."""
+"""Byte layout of packed columns, and rejection of every non-canonical encoding."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ def column(least: int, width: int, *digits: int) -> bytes:
 def test_one_column(numbers: list[int], packed: bytes) -> None:
     columns = np.array([numbers], np.int64)
     assert pack(columns) == packed
-    found = unpack(packed, (1, 3))
-    assert found is not None
-    assert found.tolist() == [numbers]
+    result = unpack(packed, (1, 3))
+    assert result is not None
+    assert result.tolist() == [numbers]
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_columns_follow_each_other() -> None:
     assert unpack(pack(columns), (3, 2, 2)) is None
 
 
-def test_numbers_that_do_not_fit_are_our_mistake() -> None:
+def test_out_of_range_numbers_violate_an_invariant() -> None:
     for number in (SIZE_MAX, -SIZE_MAX):
         with pytest.raises(InvariantError, match="cannot be packed"):
             pack(np.array([[0, number]], np.int64))

@@ -1,4 +1,4 @@
-"""What reports say of microgrids: their numbers are those of the slots.
+"""Microgrid reports agree with the slot results.
 
 Method: two slots of two microgrids, written by hand; pages are parsed as a browser reads them.
 """
@@ -53,7 +53,7 @@ TRADED = MicrogridSlot(
     cost_nano=(-400_000_000, 900_000_000),
 )
 ALONE = (-200_000_000, 1_100_000_000)
-"""What the same slot costs without trade."""
+"""Cost of the same slot without trade."""
 IDLE = MicrogridSlot(
     refused="ALONE_GAP_TOO_WIDE",
     agreements=(),
@@ -70,7 +70,7 @@ SLOTS = (TRADED, IDLE)
 
 
 def run_of(*slots: MicrogridSlot, names: tuple[str, ...] = ("east", "west")) -> RunResult:
-    """A run that came to these slots, one of them with trade."""
+    """Build a run result from these slots, one of which has trade."""
     alone = tuple(ALONE if each is not IDLE else each.cost_nano for each in slots)
     energies = [0 if each.refused else 4000 for each in slots]
     whole = tuple(slot(place, traded_wh=wh) for place, wh in enumerate(energies))
@@ -133,7 +133,7 @@ def test_penalties_stack_by_slot() -> None:
 
 
 def test_a_long_run_is_drawn_by_day() -> None:
-    """Sums of a day, and of a storage what it holds at the end."""
+    """Flows are summed by day, and storage shows its content at the end of the day."""
     result = run_of(*SLOTS)
     timeline = timeline_of(result)
     day = replace(timeline, steps=timeline.steps[:1], by_day=True)
@@ -196,8 +196,8 @@ def test_the_short_table_of_many_has_the_outer_ends_and_the_sum() -> None:
     assert "Microgrids" not in few.facts()
 
 
-def test_texts_speak_of_what_microgrids_have() -> None:
-    """Who serves whom is not determined: neither a number of trades nor a mean price says much."""
+def test_texts_use_the_terms_of_microgrids() -> None:
+    """Pairwise flows are not unique, so a trade count or mean price would mean little."""
     result = run_of(*SLOTS)
     facts = facts_of(result)
     assert facts["Traded"] == "4.0 kWh, 200.0\N{NO-BREAK SPACE}% of consumption"
@@ -211,7 +211,7 @@ def test_texts_speak_of_what_microgrids_have() -> None:
 
 
 def brought(page: Page) -> str:
-    """What the market brought, below the headline."""
+    """Return the market's benefit as shown below the headline."""
     (sentence,) = page.all("p", **{"class": "lead brought"})
     return plain(sentence.text)
 
@@ -233,7 +233,7 @@ def test_page_has_the_sums_of_the_day() -> None:
     assert rows(file)[0]["alone_cost_nano"] == "800000000"
 
 
-def test_page_begins_with_what_was_traded_and_saved() -> None:
+def test_page_begins_with_traded_energy_and_savings() -> None:
     (title,) = page_of().all("h1")
     assert plain(title.text) == "Both microgrids gained, 0.40 EUR together."
     assert brought(page_of()) == "Microgrids sold each other 4.0 kWh, which saved 0.40 EUR."
@@ -241,7 +241,7 @@ def test_page_begins_with_what_was_traded_and_saved() -> None:
     assert brought(page_of(IDLE)) == "Microgrids sold each other nothing."
 
 
-def test_page_says_what_was_not_delivered_and_what_was_not_cleared() -> None:
+def test_page_reports_undelivered_energy_and_uncleared_slots() -> None:
     page = page_of()
     assert "1.0 kWh were sold and did not come" in words(page, "penalties")
     facts = plain(page.all("dl", **{"class": "facts"})[0].text)
@@ -261,7 +261,7 @@ def test_slots_with_a_loss_to_share_are_counted() -> None:
     assert "Slots cleared1 of 2in 1 the gain lies in later slots" in facts
 
 
-def test_page_has_the_general_parts_too_and_draws_what_it_has_places_for() -> None:
+def test_page_has_the_general_sections_and_a_plot_for_each_placeholder() -> None:
     page = page_of()
     figures = figures_of(page)
     assert set(figures) == {"positions", "costs", "penalties", "storage", "energy"}
@@ -278,10 +278,10 @@ def test_page_has_the_general_parts_too_and_draws_what_it_has_places_for() -> No
 
 
 def test_json_has_the_sums_of_each() -> None:
-    found = run_json(run_of(*SLOTS), None)
-    assert (found["market"], found["cleared"], found["slots"]) == ("microgrid", 1, 2)
-    assert list(found["refused"].values()) == ["ALONE_GAP_TOO_WIDE"]  # type: ignore[attr-defined]
-    assert msgspec.json.decode(msgspec.json.encode(found["microgrids"]))["east"] == {
+    result = run_json(run_of(*SLOTS), None)
+    assert (result["market"], result["cleared"], result["slots"]) == ("microgrid", 1, 2)
+    assert list(result["refused"].values()) == ["ALONE_GAP_TOO_WIDE"]  # type: ignore[attr-defined]
+    assert msgspec.json.decode(msgspec.json.encode(result["microgrids"]))["east"] == {
         "sold_wh": 3000,
         "purchased_wh": 0,
         "missing_wh": 1000,

@@ -78,7 +78,7 @@ def test_trade_that_saves_less_than_its_fees_stays_out() -> None:
 
 
 def test_trades_that_nobody_can_match_have_no_repair() -> None:
-    """A is to charge what it would have to purchase, and there is nobody to sell it."""
+    """A would have to purchase the energy that it charges, but there is no seller."""
     store = Storage(10, 1000, 1000, 0, 10 * WH, 0, 0)
     bid = MicrogridBid([0], [0], [0], 0, NO_TURBINE, store)
     window = window_of(MicrogridTerms([100_000], [45_000], 0, 0), [bid])

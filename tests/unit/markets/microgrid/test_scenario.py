@@ -156,7 +156,7 @@ def test_a_short_slot_has_room_for_less() -> None:
         ('id = "home-1"', 'id = "home-0.plant"', "is the name of a meter of participant home-0"),
     ],
 )
-def test_what_does_not_fit_is_named(old: str, new: str, words: str, tmp_path: Path) -> None:
+def test_invalid_settings_are_reported(old: str, new: str, words: str, tmp_path: Path) -> None:
     path = write(tmp_path)
     text = path.read_text(encoding="utf-8")
     assert old in text
@@ -221,7 +221,7 @@ def test_two_days_on_a_network_add_up(traded: Traded) -> None:
     assert audit_ledger(traded.ledger).ok
 
 
-def test_what_flows_is_what_meters_saw_and_what_was_agreed(traded: Traded) -> None:
+def test_power_flows_follow_readings_and_agreements(traded: Traded) -> None:
     for slot, own in zip(traded.result.slots, traded.own.slots, strict=True):
         turbines = sum(agreement.turbine_wh for agreement in own.agreements)
         assert slot.metered_net_wh == slot.pv_wh + turbines - slot.load_wh - slot.stored_wh
@@ -233,11 +233,11 @@ def test_carbon_is_traced_through_storages_and_turbines(traded: Traded) -> None:
     carbon = traded.result.carbon
     assert carbon is not None
     assert (carbon.residual_ug, carbon.untraced) == (0, ())
-    for slot, found in zip(traded.result.slots, carbon.slots, strict=True):
-        assert found is not None
-        assert found.load_wh == slot.load_wh
-        assert found.charged_wh - found.discharged_wh == slot.stored_wh
-        assert found.generated_wh >= slot.pv_wh
+    for slot, result in zip(traded.result.slots, carbon.slots, strict=True):
+        assert result is not None
+        assert result.load_wh == slot.load_wh
+        assert result.charged_wh - result.discharged_wh == slot.stored_wh
+        assert result.generated_wh >= slot.pv_wh
     assert max(carbon.held_ug.values()) > 0
 
 

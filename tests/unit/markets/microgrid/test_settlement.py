@@ -1,4 +1,4 @@
-"""Goal: settlement of a bargain moves money and energy, and makes neither.
+"""Settlement of a bargain conserves money and energy.
 
 Agreements here need not come from a clearing: whatever was agreed, both sides balance.
 """
@@ -27,7 +27,7 @@ WH = st.integers(0, 10_000)
 
 
 def agreement(**fields: object) -> Agreement:
-    """Nothing agreed but what is named."""
+    """Build an agreement that is empty except for the given fields."""
     return Agreement(**{**{f: getattr(NO_AGREEMENT, f) for f in FIELDS}, **fields})
 
 
@@ -64,20 +64,20 @@ def test_own_use_then_buyers_in_proportion(
 ) -> None:
     sales = [Flow("ann", 300, 1), Flow("bob", 300, 1)]
     agreed = agreement(green_wh=200, charge_wh=100, discharge_wh=100, sales=sales)
-    found = deliver(agreed, Metered(generated_wh, consumed_wh, "r"))
-    assert found == Delivery(charged, sent)
+    result = deliver(agreed, Metered(generated_wh, consumed_wh, "r"))
+    assert result == Delivery(charged, sent)
 
 
 @pytest.mark.parametrize(
     ("generated_wh", "charged"), [(0, 70), (5, 75), (30, 100), (31, 100), (500, 100)]
 )
 def test_a_storage_charges_no_more_than_there_is(generated_wh: int, charged: int) -> None:
-    """What is discharged and what is purchased counts too: 40 + 30."""
+    """Discharged and purchased energy count too: 40 + 30."""
     agreed = agreement(charge_wh=100, discharge_wh=40, purchases=[Flow("sun", 30, 1)])
     assert charged_wh(agreed, generated_wh) == charged
 
 
-def test_storage_and_turbine_are_part_of_what_the_grid_takes() -> None:
+def test_storage_and_turbine_count_in_the_grid_exchange() -> None:
     """1,000 + 50 + 200 - 700 - 10."""
     agreed = agreement(green_wh=700, charge_wh=10, discharge_wh=50, turbine_wh=200)
     (line,) = lines_of({"ann": agreed}, {"ann": Metered(1_000, 700, "r/v1")})["ann"]
@@ -97,7 +97,7 @@ def test_nothing_agreed_and_nothing_metered_is_no_line() -> None:
     assert lines_of({}, {"ann": Metered(5, 5, "r")}) == {"ann": []}
 
 
-def test_references_say_with_whom() -> None:
+def test_references_name_the_counterparty() -> None:
     agreed = {
         "ann": agreement(transfer_nano=7, sales=[Flow("bob", 2, 500)]),
         "bob": agreement(transfer_nano=-7, purchases=[Flow("ann", 2, 500)]),
@@ -118,7 +118,7 @@ def test_references_say_with_whom() -> None:
     assert [line.price_sum_micro_per_kwh for line in lines["bob"]] == [0, 0, 1_000, 40_000, 600_000]
 
 
-def test_what_a_slot_really_cost_counts_turbine_and_green_loss() -> None:
+def test_realised_cost_includes_turbine_and_shortage() -> None:
     """100 Wh burnt: 100 x 85,000 + 15 x 100^2 / 1000; 400 of 500 Wh demanded are not green."""
     truth = MicrogridBid(
         [900], [500], [0], 60_000, Turbine(15, 85_000, 200), Storage(0, 1, 1, 0, 0, 0, 0)
@@ -129,7 +129,7 @@ def test_what_a_slot_really_cost_counts_turbine_and_green_loss() -> None:
     assert cost == 8_500_000 + 150 + 24_000_000 + 210_000_000
 
 
-def test_what_the_storage_took_is_no_green_demand_that_was_missed() -> None:
+def test_charged_energy_is_not_counted_as_shortage() -> None:
     """100 Wh were to come for the storage and did not: 50 Wh of demand are short, not 150."""
     truth = MicrogridBid(
         [50], [50], [0], 1_000, Turbine(0, 0, 0), Storage(100, 1000, 1000, 0, 10**8, 0, 0)
@@ -178,8 +178,8 @@ def bargains(draw: st.DrawFn) -> tuple[dict[str, Agreement], dict[str, Metered]]
 
 def sums(lines: dict[str, list[BillLine]], kind: LineKind) -> tuple[int, int]:
     """(Wh, nano) of all lines of a kind."""
-    found = [line for own in lines.values() for line in own if line.kind == kind]
-    return sum(line.energy_wh for line in found), sum(line.amount_nano for line in found)
+    result = [line for own in lines.values() for line in own if line.kind == kind]
+    return sum(line.energy_wh for line in result), sum(line.amount_nano for line in result)
 
 
 @given(bargains())
@@ -205,7 +205,7 @@ def test_money_and_energy_are_conserved(
 
 
 @given(bargains(), st.integers(0, 5_000))
-def test_who_generates_more_never_compensates_more(
+def test_more_generation_never_increases_compensation(
     bargain: tuple[dict[str, Agreement], dict[str, Metered]], more_wh: int
 ) -> None:
     agreements, metered = bargain

@@ -1,4 +1,4 @@
-"""What microgrids expect and what their storages do.
+"""Forecasts and storage state of simulated microgrids.
 
 Method: errors are read back out of forecasts of a flat day, then held against the law they state;
 statistics are over fixed seeds, so they give the same numbers everywhere.
@@ -44,10 +44,10 @@ def agreed(charge_wh: int = 0, discharge_wh: int = 0) -> Agreement:
 def paths(error: ForecastError, seed: int, field: str = "renewable_wh") -> np.ndarray:
     """Relative errors (issue, period), NaN for what is past."""
     sites = MicrogridSites([flat()], error, seed)
-    found = np.full((PERIODS, PERIODS), np.nan)
+    result = np.full((PERIODS, PERIODS), np.nan)
     for issue in range(PERIODS):
-        found[issue, issue:] = np.array(getattr(sites.bids(issue)[0], field)) / FLAT_WH - 1
-    return found
+        result[issue, issue:] = np.array(getattr(sites.bids(issue)[0], field)) / FLAT_WH - 1
+    return result
 
 
 def test_perfect_forecasts_are_the_truth() -> None:
@@ -61,36 +61,36 @@ def test_perfect_forecasts_are_the_truth() -> None:
 
 def test_errors_have_the_stated_spread_at_each_lead() -> None:
     error = ForecastError(0.05, 0.02)
-    found = np.array([paths(error, seed) for seed in range(300)])
+    result = np.array([paths(error, seed) for seed in range(300)])
     for lead in (1, 4, 9):
         issues = np.arange(PERIODS - lead + 1)
-        at = found[:, issues, issues + lead - 1]
+        at = result[:, issues, issues + lead - 1]
         spread = np.sqrt(0.05**2 + (lead - 1) * 0.02**2)
         assert at.std() == pytest.approx(spread, rel=0.05)
         assert abs(at.mean()) < 0.05 * spread * 3
 
 
 def test_forecasts_of_one_period_walk_to_its_last_one() -> None:
-    """News has the stated size, and says nothing about what is still unknown."""
-    found = np.array([paths(ForecastError(0.05, 0.02), seed) for seed in range(300)])
-    news = found[:, 2, 9:] - found[:, 3, 9:]
-    left = found[:, 3, 9:]
+    """Forecast updates have the stated deviation and are independent of the remaining error."""
+    result = np.array([paths(ForecastError(0.05, 0.02), seed) for seed in range(300)])
+    news = result[:, 2, 9:] - result[:, 3, 9:]
+    left = result[:, 3, 9:]
     assert news.std() == pytest.approx(0.02, rel=0.1)
     assert abs(np.corrcoef(news.ravel(), left.ravel())[0, 1]) < 0.1
 
 
 def test_without_growth_each_forecast_repeats_the_one_before() -> None:
-    found = paths(ForecastError(0.05, 0.0), 5)
+    result = paths(ForecastError(0.05, 0.0), 5)
     for period in range(PERIODS):
-        seen = found[: period + 1, period]
+        seen = result[: period + 1, period]
         assert np.ptp(seen) < 1e-7
-    assert np.std(np.diag(found)) > 0.02
+    assert np.std(np.diag(result)) > 0.02
 
 
 def test_loads_are_half_as_wrong_and_green_demand_stays_part_of_them() -> None:
     error = ForecastError(0.05, 0.02)
-    found = np.array([paths(error, seed, "load_wh") for seed in range(300)])
-    last = np.diagonal(found, axis1=1, axis2=2)
+    result = np.array([paths(error, seed, "load_wh") for seed in range(300)])
+    last = np.diagonal(result, axis1=1, axis2=2)
     assert last.std() == pytest.approx(0.025, rel=0.05)
     sites = MicrogridSites([flat(demand_wh=FLAT_WH)], error, 1)
     for issue in range(PERIODS):
@@ -106,7 +106,7 @@ def test_no_forecast_is_below_zero() -> None:
     assert min(wh) == 0
 
 
-def test_chance_is_the_seed_and_the_place_alone() -> None:
+def test_forecasts_depend_only_on_seed_and_index() -> None:
     one = MicrogridSites([flat(), flat()], STAND_IN, 7)
     other = MicrogridSites([flat(), flat(), flat()], STAND_IN, 7)
     other.follow(0, agreed(discharge_wh=1000), 0)
@@ -116,7 +116,7 @@ def test_chance_is_the_seed_and_the_place_alone() -> None:
     assert MicrogridSites([flat()], STAND_IN, 8).bids(4)[0].renewable_wh != later[0]
 
 
-def test_a_storage_keeps_what_is_charged_less_its_losses() -> None:
+def test_a_storage_gains_the_charge_minus_losses() -> None:
     sites = MicrogridSites([flat(), flat()], PERFECT, 0)
     sites.follow(1, agreed(charge_wh=2000, discharge_wh=100), 1500)
     gained = 1500 * 950 * 950 - 100 * UWH_PER_WH

@@ -1,4 +1,4 @@
-"""Goal: a bid whose green demand has steps is held, cleared, compensated and archived as it says.
+"""Escrow, clearing, compensation and archiving of bids with stepped green demand.
 
 The sun has 2,000 Wh to sell. Ann would lose 0.20 per kWh of her first 1,000 green Wh and 0.01 for
 the rest; Bob loses 0.06 for each of his 1,500. Prices are those of `bargain_harness`.
@@ -42,12 +42,12 @@ def cleared(bids: dict[str, MicrogridBid]) -> Bench:
     return bench
 
 
-def test_the_highest_steps_are_served_first_whoever_has_them() -> None:
+def test_the_highest_steps_are_served_first_across_microgrids() -> None:
     assert served(BIDS) == [1_000, 1_000, 0]
     assert served(BIDS | {"ann": ANN}) == [2_000, 0, 0], "with one loss Ann takes all"
 
 
-def test_a_bid_holds_what_its_steps_can_cost_and_its_end_frees_all() -> None:
+def test_a_bid_escrows_the_cost_of_its_steps_and_releases_it_at_the_end() -> None:
     """1,000 x 0.20 + 1,000 x 0.01, 3,000 x 0.30 and fees of 3,000 x 0.02."""
     bench = bargain_bench("ann")
     bench.accept(bench.microgrid("ann", STEPPED))
@@ -99,13 +99,13 @@ def test_compensation_is_the_mean_of_the_steps_that_purchases_serve() -> None:
     bench = cleared(bids)
     agreed = bench.agreement("sun")
     assert agreed is not None
-    found = [(flow.energy_wh, flow.compensation_micro_per_kwh) for flow in agreed.sales]
-    assert found == [(2_000, 405_000), (1_500, 360_000)]
+    result = [(flow.energy_wh, flow.compensation_micro_per_kwh) for flow in agreed.sales]
+    assert result == [(2_000, 405_000), (1_500, 360_000)]
 
 
 @pytest.mark.parametrize("missing_wh", [100, 1_750, 3_500])
-def test_a_buyer_loses_nothing_by_what_does_not_come(missing_wh: int) -> None:
-    """Whatever part is missing, what Ann is paid covers what she loses: her lowest step first."""
+def test_a_buyer_loses_nothing_by_a_shortfall(missing_wh: int) -> None:
+    """For any shortfall, Ann's compensation covers her loss, lowest step first."""
     bids = BIDS | {"sun": bid_of([0], [0], [3_500])}
     totals = []
     for short_wh in (0, missing_wh):

@@ -49,21 +49,21 @@ def run(scenario: Scenario, folder: Path) -> tuple[RunResult, MicrogridOutcome]:
     return result, result.own
 
 
-def test_with_perfect_forecasts_the_day_costs_what_one_plan_of_it_costs(tmp_path: Path) -> None:
+def test_with_perfect_forecasts_the_day_costs_the_same_as_one_plan(tmp_path: Path) -> None:
     day = microgrid_scenario(None)
     perfect = replace(bargaining_of(day), forecast_error_permille=0, forecast_news_permille=0)
-    _, found = run(replace(day, settings=perfect), tmp_path / "ledger")
-    total = sum(sum(slot.cost_nano) for slot in found.slots)
+    _, result = run(replace(day, settings=perfect), tmp_path / "ledger")
+    total = sum(sum(slot.cost_nano) for slot in result.slots)
     assert total / NANO_PER_CURRENCY == pytest.approx(27_830.691, abs=0.01)
-    assert not any(any(slot.missing_wh) or any(slot.penalty_nano) for slot in found.slots)
-    gained = sum(map(sum, found.alone_cost_nano)) - total
+    assert not any(any(slot.missing_wh) or any(slot.penalty_nano) for slot in result.slots)
+    gained = sum(map(sum, result.alone_cost_nano)) - total
     assert gained / NANO_PER_CURRENCY == pytest.approx(9102.126, abs=0.02)
-    assert sum(slot.first_surplus_nano < 0 for slot in found.slots) == 2
-    for slot in found.slots:
+    assert sum(slot.first_surplus_nano < 0 for slot in result.slots) == 2
+    for slot in result.slots:
         assert sum(one.transfer_nano for one in slot.agreements) == 0
 
 
-def test_who_delivers_less_pays_and_everything_still_adds_up(tmp_path: Path) -> None:
+def test_a_short_seller_pays_and_the_totals_balance(tmp_path: Path) -> None:
     result, found = run(cut(microgrid_scenario(None), 8, 16), tmp_path / "ledger")
     missing = [sum(slot.missing_wh[i] for slot in found.slots) for i in range(4)]
     assert missing[0] == missing[3] == 0, "MG1 and MG4 only buy"
@@ -110,7 +110,7 @@ def test_without_a_solution_nobody_trades_and_the_day_goes_on(
 
 
 def test_storages_go_on_from_one_day_to_the_next(tmp_path: Path) -> None:
-    """Two days of one profile: the second begins with what the first has left, not as the first."""
+    """With the same profile twice, the second day starts from the first day's final content."""
     day = cut(microgrid_scenario(None), 9, 17)
     assert isinstance(day.profiles, Profiles)
     halves = replace(day.profiles, days=((0, 4), (4, 8)))
@@ -130,7 +130,7 @@ def test_storages_go_on_from_one_day_to_the_next(tmp_path: Path) -> None:
             assert -(10**6) * agreed.discharge_wh <= gained <= most
 
 
-def test_who_cannot_pay_in_advance_does_not_bid_and_the_others_clear(tmp_path: Path) -> None:
+def test_a_microgrid_without_funds_does_not_bid_and_the_others_clear(tmp_path: Path) -> None:
     day = cut(microgrid_scenario(None), 10, 12)
     poor = replace(day.members[1], account=replace(day.members[1].account, deposit_micro=0))
     members = (day.members[0], poor, *day.members[2:])

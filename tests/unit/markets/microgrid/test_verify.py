@@ -1,4 +1,4 @@
-"""Every check of a clearing certificate: what it refuses, and that nothing else would refuse it.
+"""Each certificate check rejects its fault, and no other check does.
 
 Method: for each check, a certificate that is right but for what the check looks at. `verify` names
 it; a twin of the source without that one check accepts it.
@@ -44,7 +44,7 @@ C = Column
 
 
 def stated(case: Case, together: Solution, alone: Solution) -> Certificate:
-    """A certificate that says honestly what follows from its plans, whatever they are."""
+    """Build a certificate whose claims are consistent with the given plans."""
     account = account_of(case.window, together)
     apart = account_of(without_trade(case.window), alone)
     kept = [column for column in Column if column not in {Column.SELL, Column.PURCHASE}]
@@ -96,7 +96,7 @@ def claimed(name: str, *changes: int) -> Certificate:
 
 
 def worse_together() -> Certificate:
-    """Nobody trades and B leaves its turbine off: dearer than what each can do alone."""
+    """Let B leave its turbine off without trade, which costs more than the stand-alone plans."""
     case = two_hours()
     plan = case.alone.plan.copy()
     plan[C.TURBINE, 1, 0], plan[C.BUY, 1, 0] = 0, 10
@@ -300,7 +300,7 @@ def test_bids_that_cannot_be() -> None:
     assert verdict is ClearingVerdict.BIDS_WRONG
 
 
-def test_the_certificate_travels_whole() -> None:
+def test_the_certificate_survives_encoding() -> None:
     assert decode(Certificate, encode(good())) == good()
     with pytest.raises(CodecError, match="Certificate"):
         decode(Certificate, encode(good()) + b"\0")
@@ -314,10 +314,10 @@ def test_when_trade_saves_nothing_nobody_trades() -> None:
     dear.plan[C.PURCHASE, 0, 0] += 10
     dear.plan[C.SELL, 0, 1] += 10
     dear.plan[C.PURCHASE, 0, 1] += 10
-    found = certificate_of(case.window, dear, case.alone, WEIGHTS)
-    assert found.transfer_nano == found.first_transfer_nano == [0, 0]
-    assert found.cost_nano == found.alone_cost_nano
-    verdict = verify(case.terms, case.bids, WEIGHTS, found, WIDE_PPB)
+    result = certificate_of(case.window, dear, case.alone, WEIGHTS)
+    assert result.transfer_nano == result.first_transfer_nano == [0, 0]
+    assert result.cost_nano == result.alone_cost_nano
+    verdict = verify(case.terms, case.bids, WEIGHTS, result, WIDE_PPB)
     assert verdict is ClearingVerdict.ACCEPTED
 
 
@@ -327,13 +327,13 @@ def test_trade_that_saves_nothing_at_all_is_dropped() -> None:
     assert plan is not None
     even = Solution(plan, case.together.duals, case.together.balance)
     assert sum(account_of(case.window, even).costs) == (250 + 200 + 744 - 90) * 10**6
-    found = certificate_of(case.window, even, case.alone, WEIGHTS)
-    assert found.plan == pack(case.alone.plan)
-    verdict = verify(case.terms, case.bids, WEIGHTS, found, WIDE_PPB)
+    result = certificate_of(case.window, even, case.alone, WEIGHTS)
+    assert result.plan == pack(case.alone.plan)
+    verdict = verify(case.terms, case.bids, WEIGHTS, result, WIDE_PPB)
     assert verdict is ClearingVerdict.ACCEPTED
 
 
-def test_dust_in_the_duals_of_an_idle_storage_does_no_harm() -> None:
+def test_noise_in_the_duals_of_an_idle_storage_does_no_harm() -> None:
     """A storage that is out of order costs nothing, so its gap must be nothing too."""
     case = two_hours()
     store = Storage(0, 950, 950, 0, 10**10, 5 * 10**9, 0)
@@ -346,11 +346,11 @@ def test_dust_in_the_duals_of_an_idle_storage_does_no_harm() -> None:
         duals = np.pad(solution.duals, ((0, 0), (0, 1), (0, 0)))
         duals[Row.STORED, 2] = [-3, 2]
         solutions.append(Solution(plan, duals, solution.balance))
-    found = certificate_of(window, *solutions, [1, 1, 1])
+    result = certificate_of(window, *solutions, [1, 1, 1])
     # The dust costs 35,000 pico together, where others turn over 914 million.
-    verdict = verify(case.terms, [*case.bids, idle], [1, 1, 1], found, GAP_PPB + 12_000)
+    verdict = verify(case.terms, [*case.bids, idle], [1, 1, 1], result, GAP_PPB + 12_000)
     assert verdict is ClearingVerdict.ACCEPTED
-    assert found.transfer_nano[2] * 3 == 190_000 - 1
+    assert result.transfer_nano[2] * 3 == 190_000 - 1
 
 
 def test_duals_beyond_64_bits_of_product_are_cut_off() -> None:
@@ -359,5 +359,5 @@ def test_duals_beyond_64_bits_of_product_are_cut_off() -> None:
     for solution in (case.together, case.alone):
         solution.duals[Row.GREEN, 1, 1] = 2**61
         solution.duals[Row.POWER, 1, 1] = -(2**61)
-    found = certificate_of(case.window, case.together, case.alone, WEIGHTS)
-    assert verify(case.terms, case.bids, WEIGHTS, found, GAP_PPB) is ClearingVerdict.ACCEPTED
+    result = certificate_of(case.window, case.together, case.alone, WEIGHTS)
+    assert verify(case.terms, case.bids, WEIGHTS, result, GAP_PPB) is ClearingVerdict.ACCEPTED

@@ -1,4 +1,4 @@
-"""What is refused before a window is cleared, and the limits that every bid implies."""
+"""Validation of a window, and the bounds that each bid implies."""
 
 from __future__ import annotations
 
@@ -42,7 +42,9 @@ BID = MicrogridBid([100, 50], [60, 50], [30, 0], 60_000, Turbine(15, 85_000, 70)
 
 
 def complaints(terms: MicrogridTerms = TERMS, **changes: Any) -> list[str]:
-    return [str(found) for found in check(terms, [BID, msgspec.structs.replace(BID, **changes)])]
+    return [
+        str(problems) for problems in check(terms, [BID, msgspec.structs.replace(BID, **changes)])
+    ]
 
 
 def stored(**changes: int) -> list[str]:
@@ -86,9 +88,9 @@ def test_limits_follow_from_the_bid() -> None:
     ],
 )
 def test_bids_that_do_not_fit(changes: dict[str, Any], words: str) -> None:
-    found = complaints(**changes)
-    assert len(found) == 1
-    assert found[0].startswith(words)
+    problems = complaints(**changes)
+    assert len(problems) == 1
+    assert problems[0].startswith(words)
 
 
 @pytest.mark.parametrize(
@@ -102,9 +104,9 @@ def test_bids_that_do_not_fit(changes: dict[str, Any], words: str) -> None:
     ],
 )
 def test_storages_that_do_not_fit(changes: dict[str, int], words: str) -> None:
-    found = stored(**changes)
-    assert len(found) == 1
-    assert words in found[0]
+    problems = stored(**changes)
+    assert len(problems) == 1
+    assert words in problems[0]
 
 
 def test_storages_that_just_fit() -> None:
@@ -130,16 +132,16 @@ def test_too_many() -> None:
     assert check(TERMS, [])[0].message.startswith("0 bids; allowed: 1..512")
     assert check(TERMS, [BID] * (MICROGRIDS_MAX + 1))[0].where == "bids"
     long = PERIODS_MAX + 1
-    found = check(MicrogridTerms([1] * long, [1] * long, 0, 0), [BID])
-    assert found[0].message.startswith("193 periods; allowed: 1..192")
+    problems = check(MicrogridTerms([1] * long, [1] * long, 0, 0), [BID])
+    assert problems[0].message.startswith("193 periods; allowed: 1..192")
     empty = MicrogridBid([], [], [], 0, NO_TURBINE, NO_STORAGE)
     assert check(MicrogridTerms([], [], 0, 0), [empty])[0].message.startswith("0 periods")
 
 
 def test_numbers_that_64_bits_could_not_hold() -> None:
-    found = complaints(shortage_micro_per_kwh=2**31 - 1, load_wh=[100, 2**30])
-    assert len(found) == 1
-    assert f"allowed: 0..{TERM_MAX}; state money in a larger unit" in found[0]
+    problems = complaints(shortage_micro_per_kwh=2**31 - 1, load_wh=[100, 2**30])
+    assert len(problems) == 1
+    assert f"allowed: 0..{TERM_MAX}; state money in a larger unit" in problems[0]
     # The turbine's last Wh counts like a price.
     steep = Turbine(2**20, 0, 2**28)
     assert (
@@ -182,7 +184,7 @@ def test_nothing_wraps_at_the_edge(signs: tuple[int, ...], most: int) -> None:
 
 
 def test_an_idle_plan_is_always_there() -> None:
-    """Whatever the rough plan says, even one that empties all storages."""
+    """This holds for any rough plan, even one that empties all storages."""
     case = two_hours()
     separate = without_trade(case.window)
     for rough in (separate.lower, separate.upper, case.together.plan):
@@ -191,7 +193,7 @@ def test_an_idle_plan_is_always_there() -> None:
         assert check_feasibility(separate, plan) is ClearingVerdict.ACCEPTED
 
 
-def test_what_cannot_be_had_is_missing_at_a_price() -> None:
+def test_an_unreachable_final_content_is_penalised() -> None:
     """A storage that starts empty, must end with 1.5 Wh, and has nothing to charge."""
     store = Storage(10, 950, 950, 0, 10 * UWH_PER_WH, 0, 1_500_000)
     bid = MicrogridBid([5], [0], [0], 0, NO_TURBINE, store)

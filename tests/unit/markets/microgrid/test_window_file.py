@@ -64,7 +64,7 @@ def test_green_demand_above_the_load_counts_as_the_load(
     assert bid.green_demand_wh[3] == bid.load_wh[3]
 
 
-def test_all_problems_are_told_at_once(tmp_path: Path, document: dict[str, Any]) -> None:
+def test_all_problems_are_reported_together(tmp_path: Path, document: dict[str, Any]) -> None:
     one, two, three, four = document["microgrids"]
     one["load_kw"][5] = float("nan")
     one["renewable_kw"] = one["renewable_kw"][:-1]
@@ -75,7 +75,7 @@ def test_all_problems_are_told_at_once(tmp_path: Path, document: dict[str, Any])
     four["load_kw"][0] = 1e300
     document["end_price_usd_per_kwh"] = None
     document["storage_efficiency"]["charge"] = 1.5
-    found = problems_of(tmp_path, document)
+    problems = problems_of(tmp_path, document)
     wanted = [
         "window.json: storage_efficiency.charge: 1.5 is out of range; allowed: 0.001..1",
         "window.json: end_price_usd_per_kwh: nothing is no number",
@@ -87,13 +87,13 @@ def test_all_problems_are_told_at_once(tmp_path: Path, document: dict[str, Any])
         "window.json: microgrids[3].load_kw[0]: '1E+300' is no number",
         "window.json: microgrids[3].shortage_loss_usd_per_kwh: -0.5 is out of range",
     ]
-    assert len(found) == len(wanted)
-    for start, message in zip(wanted, found, strict=True):
+    assert len(problems) == len(wanted)
+    for start, message in zip(wanted, problems, strict=True):
         assert message.startswith(start)
 
 
 @pytest.mark.parametrize("text", ["", "[", "[]", "3", '{"microgrids": 3}', "\xff", "[" * 100_000])
-def test_what_is_no_window_is_refused(tmp_path: Path, text: str) -> None:
+def test_files_that_are_not_windows_are_rejected(tmp_path: Path, text: str) -> None:
     path = tmp_path / "window.json"
     path.write_bytes(text.encode("latin-1"))
     with pytest.raises(InputError, match=r"window\.json"):

@@ -1,4 +1,4 @@
-"""Goal: the ledger draws the lots of `muda` by member and slot, and settles what they gave."""
+"""The ledger draws the lots of `muda` by member and slot, and settles the resulting trades."""
 
 from __future__ import annotations
 

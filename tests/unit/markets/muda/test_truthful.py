@@ -1,4 +1,4 @@
-"""Goal: in the market `muda` nobody gains by quoting anything but what energy is worth to it.
+"""The market `muda` is strategy-proof: no member gains by misreporting its valuation.
 
 Method: random small books. One member quotes the truth, then something else, while all others stay
 as they are. The two-stage auction goes through the same and is the twin that must fail.
@@ -46,7 +46,7 @@ def gain(
     *,
     buys: bool,
 ) -> int:
-    """Twice what a member gains by the true worth of each Wh; beyond its needs none has any."""
+    """Return twice a member's true surplus; energy beyond its needs has no value."""
     sides = {buys: [*others[buys], *quoted], not buys: others[not buys]}
     trades = match(side(book, sides[True]), side(book, sides[False]), TieRule.PRO_RATA).trades
     rows = trades.bid if buys else trades.offer
@@ -67,7 +67,7 @@ def orders(chance: Random, sender: str) -> list[Part]:
 
 
 def best_lie(match: Match, seed: int) -> int:
-    """The most that a member of a random book gains by one of several lies."""
+    """Return a member's largest gain from several misreports in a random book."""
     chance = Random(seed)
     buys = chance.random() < 0.5
     others = {
@@ -88,11 +88,11 @@ def best_lie(match: Match, seed: int) -> int:
     return max(gain(match, str(seed), worth, lie, others, buys=buys) - truth for lie in lies)
 
 
-def test_no_lie_pays() -> None:
+def test_no_misreport_pays() -> None:
     assert max(best_lie(muda, seed) for seed in range(1_000)) == 0
 
 
-def test_lies_pay_in_the_auction() -> None:
+def test_misreports_pay_in_the_two_stage_auction() -> None:
     assert sum(best_lie(auction, seed) > 0 for seed in range(100)) > 10
 
 

@@ -1,4 +1,4 @@
-"""Goal: a slot with several gates comes to one bill, on which nothing stands twice.
+"""A slot with several gates produces one bill, without double counting.
 
 Method: members buy at one gate and sell at a later one; prices and meters are small numbers, so
 that amounts can be worked out by hand. The tariff is 0.30, feed-in 0.08, network fee 0.02.
@@ -82,7 +82,7 @@ def test_orders_rest_until_they_are_filled() -> None:
     assert bench.account("bob")[1] == 5 * KWH * (150_000 + FEE)
 
 
-def test_what_rests_can_be_cancelled() -> None:
+def test_a_resting_order_can_be_cancelled() -> None:
     bench = bench_of()
     bench.accept(bench.offer("ann", 100_000, 2 * KWH), bench.bid("bob", 100_000, 5 * KWH))
     nonce = bench.orders("bob")[0].nonce
@@ -94,7 +94,7 @@ def test_what_rests_can_be_cancelled() -> None:
     assert bench.bill("bob").total_nano == -2 * KWH * (100_000 + FEE)
 
 
-def test_who_has_spent_the_money_between_gates_loses_the_order() -> None:
+def test_spending_the_funds_between_gates_drops_the_order() -> None:
     bench = bench_of()
     bench.accept(bench.bid("bob", 200_000, 5 * KWH), bench.bid("cem", 200_000, 5 * KWH))
     bench.walk(Phase.CLEARED)
@@ -126,7 +126,7 @@ def test_rules_of_released_chains_have_one_gate() -> None:
 
 @pytest.mark.parametrize("payer", [FeePayer.BUYER, FeePayer.SELLER, FeePayer.SHARED])
 def test_firm_contracts_pay_the_fee_on_the_net_position(payer: FeePayer) -> None:
-    """Ann feeds in what bob and cem use, so the network carries 5 kWh, though 8 were traded."""
+    """Ann supplies Bob and Cem, so the network carries 5 kWh although 8 were traded."""
     bench = bench_of(payer=payer)
     resell(bench)
     finish(bench, ann=5 * KWH, bob=-2 * KWH, cem=-3 * KWH)
@@ -137,8 +137,8 @@ def test_firm_contracts_pay_the_fee_on_the_net_position(payer: FeePayer) -> None
     assert bench.bill("cem").total_nano == -3 * KWH * (200_000 + of_buyer)
 
 
-def test_a_fee_on_each_trade_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The broken twin: what bob sells again pays twice."""
+def test_a_fee_on_each_trade_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In this mutant, the energy that Bob resells pays the fee twice."""
     honest = settling.trade_lines
     monkeypatch.setattr(
         settling,
@@ -150,8 +150,8 @@ def test_a_fee_on_each_trade_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("payer", [FeePayer.BUYER, FeePayer.SELLER, FeePayer.SHARED])
-def test_metered_contracts_pay_the_fee_on_what_meters_saw(payer: FeePayer) -> None:
-    """What bob sold again passed no meter of his, so cem gets it from ann, and pays one fee."""
+def test_metered_contracts_pay_the_fee_on_metered_energy(payer: FeePayer) -> None:
+    """The resold energy never passes Bob's meter, so Cem gets it from Ann and pays one fee."""
     bench = bench_of(Settlement.METERED, payer)
     resell(bench)
     finish(bench, ann=5 * KWH, bob=-2 * KWH, cem=-3 * KWH)
@@ -190,9 +190,9 @@ def test_an_odd_fee_is_split_to_the_unit() -> None:
 
 
 @pytest.mark.parametrize("settlement", Settlement)
-def test_one_gate_comes_to_what_released_rules_come_to(settlement: Settlement) -> None:
-    """Who only buys or only sells in a slot has the same contracts, escrow and bill."""
-    found = []
+def test_one_gate_gives_the_same_result_as_the_released_rules(settlement: Settlement) -> None:
+    """A member that only buys or only sells has the same contracts, escrow and bill."""
+    result = []
     for payer in (FeePayer.EACH_BUYER, FeePayer.BUYER):
         bench = bench_of(settlement, payer)
         bench.accept(
@@ -205,8 +205,8 @@ def test_one_gate_comes_to_what_released_rules_come_to(settlement: Settlement) -
         names = ("ann", "bob", "cem", "dan")
         agreed = [(bench.contracts(name), bench.account(name)) for name in names]
         finish(bench, ann=3 * KWH, bob=KWH, cem=-5 * KWH, dan=-KWH)
-        found.append((agreed, [bench.bill(name) for name in names], bench.slot()))
-    assert found[0] == found[1]
+        result.append((agreed, [bench.bill(name) for name in names], bench.slot()))
+    assert result[0] == result[1]
 
 
 def test_ordering_too_much_and_cancelling_the_rest_does_not_pay() -> None:
@@ -231,7 +231,7 @@ def test_ordering_too_much_and_cancelling_the_rest_does_not_pay() -> None:
 
 
 def test_sealed_orders_at_later_gates() -> None:
-    """What was opened rests beside new seals, and counts as an open order."""
+    """A revealed order rests alongside new seals, and counts as an open order."""
     bench = bench_of(sealed_deposit_nano=UNIT // 100)
     orders = [OrderPayload(Side.BID, 200_000, size * KWH, 200_000, 0) for size in (1, 2, 3)]
     bench.accept(*(bench.seal("bob", order) for order in orders[:2]))

@@ -1,4 +1,4 @@
-"""Goal: every market with an order book settles on the ledger what its own function matched."""
+"""Every order-book market settles the trades of its own matching function on the ledger."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ PRICES = {
     "listing": (100_000,) * 2,
     "continuous": (200_000, 175_000),
 }
-"""Of bids at 0.30 and 0.25 that share an offer at 0.10, by hand."""
+"""Hand-computed results for bids at 0.30 and 0.25 that share an offer at 0.10."""
 
 
 def bench_of(name: str) -> Bench:
@@ -58,7 +58,7 @@ def test_trades_have_the_market_s_own_prices_up_to_the_bill(name: str) -> None:
 @pytest.mark.parametrize("name", ["listing", "continuous"])
 def test_nobody_gains_by_a_false_time(name: str) -> None:
     """Else the first would choose first, and the last would trade at the prices of others."""
-    found = []
+    result = []
     for submitted_ms in (0, 2, 2**62):
         bench = bench_of(name)
         bench.accept(
@@ -68,8 +68,8 @@ def test_nobody_gains_by_a_false_time(name: str) -> None:
             bench.bid("bob", 250_000, 500, submitted_ms=submitted_ms),
         )
         bench.walk(Phase.CLEARED)
-        found.append([bench.contracts(buyer) for buyer in ("ann", "bob")])
-    assert found[0] == found[1] == found[2]
+        result.append([bench.contracts(buyer) for buyer in ("ann", "bob")])
+    assert result[0] == result[1] == result[2]
 
 
 def test_a_later_gate_takes_the_price_that_rests() -> None:
@@ -82,7 +82,7 @@ def test_a_later_gate_takes_the_price_that_rests() -> None:
     assert bench.contracts("bob")[0].price_sum_micro_per_kwh == 2 * 200_000
 
 
-def test_more_money_than_can_be_added_up_stops_no_slot() -> None:
+def test_a_turnover_overflow_does_not_stall_the_slot() -> None:
     """Three members with unlimited credit could name it where a kWh costs thousands."""
     keys, names = SimulatedKeys(7), [f"home-{number}" for number in range(6)]
     bench = Bench(settled_by(Settlement.METERED, genesis_with(keys)), keys)

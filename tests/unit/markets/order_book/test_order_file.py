@@ -1,4 +1,4 @@
-"""Order files in, trade files out: what is read, what is refused, what is written to the byte."""
+"""Parsing and rejection of order files, and the exact bytes of trade files."""
 
 from __future__ import annotations
 
@@ -263,7 +263,7 @@ b3,bob,7,bid,500000,1,,
         (f",ann,{NOON},bid,45,1", "has no order_id; give every order one of its own"),
     ],
 )
-def test_a_problem_says_what_is_allowed_and_what_to_do(
+def test_a_problem_states_the_valid_range_and_the_remedy(
     tmp_path: Path, row: str, remedy: str
 ) -> None:
     (told,) = problems(tmp_path, f"{HEADER}\n{row}\n")
@@ -322,7 +322,7 @@ def test_files_that_are_no_order_files(tmp_path: Path, content: bytes, message: 
         "१२",
     ],
 )
-def test_slots_that_are_none(tmp_path: Path, slot: str) -> None:
+def test_invalid_slots(tmp_path: Path, slot: str) -> None:
     (told,) = problems(tmp_path, f"{HEADER}\nb1,ann,{slot},bid,1,1\n")
     assert "is neither a UTC time since 1970 nor a number" in told
 
@@ -330,7 +330,7 @@ def test_slots_that_are_none(tmp_path: Path, slot: str) -> None:
 @pytest.mark.parametrize(
     "text", ["1_000", "0x10", "\uff11\uff12", "1.000", "NaN", "inf", "9" * 5000, "--1"]
 )
-def test_numbers_that_are_none(tmp_path: Path, text: str) -> None:
+def test_invalid_numbers(tmp_path: Path, text: str) -> None:
     (told,) = problems(tmp_path, f"{HEADER}\nb1,ann,1,bid,{text},1\n")
     assert "price_micro_per_kwh" in told
     assert len(told) < 250
@@ -410,7 +410,7 @@ def test_a_failed_write_leaves_the_old_file(tmp_path: Path) -> None:
     assert sorted(entry.name for entry in tmp_path.iterdir()) == ["orders.csv", "trades.csv"]
 
 
-def test_a_place_that_cannot_be_written(tmp_path: Path) -> None:
+def test_an_unwritable_path(tmp_path: Path) -> None:
     with pytest.raises(StoreError, match="cannot be written: No such file"):
         write_trades(tmp_path / "absent" / "trades.csv", [])
 

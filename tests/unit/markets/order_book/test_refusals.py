@@ -1,4 +1,4 @@
-"""What an order book refuses, and how it says so: every problem at once, and nothing changed.
+"""Order-book validation reports all problems together and changes nothing.
 
 The compiled version checks in one pass and looks for words only when that fails; the plain version
 looks for words always. Both must refuse the same books with the same words.

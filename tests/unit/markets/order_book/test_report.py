@@ -31,7 +31,7 @@ PRICES = {
     "uniform": [0.16, 0.16],
     "pay-as-bid": [0.28, 0.28, 0.20, 0.20],
 }
-"""Of the drawn trades, by hand; the rule of a market is on its page without a row here."""
+"""Hand-computed prices of the plotted trades; the rule is checked for unlisted markets too."""
 
 
 def run_of(mechanism: str) -> RunResult:
@@ -47,7 +47,7 @@ def run_of(mechanism: str) -> RunResult:
 
 
 @pytest.mark.parametrize("mechanism", PRICES)
-def test_the_book_shows_what_is_paid(mechanism: str) -> None:
+def test_the_book_shows_the_trade_prices(mechanism: str) -> None:
     book = figures_of(parsed(run_of(mechanism)))["order-book"]
     paid = trace(book, "Price of the trades")
     assert paid["y"] == PRICES[mechanism]

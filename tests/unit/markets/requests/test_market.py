@@ -62,7 +62,7 @@ def test_the_cheapest_offers_are_accepted_until_the_request_is_met() -> None:
     assert bench.slot().reference_price_micro_per_kwh == (500 * 100_000 + 100 * 120_000) // 600
 
 
-def test_what_nobody_offers_cheaply_enough_comes_from_the_grid() -> None:
+def test_demand_without_an_affordable_offer_comes_from_the_grid() -> None:
     bench = RequestBench("ann", "sol")
     bench.gate({"ann": (400, 150_000)}, {"sol": (400, 150_001)})
     bench.settle({"ann": -400, "sol": 400})
@@ -70,7 +70,7 @@ def test_what_nobody_offers_cheaply_enough_comes_from_the_grid() -> None:
     assert bench.slot().grid_import_wh == 400
 
 
-def test_more_money_than_can_be_added_up_stops_no_slot() -> None:
+def test_a_turnover_overflow_does_not_stall_the_slot() -> None:
     """Nothing is held for requests, so four members could name it where a kWh costs thousands."""
     names = [f"home-{number}" for number in range(8)]
     bench = RequestBench(*names)
@@ -84,7 +84,7 @@ def test_more_money_than_can_be_added_up_stops_no_slot() -> None:
     assert (bench.slot(slot_s).trades, bench.slot(slot_s).orders) == (0, 8)
 
 
-def test_suppliers_are_told_what_is_requested_and_a_price() -> None:
+def test_the_call_publishes_the_demand_and_a_suggested_price() -> None:
     bench = RequestBench("ann", "ben", "sol")
     bench.accept(request(bench, "ann", 300), request(bench, "ben", 100))
     assert bench.call() is None
@@ -122,7 +122,7 @@ def test_a_slot_has_as_many_gates_as_the_operator_gives_it() -> None:
     assert bench.bill("ben").grid_import_wh == 100
 
 
-def test_a_later_request_takes_the_place_of_the_earlier_one() -> None:
+def test_a_later_request_replaces_the_earlier_one() -> None:
     bench = RequestBench("ann", "sol")
     bench.accept(request(bench, "ann", 300), request(bench, "ann", 200))
     bench.move(Phase.CLOSED)
@@ -132,7 +132,7 @@ def test_a_later_request_takes_the_place_of_the_earlier_one() -> None:
     assert traded_wh(bench, "ann", Side.BID) == [150]
 
 
-def test_a_request_can_be_taken_back() -> None:
+def test_a_request_can_be_cancelled() -> None:
     bench = RequestBench("ann", "sol")
     nonce = bench.party("ann").nonce + 1
     bench.accept(request(bench, "ann", 300))
@@ -145,7 +145,7 @@ def test_a_request_can_be_taken_back() -> None:
     assert bench.slot().trades == 0
 
 
-def test_taking_back_a_request_leaves_what_earlier_gates_agreed() -> None:
+def test_cancelling_a_request_keeps_the_contracts_of_earlier_gates() -> None:
     bench = RequestBench("ann", "sol")
     bench.gate({"ann": (300, MOST)}, {"sol": (300, 100_000)})
     bench.move(Phase.OPEN)
@@ -203,8 +203,8 @@ def test_nobody_offers_or_requests_more_than_its_devices_can_do() -> None:
     bench.accept(supply(bench, "sol", 50, 100_000))
 
 
-def test_who_offers_without_having_any_energy_earns_nothing() -> None:
-    """Con has no plant: Ann takes what it sold from the grid, and Con pays for its own load."""
+def test_an_offer_without_generation_earns_nothing() -> None:
+    """Con has no plant, so Ann buys that energy from the grid and Con pays for its own load."""
     bench = RequestBench("ann", "con")
     bench.gate({"ann": (200, MOST)}, {"con": (200, 100_000)})
     bench.settle({"ann": -200, "con": -100})
@@ -233,7 +233,7 @@ def test_other_markets_take_no_requests(kind: Kind) -> None:
     bench.refuse(request(bench, "ann", 100, kind=kind, market="lv2"), Verdict.MECHANISM_WRONG)
 
 
-def test_meters_decide_what_a_contract_comes_to() -> None:
+def test_meters_determine_the_settled_volume() -> None:
     """Sol gives 150 of the 300 Wh that it sold, so half of each contract counts."""
     bench = RequestBench("ann", "ben", "sol")
     bench.gate({"ann": (200, MOST), "ben": (100, MOST)}, {"sol": (300, 100_000)})
@@ -244,7 +244,7 @@ def test_meters_decide_what_a_contract_comes_to() -> None:
 
 
 def test_requesting_more_than_is_needed_gains_nothing() -> None:
-    """Ben requests ten times what it needs: of its contracts only a tenth counts."""
+    """Ben requests ten times its demand, so only a tenth of its contracts is settled."""
     honest, greedy = (RequestBench("ann", "ben", "sol") for _ in range(2))
     honest.gate({"ann": (200, MOST), "ben": (200, MOST)}, {"sol": (200, 150_000)})
     greedy.gate({"ann": (200, MOST), "ben": (2_000, MOST)}, {"sol": (200, 150_000)})
@@ -255,7 +255,7 @@ def test_requesting_more_than_is_needed_gains_nothing() -> None:
     assert bought_wh == [100, 18]
 
 
-def test_what_the_grid_cannot_carry_takes_nothing_from_the_rest() -> None:
+def test_curtailment_does_not_reduce_the_remaining_volume() -> None:
     """Sol feeds in 100 Wh less, as the line asks; the other 200 Wh count."""
     bench = RequestBench("ann", "ben", "sol")
     bench.gate({"ann": (200, MOST), "ben": (100, MOST)}, {"sol": (300, 100_000)})
@@ -265,7 +265,7 @@ def test_what_the_grid_cannot_carry_takes_nothing_from_the_rest() -> None:
     assert (bench.bill("ann").bought_wh, bench.bill("ben").bought_wh) == (200, 0)
 
 
-def test_what_a_seller_did_not_sell_may_stay_in_its_battery() -> None:
+def test_unsold_energy_may_stay_in_the_sellers_battery() -> None:
     bench = RequestBench("ann", "sol")
     bench.gate({"ann": (200, MOST)}, {"sol": (300, 100_000)})
     bench.settle({"ann": -200, "sol": 200})

@@ -1,4 +1,4 @@
-"""Rules of a community over time: who takes part how far, and what does not fit together."""
+"""A community's participation factors and shares over time, and inconsistent rules."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ def share(
     return Share(meter, plant, since_s, until_s, ppm)
 
 
-def test_surplus_is_split_by_what_plants_fed_in() -> None:
+def test_surplus_is_split_in_proportion_to_feed_in() -> None:
     community = Community(rules(), ["a", "sun", "wind"])
-    found = community.split(0, [0, 3_000, 1_000], [2_000, 0, 0])
-    assert found == Allocation([2_000, 0, 0], [0, 1_500, 500])
+    result = community.split(0, [0, 3_000, 1_000], [2_000, 0, 0])
+    assert result == Allocation([2_000, 0, 0], [0, 1_500, 500])
 
 
 def test_a_factor_counts_for_both_registers_and_rounds_down() -> None:
     half = [Participation("a", 0, ALWAYS_S, 50, 1), Participation("sun", 0, ALWAYS_S, 33, 1)]
-    found = Community(rules(participations=half), METERS).split(0, [0, 0, 1_000], [101, 900, 0])
+    result = Community(rules(participations=half), METERS).split(0, [0, 0, 1_000], [101, 900, 0])
     # 330 of 1,000 Wh for needs of 50 and 900
-    assert found == Allocation([17, 313, 0], [0, 0, 330])
+    assert result == Allocation([17, 313, 0], [0, 0, 330])
 
 
 def test_participation_ends_with_its_last_moment() -> None:
@@ -54,7 +54,7 @@ def test_participation_ends_with_its_last_moment() -> None:
     assert allocated == {0: 0, 50: 0, 100: 10, 150: 10, 200: 0, 250: 0, 300: 0}
 
 
-def test_shares_change_over_time_in_any_order_of_questions() -> None:
+def test_shares_change_over_time_in_any_order_of_queries() -> None:
     over_time = [share("a", 500_000, until_s=100), share("a", 100_000, since_s=100)]
     community = Community(rules(SharingKey.STATIC, shares=over_time), METERS)
     allocated = [
@@ -68,7 +68,7 @@ def test_every_key_reads_its_own_terms() -> None:
     fed_in, taken = [0, 0, 100], [80, 60, 0]
     halves = [share("a", 500_000), share("b", 100_000)]
     pairs = [share("a", 200_000, "sun"), share("b", 800_000, "sun")]
-    found = {
+    result = {
         key: Community(rules(key, members, shares), METERS).split(0, fed_in, taken).allocated_wh[:2]
         for key, shares in (
             (SharingKey.DYNAMIC, []),
@@ -78,7 +78,7 @@ def test_every_key_reads_its_own_terms() -> None:
             (SharingKey.PAIRS, pairs),
         )
     }
-    assert found == {
+    assert result == {
         SharingKey.DYNAMIC: [57, 43],
         SharingKey.STATIC: [50, 10],
         SharingKey.STATIC_THEN_DYNAMIC: [65, 35],

@@ -1,4 +1,4 @@
-"""Files of sharing: what is read, split, written and compared; every refusal names its line."""
+"""Reading, allocating, writing and comparing sharing files; every error names its line."""
 
 from __future__ import annotations
 
@@ -55,17 +55,17 @@ def complaints(error: pytest.ExceptionInfo[InputError]) -> list[str]:
 
 
 def test_quarters_are_split_one_by_one(tmp_path: Path) -> None:
-    found = shared(tmp_path)
-    assert found.metered.meters == ["ada", "sun"]
-    assert found.allocated_wh.tolist() == [[300, 0], [600, 0]]
-    assert found.surplus_wh.tolist() == [[0, 900], [0, 0]]
+    result = shared(tmp_path)
+    assert result.metered.meters == ["ada", "sun"]
+    assert result.allocated_wh.tolist() == [[300, 0], [600, 0]]
+    assert result.surplus_wh.tolist() == [[0, 900], [0, 0]]
 
 
-def test_an_hour_shares_what_its_quarters_cannot(tmp_path: Path) -> None:
-    found = allocate(DYNAMIC, by_hour(read_metered(written(tmp_path, QUARTERS), UTC)))
-    assert found.metered.labels == ["2024-06-01 12:00"]
-    assert found.allocated_wh.tolist() == [[1200, 0]]
-    assert found.surplus_wh.tolist() == [[0, 600]]
+def test_hourly_netting_shares_more_than_quarter_hours(tmp_path: Path) -> None:
+    result = allocate(DYNAMIC, by_hour(read_metered(written(tmp_path, QUARTERS), UTC)))
+    assert result.metered.labels == ["2024-06-01 12:00"]
+    assert result.allocated_wh.tolist() == [[1200, 0]]
+    assert result.surplus_wh.tolist() == [[0, 600]]
 
 
 def test_semicolons_bring_decimal_commas(tmp_path: Path) -> None:
@@ -73,21 +73,21 @@ def test_semicolons_bring_decimal_commas(tmp_path: Path) -> None:
     assert shared(tmp_path, text).surplus_wh.tolist() == [[484, 0]]
 
 
-def test_the_hour_that_comes_twice_is_told_apart_meter_by_meter(tmp_path: Path) -> None:
+def test_the_repeated_hour_is_resolved_per_meter(tmp_path: Path) -> None:
     rows = "".join(
         f"2024-10-27 {hour},{meter},1,{wh}\n"
         for meter in "ab"
         for hour, wh in (("01:00", 0), ("02:00", 1), ("02:00", 2), ("03:00", 0))
     )
     text = "start,meter,import_wh,export_wh\n" + rows
-    found = read_metered(written(tmp_path, text), VIENNA)
-    assert [later - found.starts_s[0] for later in found.starts_s] == [0, 3600, 7200, 10_800]
-    assert found.amounts["export"][:, 0].tolist() == [0, 1, 2, 0]
+    result = read_metered(written(tmp_path, text), VIENNA)
+    assert [later - result.starts_s[0] for later in result.starts_s] == [0, 3600, 7200, 10_800]
+    assert result.amounts["export"][:, 0].tolist() == [0, 1, 2, 0]
     with pytest.raises(InputError, match="a has 2024-10-27 02:00 twice"):
         read_metered(written(tmp_path, text), UTC)
 
 
-def test_all_that_is_wrong_is_told_with_its_line(tmp_path: Path) -> None:
+def test_all_problems_are_reported_with_their_lines(tmp_path: Path) -> None:
     text = """\
 start,meter,import_wh,export_wh
 yesterday,a,1,0
@@ -98,11 +98,11 @@ yesterday,a,1,0
 """
     with pytest.raises(InputError) as error:
         read_metered(written(tmp_path, text), UTC)
-    found = complaints(error)
-    assert [each.partition(": ")[0] for each in found] == [f"meters.csv:{n}" for n in range(2, 7)]
+    result = complaints(error)
+    assert [each.partition(": ")[0] for each in result] == [f"meters.csv:{n}" for n in range(2, 7)]
     for words, complaint in zip(
         ("'yesterday' is no time", "has no meter", "'-1'", "'much'", "'99999999999'"),
-        found,
+        result,
         strict=True,
     ):
         assert words in complaint
@@ -177,7 +177,7 @@ a,,,,,,sun
 """
     with pytest.raises(InputError) as error:
         read_terms(written(tmp_path, text, "terms.csv"), UTC)
-    found = complaints(error)
+    result = complaints(error)
     expected = (
         (2, "has no meter"),
         (2, "from '2024-02-30' is no day"),
@@ -188,20 +188,20 @@ a,,,,,,sun
         (6, "is the share of a plant"),
         (7, "names a plant and no share_percent"),
     )
-    assert len(found) == len(expected)
-    for complaint, (line, words) in zip(found, expected, strict=True):
+    assert len(result) == len(expected)
+    for complaint, (line, words) in zip(result, expected, strict=True):
         assert complaint.startswith(f"terms.csv:{line}: {words}")
 
 
 def test_a_split_agrees_with_itself(tmp_path: Path) -> None:
-    found = shared(tmp_path)
-    write_allocations(tmp_path / "out.csv", found)
+    result = shared(tmp_path)
+    write_allocations(tmp_path / "out.csv", result)
     assert (tmp_path / "out.csv").read_text().splitlines()[:3] == [
         "start,meter,import_wh,allocated_wh,export_wh,surplus_wh",
         "2024-06-01 12:00,ada,300,300,0,0",
         "2024-06-01 12:00,sun,0,0,1200,900",
     ]
-    assert list(differences(found, tmp_path / "out.csv", UTC)) == []
+    assert list(differences(result, tmp_path / "out.csv", UTC)) == []
 
 
 def test_names_of_meters_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
@@ -217,12 +217,12 @@ start,meter,allocated_kwh,surplus_kwh
 2024-06-01 12:30,eve,0.005,0
 """
     path = written(tmp_path, theirs, "operator.csv")
-    found = shared(tmp_path)
+    result = shared(tmp_path)
     late = Difference("2024-06-01 12:15", "ada", "allocated", 600, None)
     new = Difference("2024-06-01 12:30", "eve", "allocated", None, 5)
-    assert list(differences(found, path, UTC)) == [
+    assert list(differences(result, path, UTC)) == [
         Difference("2024-06-01 12:00", "ada", "allocated", 300, 301),
         late,
         new,
     ]
-    assert list(differences(found, path, UTC, tolerance_wh=1)) == [late, new]
+    assert list(differences(result, path, UTC, tolerance_wh=1)) == [late, new]

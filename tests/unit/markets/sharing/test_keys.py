@@ -16,11 +16,11 @@ from gridpact.markets.sharing.keys import (
 HALF_THIRD_FIFTH = [500_000, 300_000, 200_000]
 
 
-def test_static_leaves_what_a_meter_does_not_take_of_its_share() -> None:
+def test_static_does_not_reallocate_unused_shares() -> None:
     assert static(10_000, [6_000, 3_000, 1_000], HALF_THIRD_FIFTH) == [5_000, 3_000, 1_000]
 
 
-def test_dynamic_follows_what_meters_take() -> None:
+def test_dynamic_is_proportional_to_consumption() -> None:
     assert dynamic(10_000, [6_000, 3_000, 1_000]) == [6_000, 3_000, 1_000]
     assert dynamic(5_000, [6_000, 3_000, 1_000]) == [3_000, 1_500, 500]
 
@@ -40,12 +40,12 @@ def test_shares_below_the_whole_leave_the_rest_to_the_grid() -> None:
     assert static(1_000, [1_000, 1_000], [300_000, 200_000]) == [300, 200]
 
 
-def test_shares_above_the_whole_are_our_own_mistake() -> None:
+def test_shares_above_100_percent_violate_an_invariant() -> None:
     with pytest.raises(InvariantError):
         static(1_000, [1_000, 1_000], [600_000, 600_000])
 
 
-def test_the_rest_of_fixed_shares_goes_to_who_needs_more() -> None:
+def test_unused_fixed_shares_go_to_unmet_consumption() -> None:
     # static leaves 6,000 of the first and all of the second's 2,000
     allocated = static_then_dynamic(10_000, [2_000, 9_000, 3_000], [800_000, 200_000, 0])
     # 6,000 for needs of 7,000 and 3,000

@@ -122,8 +122,8 @@ def test_a_slot_without_room_for_a_price_is_with_the_grid() -> None:
         for name, energies in (("ann", (600, 0)), ("sun", (0, 900)))
     }
     draft = Draft(bench.application.state, 0)
-    found = divide(draft, bench.genesis.markets[0], SLOT, slot, seen)
-    assert (found.lines, found.price_micro_per_kwh) == ({}, None)
+    result = divide(draft, bench.genesis.markets[0], SLOT, slot, seen)
+    assert (result.lines, result.price_micro_per_kwh) == ({}, None)
 
 
 def test_orders_are_refused() -> None:

@@ -28,12 +28,12 @@ def rules(folder: Path, market: str) -> SharingRules:
     return rules_of(load_scenario(write_scenario(folder, text)))
 
 
-def test_the_usual_is_the_dynamic_key_in_the_middle_of_the_band(tmp_path: Path) -> None:
+def test_the_default_is_the_dynamic_key_in_the_middle_of_the_band(tmp_path: Path) -> None:
     assert rules(tmp_path, "") == SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])
 
 
 def test_shares_and_participation_name_participants(tmp_path: Path) -> None:
-    found = rules(
+    result = rules(
         tmp_path,
         """
 key = "static"
@@ -42,7 +42,7 @@ shares = { home-0 = 62.5, home-2 = 0.0001 }
 participation_percent = { home-1 = 40 }
 """,
     )
-    assert found == SharingRules(
+    assert result == SharingRules(
         SharingKey.STATIC,
         120_000,
         [Participation("home-1.meter", 0, ALWAYS_S, 40, QUANTITY_MAX)],
@@ -54,10 +54,10 @@ participation_percent = { home-1 = 40 }
 
 
 def test_plants_and_groups_have_tables_of_their_own(tmp_path: Path) -> None:
-    found = rules(tmp_path, 'key = "pairs"\n[market.shares.home-1]\nhome-0 = 30')
-    assert found.shares == [Share("home-0.meter", "home-1.meter", 0, ALWAYS_S, 300_000)]
-    found = rules(tmp_path, 'key = "priority"\npriority = { home-2 = 1 }')
-    assert found.participations == [Participation("home-2.meter", 0, ALWAYS_S, 100, 1)]
+    result = rules(tmp_path, 'key = "pairs"\n[market.shares.home-1]\nhome-0 = 30')
+    assert result.shares == [Share("home-0.meter", "home-1.meter", 0, ALWAYS_S, 300_000)]
+    result = rules(tmp_path, 'key = "priority"\npriority = { home-2 = 1 }')
+    assert result.participations == [Participation("home-2.meter", 0, ALWAYS_S, 100, 1)]
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_plants_and_groups_have_tables_of_their_own(tmp_path: Path) -> None:
         ("price_micro_per_kwh = -1", "a whole number from 0"),
     ],
 )
-def test_what_does_not_fit_is_named(tmp_path: Path, market: str, words: str) -> None:
+def test_invalid_settings_are_reported(tmp_path: Path, market: str, words: str) -> None:
     with pytest.raises(InputError) as error:
         rules(tmp_path, market)
     assert words in str(error.value)

@@ -91,11 +91,14 @@ class OrderSender:
             )
             self.dry.count((quote.participant_id for quote in new), verdicts)
             sent = zip(new, verdicts, strict=True)
-            accepted = {quote.participant_id for quote, verdict in sent if verdict == Verdict.ACCEPTED}
+            accepted = {
+                quote.participant_id for quote, verdict in sent if verdict == Verdict.ACCEPTED
+            }
         booked = [quote for quote in arrived if quote.participant_id in accepted | resting]
         if MARKETS[scenario.mechanism].timed:
             booked = [
-                replace(quote, submitted_ms=int(quote.participant_id in accepted)) for quote in booked
+                replace(quote, submitted_ms=int(quote.participant_id in accepted))
+                for quote in booked
             ]
         return tuple(booked)
 

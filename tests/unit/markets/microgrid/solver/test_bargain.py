@@ -1,4 +1,4 @@
-"""What a bargain promises, on random windows; the sums behind it, on days."""
+"""Properties of the bargaining solution on random windows, and its totals on example days."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ def test_prices_are_the_nearest_to_the_middle() -> None:
     assert away == pytest.approx(0.0, abs=1e-12)
 
 
-def test_who_does_not_trade_is_paid_on_the_side() -> None:
+def test_a_microgrid_without_trade_gets_a_side_payment() -> None:
     flows = proportional_flows(np.array([2.0, -2.0, 0.0]))
     prices, side = pair_prices(flows, np.array([0.2, -0.3, 0.1]), 0.1)
     assert side[2] == pytest.approx(0.1)
@@ -146,8 +146,8 @@ def test_who_does_not_trade_is_paid_on_the_side() -> None:
     assert not proportional_flows(np.zeros(3)).any()
 
 
-def test_rolling_with_perfect_forecasts_costs_what_one_clearing_does() -> None:
-    """And what trade is worth before and after each hour adds up to equal gains of the day."""
+def test_rolling_with_perfect_forecasts_costs_the_same_as_one_clearing() -> None:
+    """The transfers from the remaining value of trade also sum to equal daily gains."""
     terms, bids = standin()
     day, whole = roll(terms, bids), clear_microgrids(terms, bids)
     assert day.costs.sum() == pytest.approx(whole.together.cost, rel=1e-8)

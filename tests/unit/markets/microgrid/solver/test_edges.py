@@ -86,15 +86,15 @@ def test_missing_end_content_costs_its_price_and_no_more() -> None:
     """Nothing can charge, 700 of 1000 Wh are missing: 0.7 kWh at 2 each. Feasible all the same."""
     bid = bid_of([0], [0], content_wh=(0, 1000, 300, 1000))
     terms = terms_of(1, end_micro_per_kwh=2_000_000)
-    found = solve_alone(programme_of(terms, [bid]))
-    assert found.cost == pytest.approx(1.4)
-    assert found.plan_kwh[0, 0, Column.MISSING] == pytest.approx(0.7)
+    solution = solve_alone(programme_of(terms, [bid]))
+    assert solution.cost == pytest.approx(1.4)
+    assert solution.plan_kwh[0, 0, Column.MISSING] == pytest.approx(0.7)
 
 
-def test_a_cheap_end_price_sells_what_is_stored() -> None:
+def test_a_low_end_price_sells_the_stored_energy() -> None:
     bid = bid_of([0], [0], flow_wh=1000, content_wh=(0, 1000, 1000, 1000))
-    found = solve_alone(programme_of(terms_of(1, end_micro_per_kwh=40_000), [bid]))
-    assert found.cost == pytest.approx(0.04 - 0.045)
+    solution = solve_alone(programme_of(terms_of(1, end_micro_per_kwh=40_000), [bid]))
+    assert solution.cost == pytest.approx(0.04 - 0.045)
     kept = solve_alone(programme_of(terms_of(1, end_micro_per_kwh=50_000), [bid]))
     assert kept.cost == pytest.approx(0.0, abs=1e-9)
 
@@ -103,9 +103,9 @@ def test_storage_without_capacity_and_storage_without_flow() -> None:
     still = bid_of([1000, 0], [0, 800], flow_wh=500)
     full = bid_of([1000, 0], [0, 800], content_wh=(0, 2000, 900, 900))
     for bid in (still, full):
-        found = solve_alone(programme_of(terms_of(2), [bid]))
-        assert not found.plan_kwh[..., [Column.CHARGE, Column.DISCHARGE]].round(6).any()
-        assert found.cost == pytest.approx(0.15 + 0.5 * 0.05 - 0.8 * 0.045)
+        solution = solve_alone(programme_of(terms_of(2), [bid]))
+        assert not solution.plan_kwh[..., [Column.CHARGE, Column.DISCHARGE]].round(6).any()
+        assert solution.cost == pytest.approx(0.15 + 0.5 * 0.05 - 0.8 * 0.045)
 
 
 @given(windows(price_min=-100_000))
@@ -121,18 +121,18 @@ def test_charging_and_discharging_at_once_never_pays(window: Window) -> None:
     for solve in (solve_together, solve_alone):
         programme = programme_of(*window)
         price, energy = scales(programme)
-        found = solve(programme)
-        plan = found.plan_kwh
+        solution = solve(programme)
+        plan = solution.plan_kwh
         sold_twice = np.minimum(plan[..., Column.SELL], plan[..., Column.PURCHASE])
         assert (sold_twice <= 1e-9 * energy).all()
         cycled = np.minimum(plan[..., Column.CHARGE], plan[..., Column.DISCHARGE])
         assert (cycled[:, ~export_costs] <= 1e-6 * energy).all()
-        worth = cycled * np.abs(found.duals[..., Row.GREEN])
+        worth = cycled * np.abs(solution.duals[..., Row.GREEN])
         assert (worth <= 1e-6 * price * energy).all()
 
 
 def test_worthless_stored_energy_is_neither_cycled_nor_lost_from_the_balance() -> None:
-    """Nothing to curtail and nothing to earn: what a cycle would lose is exported."""
+    """With nothing to curtail and nothing to earn, the avoided cycling loss is exported."""
     terms = terms_of(
         3,
         retail_micro_per_kwh=[0] * 3,
@@ -142,37 +142,37 @@ def test_worthless_stored_energy_is_neither_cycled_nor_lost_from_the_balance() -
     )
     idle = bid_of([0] * 3, [0] * 3, flow_wh=10, content_wh=(0, 30, 1, 0), permille=700)
     for solve in (solve_together, solve_alone):
-        found = solve(programme_of(terms, [idle]))
+        solution = solve(programme_of(terms, [idle]))
         cycled = np.minimum(
-            found.plan_kwh[..., Column.CHARGE], found.plan_kwh[..., Column.DISCHARGE]
+            solution.plan_kwh[..., Column.CHARGE], solution.plan_kwh[..., Column.DISCHARGE]
         )
         assert cycled.max() < 1e-12
-        assert found.missing_kwh < 1e-10
+        assert solution.missing_kwh < 1e-10
 
 
 def test_negative_prices_fill_the_load_from_the_grid() -> None:
     terms = terms_of(1, retail_micro_per_kwh=[-20_000], feed_in_micro_per_kwh=[-30_000])
     bid = bid_of([1000], [500], flow_wh=400, content_wh=(0, 800, 0, 0), demand_wh=[0])
-    found = solve_alone(programme_of(terms, [bid]))
-    assert found.cost == pytest.approx(-0.02)
-    assert found.plan_kwh[0, 0, Column.EXPORT] == pytest.approx(0.0, abs=1e-6)
+    solution = solve_alone(programme_of(terms, [bid]))
+    assert solution.cost == pytest.approx(-0.02)
+    assert solution.plan_kwh[0, 0, Column.EXPORT] == pytest.approx(0.0, abs=1e-6)
 
 
 def test_without_fee_net_trade_is_reported() -> None:
     terms, bids = standin()
     free = changed(terms, fee_per_side_micro_per_kwh=0)
-    found = solve_together(programme_of(free, bids))
-    plan = found.plan_kwh
+    solution = solve_together(programme_of(free, bids))
+    plan = solution.plan_kwh
     assert np.minimum(plan[..., Column.SELL], plan[..., Column.PURCHASE]).max() == 0.0
-    assert np.abs(found.net_sales_kwh.sum(axis=0)).max() < 1e-6
-    assert found.cost < solve_together(programme_of(terms, bids)).cost
+    assert np.abs(solution.net_sales_kwh.sum(axis=0)).max() < 1e-6
+    assert solution.cost < solve_together(programme_of(terms, bids)).cost
 
 
 def test_green_energy_serves_the_demand_for_it_first() -> None:
-    """Also where a shortage costs nothing, so that the plan says who was short."""
+    """This also holds if a shortage costs nothing, so that the plan shows the true shortage."""
     terms = terms_of(1, feed_in_micro_per_kwh=[0])
-    found = solve_alone(programme_of(terms, [bid_of([1000], [400], shortage=0)]))
-    plan = found.plan_kwh[0, 0]
+    solution = solve_alone(programme_of(terms, [bid_of([1000], [400], shortage=0)]))
+    plan = solution.plan_kwh[0, 0]
     assert plan[Column.GREEN_DEMANDED] == pytest.approx(0.4)
     assert plan[Column.GREEN_OTHER] == pytest.approx(0.0, abs=1e-9)
 
@@ -190,7 +190,7 @@ def test_huge_and_tiny_microgrids_in_one_window() -> None:
     assert cleared.gains[0] == pytest.approx(cleared.gains[1], abs=1e-9)
 
 
-def test_nobody_dares_what_contradicts_itself() -> None:
+def test_inconsistent_bids_are_rejected() -> None:
     terms = terms_of(2)
     bid = bid_of([1000, 1000], [0, 0])
     with pytest.raises(InputError) as refused:
@@ -217,7 +217,7 @@ def test_nobody_dares_what_contradicts_itself() -> None:
 
 
 @pytest.mark.parametrize("number", [float("nan"), float("inf")])
-def test_what_is_not_finite_stops_at_the_door(number: float) -> None:
+def test_non_finite_inputs_are_rejected(number: float) -> None:
     bid = changed(bid_of([1000], [0]), renewable_wh=[number])
     with pytest.raises(InputError, match="Expected `int`, got `float`"):
         clear_microgrids(terms_of(1), [bid])

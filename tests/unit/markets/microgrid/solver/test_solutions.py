@@ -1,4 +1,4 @@
-"""Solutions are feasible, optimal by their own duals, and the same whoever solves."""
+"""Solutions are feasible, certified optimal by their duals, and independent of the solver."""
 
 from __future__ import annotations
 
@@ -35,19 +35,19 @@ Window = tuple[MicrogridTerms, list[MicrogridBid]]
 
 @given(windows())
 @settings(max_examples=150)
-def test_plans_keep_all_rules_and_duals_prove_them_best(window: Window) -> None:
+def test_plans_are_feasible_and_duals_prove_optimality(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
-    for found, solved in (
+    for solution, solved in (
         (solve_together(programme), programme),
         (solve_alone(programme), alone(programme)),
     ):
-        assert (found.plan_kwh >= solved.lower).all()
-        assert (found.plan_kwh <= solved.upper).all()
-        assert found.missing_kwh <= 1e-9 * energy
-        assert -GAP_LAST <= found.gap <= GAP_LAST  # below 0 by rounding
-        assert found.dual_residual <= 1e-3 * price
-        assert found.costs.sum() >= found.bounds.sum() - 1e-9 * price * energy
+        assert (solution.plan_kwh >= solved.lower).all()
+        assert (solution.plan_kwh <= solved.upper).all()
+        assert solution.missing_kwh <= 1e-9 * energy
+        assert -GAP_LAST <= solution.gap <= GAP_LAST  # below 0 by rounding
+        assert solution.dual_residual <= 1e-3 * price
+        assert solution.costs.sum() >= solution.bounds.sum() - 1e-9 * price * energy
 
 
 @given(windows())
@@ -56,11 +56,11 @@ def test_both_solvers_find_one_cost(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
     near = 1e-6 * price * energy * programme.constants[..., 0].size
-    found = [solve(programme) for solve in (by_piqp, by_clarabel)]
-    for one in found:
+    solution = [solve(programme) for solve in (by_piqp, by_clarabel)]
+    for one in solution:
         if is_good(programme, one):
             assert one.cost == pytest.approx(solve_together(programme).cost, abs=near)
-    assert any(is_good(programme, one, GAP_LAST) for one in found)
+    assert any(is_good(programme, one, GAP_LAST) for one in solution)
 
 
 def rounded_bounds(solved: Programme, found: Solution) -> np.ndarray:
@@ -87,15 +87,15 @@ def test_rounded_duals_still_prove_the_optimum(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
     rounding = 1e-9 * np.abs(programme.upper).sum(axis=(1, 2)) + 1e-9 * price * energy
-    found = solve_together(programme)
-    unproved = found.cost - rounded_bounds(programme, found).sum()
-    assert unproved <= 1e-6 * found.turnovers.sum() + rounding.sum()
+    solution = solve_together(programme)
+    unproved = solution.cost - rounded_bounds(programme, solution).sum()
+    assert unproved <= 1e-6 * solution.turnovers.sum() + rounding.sum()
     apart = solve_alone(programme)
     each = apart.costs.sum(axis=1) - rounded_bounds(alone(programme), apart)
     assert (each <= 1e-6 * apart.turnovers + rounding).all()
 
 
-def test_what_can_be_missing_counts_in_whole_wh_as_in_certificates() -> None:
+def test_the_final_slack_is_bounded_in_whole_wh_as_in_certificates() -> None:
     """Of 20.3 Wh at the end 19.3 are short of the least: at most 20 are missing."""
     storage = changed(
         bid_of([9], [0]).storage,
@@ -114,24 +114,24 @@ def test_duals_are_prices() -> None:
     """The cost is convex in load, generation and start: a kWh more costs no less than the dual
     says, a kWh less saves no more."""
     programme = programme_of(*standin())
-    found = solve_together(programme)
+    solution = solve_together(programme)
     for row in range(3):
         change = []
         for energy in (-1.0, 1.0):
             other = replace(programme, constants=programme.constants.copy())
             other.constants[1, 0, row] += energy
-            change.append(solve_together(other).cost - found.cost)
-        assert -change[0] - 1e-5 <= found.duals[1, 0, row] <= change[1] + 1e-5
+            change.append(solve_together(other).cost - solution.cost)
+        assert -change[0] - 1e-5 <= solution.duals[1, 0, row] <= change[1] + 1e-5
         assert change[1] + change[0] < 0.02
 
 
 def test_wrong_duals_prove_less() -> None:
     programme = programme_of(*standin())
-    found = solve_together(programme)
+    solution = solve_together(programme)
     from gridpact.markets.microgrid.solver.solution import evaluate_solution
 
     worse = evaluate_solution(
-        programme, "none", "", 0, found.plan_kwh, found.duals + 0.01, found.balance_duals
+        programme, "none", "", 0, solution.plan_kwh, solution.duals + 0.01, solution.balance_duals
     )
     assert worse.gap > 1e-4
     assert not is_good(programme, worse)
@@ -204,10 +204,10 @@ def test_a_failed_solver_is_followed_by_the_next(monkeypatch: pytest.MonkeyPatch
 def test_order_of_microgrids_permutes_plan_and_duals() -> None:
     terms, bids = standin()
     order = [2, 0, 3, 1]
-    found = solve_together(programme_of(terms, bids))
+    solution = solve_together(programme_of(terms, bids))
     turned = solve_together(programme_of(terms, [bids[place] for place in order]))
-    assert turned.cost == pytest.approx(found.cost, rel=1e-10)
-    np.testing.assert_allclose(turned.duals[:, :, :2], found.duals[order][:, :, :2], atol=1e-2)
+    assert turned.cost == pytest.approx(solution.cost, rel=1e-10)
+    np.testing.assert_allclose(turned.duals[:, :, :2], solution.duals[order][:, :, :2], atol=1e-2)
 
 
 def test_programmes_share_their_fields() -> None:

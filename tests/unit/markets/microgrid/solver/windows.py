@@ -14,7 +14,7 @@ from gridpact.markets.microgrid.io.window import load_microgrids
 
 STANDIN = Path(__file__).parents[5] / "src/gridpact/data/microgrids/aeps22.json"
 UWH = 10**6
-"""In a Wh."""
+"""Micro-Wh per Wh."""
 
 
 def standin() -> tuple[MicrogridTerms, list[MicrogridBid]]:

@@ -1,4 +1,4 @@
-"""Goal: trades become contracts of both sides, by hand-computed numbers, and the rest is freed."""
+"""Trades become contracts of both sides with hand-computed amounts; other escrow is released."""
 
 from __future__ import annotations
 
@@ -182,7 +182,7 @@ def test_equal_offers_share_in_proportion(swapped: bool) -> None:
 def test_under_the_rule_of_time_the_signed_time_counts_and_then_the_id(
     bob_ms: int, eve_ms: int, first: str, swapped: bool
 ) -> None:
-    """Never the place in the block."""
+    """The position in the block never decides."""
     bench = market("ann", "bob", "eve", tie=TieRule.TIME)
     offers = [
         bench.offer("bob", 100_000, 300, submitted_ms=bob_ms),
@@ -236,7 +236,7 @@ def test_each_slot_of_a_range_clears_on_its_own() -> None:
 def test_with_more_energy_than_one_clearing_takes_nobody_trades_and_all_are_freed(
     side: Side, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Orders alone cannot make a slot stand still; at the bound itself it clears as ever."""
+    """Orders alone cannot stall a slot; exactly at the bound it clears normally."""
     monkeypatch.setattr(integer, "ENERGY_TOTAL_MAX", 1_000)
     other = Side.OFFER if side == Side.BID else Side.BID
     for last_wh, traded_wh in ((400, 500), (401, 0)):

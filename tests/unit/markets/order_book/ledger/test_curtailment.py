@@ -1,4 +1,4 @@
-"""Goal: what the grid cannot carry is lost on both sides, named on both bills, paid by nobody.
+"""Curtailed energy is removed from both sides, shown on both bills and not paid for.
 
 Import 0.30, export 0.08, network fee 0.02 per kWh; every member starts with 10.
 """
@@ -76,7 +76,7 @@ def report(bench: Bench, **net_wh: int) -> None:
 
 
 def settled(bench: Bench, ann: int, bob: int, dan: int) -> dict[str, list[BillLine]]:
-    """The lines of everybody's bill when the meters have said this."""
+    """Return every member's bill lines for the given readings."""
     bench.walk(Phase.DELIVERED)
     report(bench, ann=ann, bob=bob, dan=dan)
     bench.walk(Phase.SETTLED)
@@ -90,7 +90,7 @@ def settled(bench: Bench, ann: int, bob: int, dan: int) -> dict[str, list[BillLi
 # Both sides
 
 
-def test_it_waits_for_the_barrier_and_then_stands_on_both_contracts(bench: Bench) -> None:
+def test_curtailment_applies_to_both_contracts_at_the_barrier(bench: Bench) -> None:
     before = {member: bench.account(member) for member in ("ann", "bob", "dan")}
     bench.accept(bench.curtailment((0, 200, "line-7")))
     assert cuts(bench, "ann") == [(0, 0, ""), (1, 0, "")]
@@ -113,7 +113,7 @@ def test_nothing_else_of_a_contract_changes(bench: Bench) -> None:
     assert bench.contracts("bob") == [changed]
 
 
-def test_several_trades_lose_at_several_places(bench: Bench) -> None:
+def test_several_trades_are_curtailed_by_different_constraints(bench: Bench) -> None:
     bench.accept(bench.curtailment((1, 300, "bus-2"), (0, 200, "line-7")))
     bench.move(Phase.DELIVERED)
     assert cuts(bench, "ann") == [(0, 200, "line-7"), (1, 300, "bus-2")]
@@ -153,7 +153,7 @@ def test_any_barrier_puts_it_in_force(bench: Bench) -> None:
 # Money
 
 
-def test_what_is_carried_is_paid_and_what_is_not_is_named(bench: Bench) -> None:
+def test_delivered_energy_is_paid_and_curtailed_energy_is_itemised(bench: Bench) -> None:
     """Of the 600 sold, 200 stay with Bob: he feeds in 400; Ann has to take 200 from the grid."""
     bench.accept(bench.curtailment((0, 200, "line-7")))
     lines = settled(bench, -901, 400, 301)
@@ -178,14 +178,14 @@ def test_what_is_carried_is_paid_and_what_is_not_is_named(bench: Bench) -> None:
     assert bench.system("network.north") == 14_020_000
 
 
-def test_who_feeds_in_all_the_same_gets_the_tariff_for_it(bench: Bench) -> None:
-    """The line has no money; what the meter saw beyond the rest is a surplus like any other."""
+def test_feed_in_despite_curtailment_earns_the_tariff(bench: Bench) -> None:
+    """The curtailment line has no amount; the extra feed-in is an ordinary surplus."""
     bench.accept(bench.curtailment((0, 200, "line-7")))
     lines = settled(bench, -901, 600, 301)
     assert lines["bob"][2:] == [BillLine(SLOT, EXPORT, 0, "bob.meter/v1", 200, 160_000, 16_000_000)]
 
 
-def test_of_a_trade_that_is_curtailed_whole_only_that_is_left(bench: Bench) -> None:
+def test_a_fully_curtailed_trade_leaves_only_the_curtailment_line(bench: Bench) -> None:
     bench.accept(bench.curtailment((0, 600, "line-7"), (1, 301, "bus-2")))
     held = [bench.account(member)[1] for member in ("ann", "bob", "dan")]
     assert all(held)
@@ -210,7 +210,7 @@ def test_a_rest_with_half_a_unit_leaves_it_in_the_fund(bench: Bench) -> None:
     assert bench.system("fund") == 1
 
 
-def test_bills_count_what_was_carried(bench: Bench) -> None:
+def test_bills_count_only_delivered_energy(bench: Bench) -> None:
     bench.accept(bench.curtailment((0, 200, "line-7")))
     settled(bench, -701, 400, 301)
     assert (bench.bill("ann").bought_wh, bench.bill("bob").sold_wh) == (701, 400)
@@ -218,7 +218,7 @@ def test_bills_count_what_was_carried(bench: Bench) -> None:
     assert bench.bill("bob", DAY).lines == 2
 
 
-def test_a_correction_knows_of_it(bench: Bench) -> None:
+def test_a_correction_accounts_for_curtailment(bench: Bench) -> None:
     bench.accept(bench.curtailment((0, 200, "line-7")))
     settled(bench, -701, 400, 301)
     bench.accept(bench.reading("bob", 0, 390, version=2))
@@ -252,12 +252,12 @@ def test_a_malformed_payload(bench: Bench, trades: list[tuple[object, ...]]) -> 
 
 
 @pytest.mark.parametrize("sender", ["ann", "ann.meter", METERING])
-def test_who_may_not(bench: Bench, sender: str) -> None:
+def test_unauthorised_roles_are_rejected(bench: Bench, sender: str) -> None:
     bench.refuse(bench.curtailment((0, 1, "line-7"), sender=sender), Verdict.ROLE_MISSING)
 
 
 @pytest.mark.parametrize("sender", [OPERATOR, DSO])
-def test_who_may(bench: Bench, sender: str) -> None:
+def test_authorised_roles_are_accepted(bench: Bench, sender: str) -> None:
     bench.accept(bench.curtailment((0, 1, "line-7"), sender=sender))
 
 
@@ -402,7 +402,7 @@ def not_in_the_total(patch: pytest.MonkeyPatch) -> None:
         (not_in_the_total, "Wh from balancing"),
     ],
 )
-def test_a_broken_twin_is_caught(
+def test_a_mutant_is_detected(
     bench: Bench,
     monkeypatch: pytest.MonkeyPatch,
     twin: Callable[[pytest.MonkeyPatch], None],
@@ -414,7 +414,7 @@ def test_a_broken_twin_is_caught(
         bench.move(Phase.DELIVERED)
 
 
-def test_the_archive_holds_what_was_curtailed(bench: Bench) -> None:
+def test_the_archive_records_the_curtailment(bench: Bench) -> None:
     """The contracts that leave the state at `final` are those with the cut on them."""
     bench.accept(bench.curtailment((0, 200, "line-7")))
     bench.walk(Phase.DELIVERED)

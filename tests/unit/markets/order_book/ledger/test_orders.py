@@ -1,4 +1,4 @@
-"""Goal: an order holds the worst it can cost, to the nano, and nothing is held once it is gone."""
+"""An order escrows exactly its worst-case cost, which is released when the order ends."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def bench() -> Bench:
 # Placing
 
 
-def test_a_bid_holds_its_limit_and_the_fee(bench: Bench) -> None:
+def test_a_bid_escrows_its_limit_and_the_fee(bench: Bench) -> None:
     bench.accept(bench.bid("ann", 200_000, 1_500, limit=250_000, submitted_ms=42))
     held = (250_000 + 20_000) * 1_500
     assert bench.orders("ann") == [Order(1, Side.BID, 200_000, 1_500, 250_000, 42, held)]
@@ -47,7 +47,7 @@ def test_a_bid_holds_its_limit_and_the_fee(bench: Bench) -> None:
     assert held == 405_000_000
 
 
-def test_an_offer_holds_what_the_grid_would_ask_beyond_its_limit(bench: Bench) -> None:
+def test_an_offer_escrows_the_retail_price_minus_its_limit(bench: Bench) -> None:
     bench.accept(bench.offer("ann", 200_000, 1_500, limit=150_000, submitted_ms=42))
     held = (RETAIL - 150_000) * 1_500
     assert bench.orders("ann") == [Order(1, Side.OFFER, 200_000, 1_500, 150_000, 42, held)]
@@ -76,7 +76,7 @@ def test_a_meter_that_came_with_the_barrier_that_opened_the_slot_may_trade(bench
 
 
 def test_expired(bench: Bench) -> None:
-    """Once a gate has closed, what was wanted for earlier slots only is not wanted any more."""
+    """A transaction that is valid only for earlier slots expires when a gate closes."""
     bench.accept(bench.bid("ann", 200_000, 1, expiry_s=SLOT, slot_s=SLOT + LENGTH_S))
     bench.move(Phase.CLOSED)
     bench.accept(bench.bid("ann", 200_000, 1, expiry_s=SLOT, slot_s=SLOT + LENGTH_S))
@@ -126,7 +126,7 @@ def test_role_missing(bench: Bench) -> None:
 
 HUGE = SlotTariff(QUANTITY_MAX, 0, 0, "north", DAY)
 LARGEST = QUANTITY_MAX**2
-"""What the largest order under the highest tariff holds: a little below 2^62."""
+"""Escrow of the largest order under the highest tariff: a little below 2^62."""
 
 
 def test_even_unlimited_credit_ends_where_settlement_needs_room(bench: Bench) -> None:
@@ -277,7 +277,7 @@ def test_meter_missing(bench: Bench) -> None:
     bench.accept(bench.bid("eve", 200_000, 1, slot_s=SLOT + 2700))
 
 
-def test_of_two_reasons_the_smaller_number_is_told(bench: Bench) -> None:
+def test_the_lowest_rejection_code_wins(bench: Bench) -> None:
     """An order beyond all credit, by somebody whose meter is too young for the slot."""
     bench.accept(bench.register("eve", AccountMode.POSTPAID))
     bench.open(first_s=SLOT + 2 * LENGTH_S, prices=HUGE)
@@ -291,7 +291,7 @@ def test_of_two_reasons_the_smaller_number_is_told(bench: Bench) -> None:
 # Cancelling
 
 
-def test_a_cancelled_order_frees_what_it_held(bench: Bench) -> None:
+def test_a_cancelled_order_releases_its_escrow(bench: Bench) -> None:
     bench.accept(bench.bid("ann", 200_000, 1_000), bench.offer("ann", 100_000, 500))
     bench.accept(bench.cancel("ann", 1))
     held = (RETAIL - 100_000) * 500
@@ -302,7 +302,7 @@ def test_a_cancelled_order_frees_what_it_held(bench: Bench) -> None:
     assert bench.entry(ORDERS) is None
 
 
-def test_a_place_that_was_cancelled_can_be_taken_again(bench: Bench) -> None:
+def test_cancelling_makes_room_for_another_order(bench: Bench) -> None:
     bench.accept(bench.bid("ann", 200_000, 1), bench.cancel("ann", 1), bench.bid("ann", 90_000, 2))
     assert [(order.nonce, order.energy_wh) for order in bench.orders("ann")] == [(3, 2)]
 
@@ -327,7 +327,7 @@ def test_nobody_cancels_for_another(bench: Bench) -> None:
     assert len(bench.orders("ann")) == 1
 
 
-def test_nothing_is_cancelled_behind_the_gate(bench: Bench) -> None:
+def test_nothing_is_cancelled_after_gate_closure(bench: Bench) -> None:
     bench.accept(bench.bid("ann", 200_000, 1))
     for phase in (Phase.CLOSED, Phase.CLEARED):
         bench.move(phase)

@@ -1,4 +1,4 @@
-"""Goal: a sealed order shows nothing, is opened as it was sealed, or loses its deposit.
+"""A sealed order hides its terms, and is revealed unchanged or forfeits its deposit.
 
 Import 0.30, export 0.08, network fee 0.02 per kWh; every member starts with 10, the deposit is 0.5.
 """
@@ -135,13 +135,13 @@ def test_cancelling_frees_the_deposit(bench: Bench) -> None:
     assert not bench.groups().get(position_group("seals", MARKET, SLOT))
 
 
-def test_what_is_cancelled_cannot_be_revealed(bench: Bench) -> None:
+def test_a_cancelled_seal_cannot_be_revealed(bench: Bench) -> None:
     bench.accept(bench.seal("ann", BID), bench.cancel("ann", 1))
     bench.walk(Phase.CLOSED)
     bench.refuse(bench.reveal("ann", 1, BID), Verdict.UNKNOWN_SEAL)
 
 
-def test_behind_the_gate_nothing_is_taken_back(bench: Bench) -> None:
+def test_nothing_is_cancelled_after_gate_closure(bench: Bench) -> None:
     bench.accept(bench.seal("ann", BID))
     bench.walk(Phase.CLOSED)
     bench.refuse(bench.cancel("ann", 1), Verdict.GATE_CLOSED)
@@ -173,7 +173,7 @@ def test_a_revealed_order_keeps_its_id_and_holds_its_worst_case(bench: Bench) ->
 
 
 @pytest.mark.parametrize("deposit_nano", [1, OFFER_HELD, 3 * OFFER_HELD])
-def test_a_deposit_may_be_smaller_or_larger_than_what_is_held_then(deposit_nano: int) -> None:
+def test_the_deposit_may_be_smaller_or_larger_than_the_escrow(deposit_nano: int) -> None:
     bench = market("ann", deposit_nano=deposit_nano)
     bench.accept(bench.seal("ann", OFFER))
     assert bench.account("ann") == (TEN - deposit_nano, deposit_nano)
@@ -206,7 +206,7 @@ def test_of_several_seals_one_is_revealed_and_the_others_wait(bench: Bench) -> N
 
 
 def test_money_that_the_deposit_held_counts_for_the_order() -> None:
-    """To the nano: what is free and the deposit together are the worst case, or one too little."""
+    """Free funds plus the deposit equal the worst case exactly, or fall one nano short."""
     late = NEXT + LENGTH_S
     for missing, verdict in ((0, Verdict.ACCEPTED), (1, Verdict.INSUFFICIENT_FUNDS)):
         bench = market(deposit_nano=100_000_000)
@@ -219,7 +219,7 @@ def test_money_that_the_deposit_held_counts_for_the_order() -> None:
         assert bench.account("ann") == left
 
 
-def test_what_cannot_be_paid_stays_sealed_and_is_lost() -> None:
+def test_an_unfunded_order_stays_sealed_and_forfeits_its_deposit() -> None:
     bench = market("ann")
     dear = OrderPayload(Side.BID, 200_000, 10**8, 200_000, 0)
     bench.accept(bench.seal("ann", dear))
@@ -244,7 +244,7 @@ def test_a_seal_for_an_unknown_slot(bench: Bench, start_s: int) -> None:
 
 
 @pytest.mark.parametrize("phase", [Phase.CLOSED, Phase.REVEALED, Phase.CLEARED, Phase.FINAL])
-def test_no_seal_behind_the_gate(bench: Bench, phase: Phase) -> None:
+def test_no_seal_after_gate_closure(bench: Bench, phase: Phase) -> None:
     for passed in (Phase.DELIVERED, phase):
         if passed <= phase:
             bench.walk(passed)
@@ -271,7 +271,7 @@ def test_the_deposit_must_be_there() -> None:
     bench.refuse(refused, Verdict.INSUFFICIENT_FUNDS)
 
 
-def test_who_has_no_meter_seals_nothing() -> None:
+def test_a_member_without_a_meter_cannot_seal() -> None:
     bench = market()
     bench.accept(bench.register("ann", AccountMode.POSTPAID))
     bench.open(first_s=NEXT + LENGTH_S)
@@ -309,7 +309,7 @@ class Odd(Wire, frozen=True):
     "payload", [Odd(3, 200_000, 1, 200_000, 0), Odd(1, 200_000, 0, 200_000, 0)]
 )
 def test_a_malformed_order_can_be_sealed_and_not_revealed(bench: Bench, payload: Odd) -> None:
-    """Nobody sees what is inside a seal, so this costs its sender the deposit."""
+    """A seal's contents cannot be validated, so its sender forfeits the deposit."""
     hashed = sha256(sealed_payload(SEAL_SALT, payload))
     body = SealOrder(MARKET, SLOT, order_commitment("ann", MARKET, SLOT, hashed))
     bench.accept(bench.write("ann", Kind.SEALED_ORDER, body))
@@ -336,7 +336,7 @@ def test_a_reveal_for_an_unknown_slot(bench: Bench, market_name: str, start_s: i
         (OrderPayload(Side.OFFER, 200_000, 1, 200_001, 0), Verdict.LIMIT_WRONG),
     ],
 )
-def test_prices_are_judged_when_they_are_seen(
+def test_prices_are_validated_on_reveal(
     bench: Bench, order: OrderPayload, verdict: Verdict
 ) -> None:
     bench.accept(bench.seal("ann", order))
@@ -413,7 +413,7 @@ def test_after_the_phase_no_seal_is_left_to_reveal(bench: Bench) -> None:
     bench.refuse(bench.reveal("ann", 1, BID), Verdict.UNKNOWN_SEAL)
 
 
-def test_who_is_no_participant_reveals_nothing() -> None:
+def test_a_non_participant_cannot_reveal() -> None:
     bench = market()
     bench.accept(bench.grant(AUDITOR, Role.MEMBER))
     bench.open(first_s=NEXT + LENGTH_S)
@@ -425,7 +425,7 @@ def test_who_is_no_participant_reveals_nothing() -> None:
 
 
 def copied(bench: Bench) -> None:
-    """Bob seals what Ann sealed, without knowing it, and shows what she showed."""
+    """Let Bob copy Ann's commitment blindly, and then replay her reveal."""
     bench.accept(bench.seal("ann", BID))
     bench.accept(bench.seal("bob", BID, sealed_by="ann"))
     bench.walk(Phase.CLOSED)
@@ -455,7 +455,7 @@ def test_the_test_of_copies_notices_a_commitment_that_binds_nobody(
 # The end of revealing
 
 
-def test_what_stays_sealed_is_lost_to_the_fund_and_stands_on_the_bill(bench: Bench) -> None:
+def test_an_unrevealed_deposit_goes_to_the_fund_and_appears_on_the_bill(bench: Bench) -> None:
     bench.accept(bench.seal("ann", BID), bench.seal("ann", OFFER), bench.seal("ann", BID))
     bench.accept(bench.seal("bob", OFFER))
     bench.walk(Phase.CLOSED)
@@ -520,7 +520,7 @@ def test_a_lost_deposit_and_the_settlement_stand_on_one_bill(bench: Bench) -> No
 # The clearing
 
 
-def test_the_auction_knows_what_was_revealed_and_nothing_else() -> None:
+def test_the_auction_clears_only_revealed_orders() -> None:
     """Eve's offer is cheaper than Bob's, and stays sealed."""
     bench = market("ann", "bob", "eve")
     cheaper = OrderPayload(Side.OFFER, 90_000, 600, 90_000, 1)

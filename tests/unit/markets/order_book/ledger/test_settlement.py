@@ -1,4 +1,4 @@
-"""Goal: a slot's money by hand, from contracts and readings to bills, corrections and archive.
+"""Hand-computed settlement of a slot: contracts, readings, bills, corrections and archive.
 
 Import 0.30, export 0.08, network fee 0.02 per kWh; every member starts with 10.
 """
@@ -62,7 +62,7 @@ class Books:
                 self.documents += self.bench.result.documents
 
     def series(self, key: str) -> list[Document]:
-        """What is kept beside the state under the key of a bill or a credit note."""
+        """Return the data stored outside the state under a bill's or credit note's key."""
         return [document for document in self.documents if document.series == key]
 
     def lines(self, owner: str) -> list[BillLine]:
@@ -156,7 +156,7 @@ def test_a_slot_by_hand(bench: Bench, books: Books) -> None:
     )
 
 
-def test_what_is_metered_as_agreed_leaves_the_grid_out(bench: Bench, books: Books) -> None:
+def test_delivery_as_contracted_has_no_grid_line(bench: Bench, books: Books) -> None:
     report(bench, -600, 600, 0)
     books.walk(Phase.SETTLED)
     assert [line.kind for line in books.lines("ann")] == [PURCHASE, FEE]
@@ -184,7 +184,7 @@ def test_a_seller_that_delivers_nothing_had_it_in_escrow() -> None:
     assert bench.bill("bob").total_nano == -exposure
 
 
-def test_a_settlement_may_leave_a_debt_and_then_nothing_more_is_held(bench: Bench) -> None:
+def test_settlement_may_leave_a_debt_that_blocks_further_escrow(bench: Bench) -> None:
     """Consumption cannot be refused; orders can."""
     report(bench, -100_000, 600, 0)
     bench.walk(Phase.SETTLED)
@@ -301,7 +301,7 @@ def test_of_many_late_versions_only_the_last_is_settled(bench: Bench, books: Boo
     ]
 
 
-def test_who_owed_nothing_has_an_empty_bill_for_the_note_to_name(
+def test_a_member_that_owed_nothing_gets_an_empty_bill_for_the_credit_note(
     bench: Bench, books: Books
 ) -> None:
     report(bench, -600, 600, 0)
@@ -372,7 +372,7 @@ def test_a_note_names_the_bill_as_it_stands_when_the_day_goes_on(
 def test_a_correction_without_effect_on_money_or_a_grid_line_writes_no_note(
     bench: Bench, books: Books
 ) -> None:
-    """Bob fed in what he sold, whichever version says so."""
+    """Bob's feed-in equals his sales in every version of the reading."""
     report(bench, -600, 600, 0)
     books.walk(Phase.SETTLED)
     bench.accept(bench.reading("bob", 0, 600, version=2))
@@ -392,7 +392,7 @@ def test_without_new_versions_final_writes_nothing(bench: Bench, books: Books) -
     assert (bench.slot().grid_import_wh, bench.slot().grid_export_wh) == (500, 250)
 
 
-def test_a_worse_late_word_of_a_second_sender_changes_nothing() -> None:
+def test_a_late_lower_quality_reading_changes_nothing() -> None:
     """Same version, lower quality: the choice of the settlement stands."""
     bench = Bench()
     bench.accept(bench.register("ann"), bench.meter("ann", reporter=METERING))
@@ -481,7 +481,7 @@ def test_the_story_notices_a_correction_that_rewrites_the_bill(
 # Final
 
 
-def test_what_leaves_the_state_leaves_a_root(bench: Bench) -> None:
+def test_archived_entries_leave_a_merkle_root(bench: Bench) -> None:
     report(bench, -1_000, 500, 0)
     bench.walk(Phase.SETTLED)
     state = bench.application.state
@@ -504,7 +504,7 @@ def test_an_empty_slot_has_the_root_of_nothing() -> None:
     assert bench.slot().archive == EMPTY_TREE
 
 
-def test_other_slots_keep_what_they_have(bench: Bench) -> None:
+def test_archiving_leaves_other_slots_unchanged(bench: Bench) -> None:
     bench.accept(bench.bid("ann", 200_000, 1, slot_s=NEXT))
     report(bench, 0, 0, 0)
     bench.walk(Phase.FINAL)
