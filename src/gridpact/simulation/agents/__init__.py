@@ -1,4 +1,4 @@
-"""What a simulated participant decides: how much it expects, what its home does, what it quotes."""
+"""Decision logic of simulated participants: forecasting, home planning and quoting."""
 
 from gridpact.simulation.agents.forecast import forecast_errors, seasonal_path
 from gridpact.simulation.agents.gradient_boosting import LearnedForecast

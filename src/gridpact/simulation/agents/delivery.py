@@ -1,6 +1,7 @@
-"""One slot of a home as it really goes: planned flows meet the load and the sun that came.
+"""Dispatch of one home in one slot, applying the plan to the actual load and PV output.
 
-`flow` computes and changes nothing; `settle` moves the home on. All in exact integers.
+`flow` computes a slot without side effects, and `settle` applies the result to the home's state.
+All arithmetic uses integers.
 """
 
 from __future__ import annotations
@@ -18,15 +19,15 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.horizon import Key
 
 BATTERY = "battery"
-"""How shortfalls name it."""
+"""Device name of the battery in shortfall records."""
 
 
 class Flows(NamedTuple):
-    """What a slot comes to."""
+    """Energy flows of a home in one slot."""
 
     slot: HomeSlot
     end_s: int
-    """Of the slot."""
+    """End of the slot, in Unix seconds."""
     runs_wh: dict[Key, int]
     vehicles: dict[Key, Step]
 
@@ -42,12 +43,12 @@ def flow(
     unmatched_wh: int,
     due_uwh: int,
 ) -> Flows:
-    """Compute a slot of the plan with this load and generation.
+    """Compute one slot of the plan for the given load and generation.
 
     Args:
-        load_wh: of the profile.
-        unmatched_wh: part of the home's order without another side, + of an offer, - of a bid.
-        due_uwh: drawable energy due in the battery after the slot; 0 when nothing is.
+        load_wh: base load from the profile.
+        unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a bid.
+        due_uwh: drawable energy required in the battery after the slot; 0 if there is no target.
     """
     flexible_wh = plan.flexible_wh[number]
     runs = {
@@ -57,17 +58,17 @@ def flow(
     }
     deferrable_wh = sum(runs.values())
     used_wh = load_wh + flexible_wh + deferrable_wh
-    vehicles = _vehicles(state, plan, number, slot, pv_wh - used_wh)
-    into_wh = sum(one.charged_wh for one in vehicles.values())
-    from_wh = sum(one.discharged_wh for one in vehicles.values())
-    surplus_wh = pv_wh - used_wh - into_wh + from_wh
-    battery = _battery(state, plan, number, slot, surplus_wh, unmatched_wh)
+    vehicles = _dispatch_vehicles(state, plan, number, slot, pv_wh - used_wh)
+    vehicle_in_wh = sum(entry.charged_wh for entry in vehicles.values())
+    vehicle_out_wh = sum(entry.discharged_wh for entry in vehicles.values())
+    surplus_wh = pv_wh - used_wh - vehicle_in_wh + vehicle_out_wh
+    battery = _dispatch_battery(state, plan, number, slot, surplus_wh, unmatched_wh)
 
-    # The sun serves loads and vehicles first, then the battery, then the grid.
-    self_used_wh = min(pv_wh, used_wh + into_wh)
+    # PV output supplies loads and vehicles first, then the battery, then the grid.
+    self_used_wh = min(pv_wh, used_wh + vehicle_in_wh)
     stored_wh = min(pv_wh - self_used_wh, battery.charged_wh)
     left_wh = pv_wh - self_used_wh - stored_wh
-    needed_wh = used_wh + into_wh - self_used_wh - from_wh
+    needed_wh = used_wh + vehicle_in_wh - self_used_wh - vehicle_out_wh
     drawn_wh = min(needed_wh, battery.discharged_wh)
     exported_battery_wh = battery.discharged_wh - drawn_wh
     exported_pv_wh = left_wh
@@ -80,8 +81,8 @@ def flow(
         load_wh=load_wh,
         flexible_wh=flexible_wh,
         deferrable_wh=deferrable_wh,
-        vehicle_charged_wh=into_wh,
-        vehicle_discharged_wh=from_wh,
+        vehicle_charged_wh=vehicle_in_wh,
+        vehicle_discharged_wh=vehicle_out_wh,
         self_used_wh=self_used_wh,
         stored_wh=stored_wh,
         exported_pv_wh=exported_pv_wh,
@@ -93,23 +94,23 @@ def flow(
         conversion_loss_uwh=battery.conversion_loss_uwh,
         self_discharge_uwh=battery.self_discharge_uwh,
         stored_uwh=battery.stored_uwh,
-        vehicle_loss_uwh=sum(one.conversion_loss_uwh for one in vehicles.values()),
+        vehicle_loss_uwh=sum(entry.conversion_loss_uwh for entry in vehicles.values()),
         vehicle_change_uwh=sum(
-            vehicles[one.key].stored_uwh - one.stored_uwh
-            for one in state.parked
-            if one.key in vehicles
+            vehicles[entry.key].stored_uwh - entry.stored_uwh
+            for entry in state.parked
+            if entry.key in vehicles
         ),
-        shortfalls=_shortfalls(state, slot.end_s, runs, vehicles, battery.stored_uwh, due_uwh),
+        shortfalls=_find_shortfalls(state, slot.end_s, runs, vehicles, battery.stored_uwh, due_uwh),
     )
     return Flows(flows, slot.end_s, runs, vehicles)
 
 
-def _vehicles(
+def _dispatch_vehicles(
     state: HomeState, plan: HomePlan, number: int, slot: Slot, surplus_wh: int
 ) -> dict[Key, Step]:
-    """Each vehicle as planned; it gives back no more than the home then needs.
+    """Dispatch each vehicle as planned, discharging no more than the home's demand.
 
-    So it never holds less than planned, and the plan sees to what it leaves with.
+    A vehicle therefore never holds less than planned, and the plan ensures its departure charge.
     """
     steps = {}
     for parked in state.parked:
@@ -120,19 +121,19 @@ def _vehicles(
             slot_limits_wh(window, power_w, [slot])[0]
             for power_w in (vehicle.charge_w, vehicle.discharge_w)
         )
-        taken = step(
+        result = step(
             parked.storage,
             parked.stored_uwh,
             plan.vehicle_wh[parked.key][number],
             charge_limit_wh=charge_wh,
             discharge_limit_wh=max(0, min(discharge_wh, -surplus_wh)),
         )
-        surplus_wh -= taken.charged_wh - taken.discharged_wh
-        steps[parked.key] = taken
+        surplus_wh -= result.charged_wh - result.discharged_wh
+        steps[parked.key] = result
     return steps
 
 
-def _battery(
+def _dispatch_battery(
     state: HomeState,
     plan: HomePlan,
     number: int,
@@ -140,12 +141,12 @@ def _battery(
     surplus_wh: int,
     unmatched_wh: int,
 ) -> Step:
-    """Run the battery as expected, corrected by forecast errors and unmatched orders.
+    """Dispatch the battery as planned, corrected for forecast errors and unmatched orders.
 
-    Expected is what the plan wants, from what the battery holds now. More surplus than foreseen
-    is stored, and less is made up for, so that the exchange stays as announced; where surplus
-    would be spilled, less of it first means less to spill. What was not sold is stored, and what
-    was meant to be bought for the battery and was not is not charged.
+    The expected flow is the planned setpoint, limited by the current state of charge. The battery
+    absorbs deviations from the forecast surplus, so that the grid exchange stays as ordered. If
+    surplus would be spilled, a lower surplus first reduces the spill. Unsold energy is stored, and
+    energy that was bid for the battery but not bought is not charged.
     """
     storage, battery = state.storage_in(slot), state.home.battery
     if storage is None or battery is None:
@@ -162,22 +163,22 @@ def _battery(
             floor_uwh=floor_uwh,
         )
 
-    foreseen_wh = plan.surplus_wh[number]
-    expected = limited(plan.wanted_wh[number], foreseen_wh)
+    forecast_wh = plan.surplus_wh[number]
+    expected = limited(plan.wanted_wh[number], forecast_wh)
     expected_wh = expected.charged_wh - expected.discharged_wh
-    different_wh = surplus_wh - foreseen_wh
-    if different_wh < 0 and export_wh is not None:
-        to_spill_wh = max(0, foreseen_wh - expected_wh - export_wh)
-        different_wh = min(0, different_wh + to_spill_wh)
-    wanted_wh = expected_wh + different_wh
+    deviation_wh = surplus_wh - forecast_wh
+    if deviation_wh < 0 and export_wh is not None:
+        to_spill_wh = max(0, forecast_wh - expected_wh - export_wh)
+        deviation_wh = min(0, deviation_wh + to_spill_wh)
+    wanted_wh = expected_wh + deviation_wh
     if unmatched_wh > 0:
         wanted_wh += unmatched_wh
     elif unmatched_wh < 0:
-        wanted_wh -= max(0, min(-unmatched_wh, expected_wh - max(0, foreseen_wh)))
+        wanted_wh -= max(0, min(-unmatched_wh, expected_wh - max(0, forecast_wh)))
     return limited(wanted_wh, surplus_wh)
 
 
-def _shortfalls(
+def _find_shortfalls(
     state: HomeState,
     end_s: int,
     runs: dict[Key, int],
@@ -185,29 +186,31 @@ def _shortfalls(
     stored_uwh: int,
     due_uwh: int,
 ) -> tuple[Shortfall, ...]:
-    """List energy that is due in the slot and missing."""
+    """List the energy that is due by the end of the slot but missing."""
     name = state.home.participant_id
-    found = []
+    shortfalls = []
     for run in state.runs:
         missing_wh = run.remaining_wh - runs.get(run.key, 0)
         if run.window.end_s <= end_s and missing_wh:
-            found.append(Shortfall(name, run.load.name, run.window.end_s, missing_wh))
+            shortfalls.append(Shortfall(name, run.load.name, run.window.end_s, missing_wh))
     for parked in state.parked:
         if parked.stay.departure_s <= end_s:
-            held = vehicles[parked.key].stored_uwh if parked.key in vehicles else parked.stored_uwh
-            missing_wh = missing_cell_wh(parked.storage, held, parked.needed_uwh)
+            vehicle_uwh = (
+                vehicles[parked.key].stored_uwh if parked.key in vehicles else parked.stored_uwh
+            )
+            missing_wh = missing_cell_wh(parked.storage, vehicle_uwh, parked.needed_uwh)
             if missing_wh:
                 departure_s = parked.stay.departure_s
-                found.append(Shortfall(name, parked.vehicle.name, departure_s, missing_wh))
+                shortfalls.append(Shortfall(name, parked.vehicle.name, departure_s, missing_wh))
     if state.storage is not None and due_uwh:
         missing_wh = missing_cell_wh(state.storage, stored_uwh, due_uwh)
         if missing_wh:
-            found.append(Shortfall(name, BATTERY, end_s, missing_wh))
-    return tuple(found)
+            shortfalls.append(Shortfall(name, BATTERY, end_s, missing_wh))
+    return tuple(shortfalls)
 
 
 def settle(state: HomeState, flows: Flows) -> None:
-    """Move the home on to the end of the slot."""
+    """Advance the home's state to the end of the slot."""
     state.next_s = flows.end_s
     state.stored_uwh = flows.slot.stored_uwh
     for run in state.runs:

@@ -1,7 +1,7 @@
-"""Forecasts of net energy. A forecast sees only what was metered before the slot.
+"""Seasonal naive forecast of net energy, and error metrics for any forecast.
 
-Here is the baseline, what was metered some days before, and the measure of any forecast's errors.
-`gridpact.simulation.agents.gradient_boosting` learns from the past.
+A forecast uses only readings from before its first slot. The learned forecast is in
+`gridpact.simulation.agents.gradient_boosting`.
 """
 
 from __future__ import annotations
@@ -28,36 +28,36 @@ def seasonal_path(
     first: int,
     slots: int,
 ) -> IntArray:
-    """Forecast net energies of a row of slots: those of the same time some days before.
+    """Forecast the net energy of consecutive slots by the values at the same time days earlier.
 
-    "The same time" is that of the wall clock, whatever the number of slots on the days between. A
-    slot that is shorter or longer than the one it repeats gets as much less or more. Where a
-    look-back of `season_days` would fall into the row itself, as in the last hour of a day of 25
-    hours, it looks back twice as far, and so on.
+    Times are matched by the wall clock, however many slots the days between have. Energy is scaled
+    if a slot is shorter or longer than the one that it repeats. If the look-back of `season_days`
+    would fall inside the forecast range, as in the last hour of a 25-hour day, it goes back twice
+    as far, and so on.
 
     Args:
         profiles: gross energies of M members, with history.
-        slots_per_day: any number, as profiles know the time of each slot; released code gives it.
-        season_days: for each member how many days it looks back, at least 1.
-        first: the first slot, 0..N-1.
-        slots: T, how many; they may reach beyond the traded ones.
+        slots_per_day: ignored, because the profiles hold the slot times; kept for compatibility.
+        season_days: look-back of each member in days, at least 1.
+        first: index of the first slot, 0..N-1.
+        slots: number of slots T; they may extend beyond the traded ones.
 
     Returns:
-        shape (M, T), Wh, + = surplus of generation over load.
+        Net energy in Wh with shape (M, T), positive for a surplus of generation over load.
     """
     invariant(min(season_days) > 0, "a forecast looks back")
     invariant(0 <= first < len(profiles.slots), f"slot {first} of {len(profiles.slots)}")
     known = profiles.history + first
     clock = profiles.clock.extended(slots)
-    wanted = np.arange(known, known + slots)
+    targets = np.arange(known, known + slots)
     net_wh = np.empty((len(season_days), slots), dtype=np.int64)
     for days in set(season_days):
         members = np.flatnonzero(np.asarray(season_days) == days)[:, np.newaxis]
-        columns = clock.last_known(wanted, days, known)
+        columns = clock.last_known(targets, days, known)
         invariant(bool((columns >= 0).all()), "a forecast looks back, and not beyond the history")
-        came_wh = profiles.pv_wh[members, columns] - profiles.load_wh[members, columns]
+        actual_wh = profiles.pv_wh[members, columns] - profiles.load_wh[members, columns]
         lengths_s = clock.length_s
-        net_wh[members[:, 0]] = as_long_as(came_wh, lengths_s[columns], lengths_s[wanted])
+        net_wh[members[:, 0]] = as_long_as(actual_wh, lengths_s[columns], lengths_s[targets])
     return net_wh
 
 
@@ -67,7 +67,7 @@ def forecast_errors(
     naive_wh: IntArray,
     quantiles: Mapping[float, IntArray] | None = None,
 ) -> ForecastErrors:
-    """Errors of a forecast, beside those of the seasonal naive one.
+    """Compute the error metrics of a forecast and its skill against the seasonal naive one.
 
     Args:
         metered_wh: any shape, net energy, + = surplus.
@@ -93,8 +93,8 @@ def forecast_errors(
         problems.append(Problem("metered_wh", "is empty; give at least one value"))
     if problems:
         raise InputError(problems)
-    off = (forecast_wh - metered_wh).astype(np.float64)
-    mae_wh = float(np.abs(off).mean())
+    error_wh = (forecast_wh - metered_wh).astype(np.float64)
+    mae_wh = float(np.abs(error_wh).mean())
     naive_mae_wh = float(np.abs(naive_wh - metered_wh).mean())
     pinball, below = {}, {}
     for share, values in (quantiles or {}).items():
@@ -104,8 +104,8 @@ def forecast_errors(
     return ForecastErrors(
         values=metered_wh.size,
         mae_wh=mae_wh,
-        rmse_wh=float(np.sqrt((off * off).mean())),
-        bias_wh=float(off.mean()),
+        rmse_wh=float(np.sqrt((error_wh * error_wh).mean())),
+        bias_wh=float(error_wh.mean()),
         naive_mae_wh=naive_mae_wh,
         skill=1 - mae_wh / naive_mae_wh if naive_mae_wh else float("nan"),
         pinball_wh=pinball,

@@ -1,8 +1,8 @@
-"""Forecasts that learn: gradient boosting on lags and the calendar, with quantiles.
+"""Quantile forecasts by gradient boosting on lagged readings and calendar features.
 
-One model serves all members: their energies are divided by what they use on average, so that
-small and large homes teach each other. A forecast is made from a cut of the readings that ends
-before its first slot; nothing after it can be seen, because nothing after it is passed on.
+One model serves all members. Each member's energy is normalized by its mean magnitude, so that
+small and large homes share training data. Only readings from before the first forecast slot are
+passed to the model, which rules out look-ahead.
 """
 
 from __future__ import annotations
@@ -31,19 +31,19 @@ if TYPE_CHECKING:
 
 QUANTILES = (0.1, 0.5, 0.9)
 LAG_DAYS = 7
-"""A row of training looks back so many days."""
+"""Number of days of lagged readings in a training sample."""
 TRAINING_DAYS_MIN = 7
-"""Fewer days of rows than that teach less than the seasonal naive forecast knows."""
+"""With fewer days of training samples, the model is worse than the seasonal naive forecast."""
 TRAINING_DAYS_MAX = 366
 HORIZON_DAYS_MAX = 3
 ROWS_MAX = 60_000
-"""Rows of one training, drawn at random when there are more."""
+"""Maximum number of training samples; a larger set is subsampled at random."""
 EARLY_TRAININGS = (0, 1, 3, 7, 14)
 TRAINING_EVERY_DAYS = 28
-"""A model is trained before the days numbered by the first, then at multiples of the second."""
+"""The model is trained before each day in `EARLY_TRAININGS`, and then at this interval."""
 DAYS_PER_YEAR = 365.25
 ROUNDS = 60
-"""Trees of one training and quantile."""
+"""Number of boosting rounds (trees) per quantile."""
 BOOSTING = {
     "learning_rate": 0.1,
     "max_leaf_nodes": 31,
@@ -54,43 +54,44 @@ BOOSTING = {
 
 @dataclass(frozen=True, slots=True)
 class ForecastBand:
-    """A forecast with its spread; + = surplus of generation over load."""
+    """Quantile forecast of net energy, positive for a surplus of generation over load."""
 
     low_wh: IntArray
-    """Shape (M, T): one reading in ten should lie below."""
+    """The 10 % quantile, shape (M, T)."""
     middle_wh: IntArray
-    """Shape (M, T): the median."""
+    """The median, shape (M, T)."""
     high_wh: IntArray
-    """Shape (M, T): one reading in ten should lie above; never below the others."""
+    """The 90 % quantile, shape (M, T); never below the other two."""
     learned: bool
-    """False where the history was too short, and all three are the seasonal naive forecast."""
+    """False if the history was too short; all quantiles then equal the seasonal naive forecast."""
 
     def quantiles(self) -> dict[float, IntArray]:
-        """By the share that should lie below."""
+        """Return the forecasts keyed by quantile level."""
         return dict(zip(QUANTILES, (self.low_wh, self.middle_wh, self.high_wh), strict=True))
 
 
 @dataclass(frozen=True, slots=True)
 class _Model:
-    """What one training left."""
+    """A trained model with its per-member normalization."""
 
     boosted: tuple[Any, ...]
     """A regressor per quantile."""
     scale_wh: FloatArray
-    """Shape (M,), > 0: mean size of the net energy."""
+    """Mean absolute net energy, shape (M,); always positive."""
     tilt: FloatArray
-    """Shape (M,), -1..1: mean net energy over the mean size; 1 only gives, -1 only takes."""
+    """Mean net energy over `scale_wh`, shape (M,); 1 only exports and -1 only imports."""
 
 
 class LearnedForecast:
-    """Forecasts for the traded days of some profiles, each from what lies before it.
+    """Forecasts the traded days of a set of profiles, each from the preceding readings.
 
     Args:
         profiles: gross energies of M members, with history.
-        zone: of the calendar that people live by.
-        seed: the scenario's.
-        rows_max: rows of one training.
-        rounds: trees of one training and quantile.
+        zone: time zone of the calendar features.
+        seed: the scenario's seed.
+        rows_max: maximum number of training samples.
+        rounds: number of boosting rounds per quantile.
+
     Raises:
         InputError: scikit-learn is not installed.
     """
@@ -125,30 +126,32 @@ class LearnedForecast:
         self._clock = _with_horizon(profiles.clock)
         lengths_s = self._clock.length_s
         first_s = profiles.slots[0].start_s - int(lengths_s[: profiles.history].sum())
-        self._calendar = _calendar((first_s + np.cumsum(lengths_s) - lengths_s).tolist(), zone)
+        self._calendar = _calendar_features(
+            (first_s + np.cumsum(lengths_s) - lengths_s).tolist(), zone
+        )
         self._size = lengths_s / lengths_s[0]
-        """Length of each slot over that of the first: energies are compared per first slot."""
+        """Length of each slot relative to the first; energies are normalized to that length."""
         columns = np.arange(len(lengths_s))
         self._before = np.stack(
             [self._clock.days_before(columns, days) for days in range(LAG_DAYS + 1)]
         )
-        """Shape (8, columns): the slot at the same time so many days before."""
+        """Column at the same time of day, 0 to 7 days earlier; shape (8, columns)."""
         self._models: dict[int, _Model | None] = {}
         self._bands: dict[tuple[int, int], ForecastBand] = {}
 
     def path(self, first: int, slots: int) -> ForecastBand:
-        """Forecast a row of slots from readings before the first.
+        """Forecast consecutive slots from the readings before the first of them.
 
-        It depends on the profiles before the first slot, the seed and the calendar alone, not on
-        what was asked before. The last one asked for is kept.
+        The result depends only on those readings, the seed and the calendar, not on earlier calls.
+        The latest result is cached.
 
         Args:
-            first: the first slot, 0..N-1; that of a day, to train once for many.
-            slots: T, at most three days; they may reach beyond the traded ones.
+            first: index of the first slot, 0..N-1; usually the first slot of a day.
+            slots: number of slots T, at most three days; they may extend beyond the traded ones.
         """
         invariant(0 <= first < len(self._profiles.slots), f"slot {first} is not traded")
-        most = self._column(self._known(first), HORIZON_DAYS_MAX) - self._known(first)
-        invariant(0 < slots <= most, f"a horizon of {slots} slots; at most {most}")
+        max_slots = self._column(self._known(first), HORIZON_DAYS_MAX) - self._known(first)
+        invariant(0 < slots <= max_slots, f"a horizon of {slots} slots; at most {max_slots}")
         if (first, slots) not in self._bands:
             self._bands = {(first, slots): self._band(first, slots)}
         return self._bands[first, slots]
@@ -164,40 +167,40 @@ class LearnedForecast:
         rows = np.repeat(np.arange(members), slots)
         columns = np.tile(np.arange(known, known + slots), members)
         latest = self._clock.last_known(columns, 1, known)
-        seen = self._features(self._net_wh(first, oldest), oldest, rows, columns, latest, model)
+        features = self._features(self._net_wh(first, oldest), oldest, rows, columns, latest, model)
         with self._one_thread():
-            answers = np.stack([regressor.predict(seen) for regressor in model.boosted])
-        # Quantiles are learned apart and may cross where they lie close together.
-        answers = np.sort(answers, axis=0) * model.scale_wh[rows] * self._size[columns]
-        whole = round_half_even(
-            answers, name="forecast_wh", low=-QUANTITY_MAX, high=QUANTITY_MAX
+            predictions = np.stack([regressor.predict(features) for regressor in model.boosted])
+        # The quantiles are fitted independently and may cross, so sort them.
+        predictions = np.sort(predictions, axis=0) * model.scale_wh[rows] * self._size[columns]
+        rounded_wh = round_half_even(
+            predictions, name="forecast_wh", low=-QUANTITY_MAX, high=QUANTITY_MAX
         ).reshape(len(QUANTILES), members, slots)
-        return ForecastBand(whole[0], whole[1], whole[2], learned=True)
+        return ForecastBand(rounded_wh[0], rounded_wh[1], rounded_wh[2], learned=True)
 
     def _known(self, first: int) -> int:
-        """Columns of the profiles that lie before a traded slot."""
+        """Return the number of profile columns before a traded slot."""
         return self._profiles.history + first
 
     def _column(self, column: int, days: int) -> int:
-        """Return the column at the same time some days after another, or before it."""
+        """Return the column at the same time of day, shifted by a signed number of days."""
         return int(self._clock.at(self._clock.start_s[column] + days * SECONDS_PER_DAY))
 
     def _days(self, column: int, end: int) -> float:
-        """Days from one column to another."""
+        """Return the number of days between two columns."""
         return float(self._clock.start_s[end] - self._clock.start_s[column]) / SECONDS_PER_DAY
 
     def _net_wh(self, first: int, oldest: int = 0) -> FloatArray:
-        """Return net energies known before a traded slot, from a column on, shape (M, columns).
+        """Return the net energies from column `oldest` up to a traded slot, shape (M, columns).
 
-        Energies of slots as long as the first one, at the power that there was.
+        Energies are rescaled to the length of the first slot at constant power.
         """
         known = slice(oldest, self._known(first))
-        came_wh = self._profiles.pv_wh[:, known] - self._profiles.load_wh[:, known]
-        net_wh: FloatArray = came_wh / self._size[known]
+        actual_wh = self._profiles.pv_wh[:, known] - self._profiles.load_wh[:, known]
+        net_wh: FloatArray = actual_wh / self._size[known]
         return net_wh
 
     def _model(self, first: int) -> _Model | None:
-        """Return the model for a slot; None while there is too little to learn from."""
+        """Return the model for a slot, or None while the history is too short."""
         day = sum(begin <= first for begin, _ in self._profiles.days) - 1
         trained = max(early for early in EARLY_TRAININGS if early <= day)
         trained = max(trained, day - day % TRAINING_EVERY_DAYS)
@@ -206,7 +209,7 @@ class LearnedForecast:
         return self._models[trained]
 
     def _train(self, first: int) -> _Model | None:
-        """Learn from everything before a traded slot, or from a random part of it."""
+        """Train on the readings before a traded slot, subsampled if there are too many."""
         net_wh = self._net_wh(first)
         members, known = net_wh.shape
         oldest = max(self._column(0, LAG_DAYS), self._column(known, -TRAINING_DAYS_MAX))
@@ -218,15 +221,15 @@ class LearnedForecast:
         candidates = members * (known - oldest)
         chosen = np.arange(candidates)
         if candidates > self._rows_max:
-            chance = np.random.default_rng([self._seed, first])
-            chosen = np.sort(chance.choice(candidates, self._rows_max, replace=False))
+            rng = np.random.default_rng([self._seed, first])
+            chosen = np.sort(rng.choice(candidates, self._rows_max, replace=False))
         rows, columns = chosen // (known - oldest), oldest + chosen % (known - oldest)
-        seen = self._features(net_wh, 0, rows, columns, self._before[1, columns], model)
-        wanted = net_wh[rows, columns] / scale_wh[rows]
+        features = self._features(net_wh, 0, rows, columns, self._before[1, columns], model)
+        targets = net_wh[rows, columns] / scale_wh[rows]
         regressors = [self._regressor(quantile=share) for share in QUANTILES]
-        # Where cores are shared, threads that wait for each other cost far more than they bring.
+        # On shared cores, thread synchronization costs far more than parallel fitting gains.
         with self._one_thread():
-            boosted = tuple(regressor.fit(seen, wanted) for regressor in regressors)
+            boosted = tuple(regressor.fit(features, targets) for regressor in regressors)
         return _Model(boosted, model.scale_wh, model.tilt)
 
     def _features(
@@ -241,15 +244,16 @@ class LearnedForecast:
         """Compute the features of each (member, slot) from readings before the forecast.
 
         Args:
-            net_wh: shape (M, C), columns that are known.
-            oldest: the first of them.
-            rows: R members.
-            columns: R slots.
-            latest: for each the latest known slot at the same time of day. A row of training stands
-                for a forecast made within the day before it.
+            net_wh: known net energies, shape (M, C).
+            oldest: profile column of the first of them.
+            rows: member of each of the R samples.
+            columns: slot of each sample.
+            latest: latest known slot at the same time of day, for each sample. A training sample
+                represents a forecast made within the preceding day.
+
         Returns:
-            shape (R, 11): energies one, two and seven days before, their mean over the week and
-            over the last whole day, tilt, and the calendar.
+            Shape (R, 11): the energies one, two and seven days earlier, their mean over the week
+            and over the last full day, the tilt, and the calendar features.
         """
         week = np.zeros(len(rows))
         for back in range(1, LAG_DAYS + 1):
@@ -275,13 +279,13 @@ class LearnedForecast:
 
 
 def _with_horizon(clock: WallClock) -> WallClock:
-    """Slots and those of the longest horizon after them."""
+    """Extend a clock by enough slots for the longest forecast horizon."""
     days_s = (HORIZON_DAYS_MAX + 1) * SECONDS_PER_DAY
     return clock.extended(ceil_divide(days_s, int(clock.length_s[0])))
 
 
-def _calendar(starts_s: Sequence[int], zone: tzinfo) -> FloatArray:
-    """Time of day and of year on a circle, and the weekday, by the wall clock.
+def _calendar_features(starts_s: Sequence[int], zone: tzinfo) -> FloatArray:
+    """Return cyclic encodings of the local time of day and of year, and the weekday.
 
     Returns:
         shape (slots, 5).

@@ -1,4 +1,4 @@
-"""Where a home stands between two slots: what its batteries hold, what its loads still need."""
+"""State of a home between two slots: stored energy and the remaining demand of its loads."""
 
 from __future__ import annotations
 
@@ -26,30 +26,30 @@ class Run:
 
     @property
     def started(self) -> bool:
-        """Whether it has used some of its energy."""
+        """Whether the load has already consumed part of its energy."""
         return self.remaining_wh < self.load.energy_wh
 
 
 @dataclass(slots=True)
 class Parked:
-    """A vehicle in one of its stays, past or to come."""
+    """A vehicle during one of its stays at home, current or future."""
 
     key: Key
     vehicle: ElectricVehicle
     stay: Stay
     storage: Storage
     stored_uwh: int
-    """Drawable energy now; what it will arrive with while it is away."""
+    """Current drawable energy; before arrival, the energy on arrival."""
 
     @property
     def needed_uwh(self) -> int:
-        """Drawable energy that it leaves with."""
+        """Drawable energy required at departure."""
         return self.storage.level_uwh(self.stay.needed_wh)
 
 
 @dataclass(slots=True)
 class HomeState:
-    """A home between two slots."""
+    """State of a home between two slots."""
 
     home: Home
     row: SlotRow
@@ -61,13 +61,13 @@ class HomeState:
     stored_uwh: int
     """Drawable energy in the battery; 0 without one."""
     runs: list[Run]
-    """Windows that were within a horizon, have not ended and have energy left to use."""
+    """Load windows that have entered a horizon, have not ended and still need energy."""
     parked: list[Parked]
-    """Stays that were within a horizon and have not ended."""
+    """Vehicle stays that have entered a horizon and have not ended."""
     later_runs: list[Run]
-    """Windows that were not, the last first: a year of them must not slow every slot down."""
+    """Future load windows, latest first; kept apart so that a year of them slows no slot."""
     later_parked: list[Parked]
-    """Stays that were not, the last first."""
+    """Future vehicle stays, latest first."""
 
     def storage_in(self, slot: Slot) -> Storage | None:
         """Return the battery's limits in a slot."""
@@ -76,12 +76,12 @@ class HomeState:
         return storage_of(self.home.battery, slot.length_s)
 
     def export_max_wh(self, slot: Slot) -> int | None:
-        """Most that the home may give in a slot."""
-        most_w = self.home.export_max_w
-        return None if most_w is None else most_w * slot.length_s // SECONDS_PER_HOUR
+        """Return the home's export limit in a slot, or None if it has none."""
+        limit_w = self.home.export_max_w
+        return None if limit_w is None else limit_w * slot.length_s // SECONDS_PER_HOUR
 
     def look_ahead(self, until_s: int) -> None:
-        """Take up the windows and stays that begin before `until_s`."""
+        """Activate the load windows and vehicle stays that begin before `until_s`."""
         while self.later_runs and self.later_runs[-1].window.start_s < until_s:
             self.runs.append(self.later_runs.pop())
         while self.later_parked and self.later_parked[-1].stay.arrival_s < until_s:
@@ -89,18 +89,22 @@ class HomeState:
 
 
 def home_state(home: Home, row: SlotRow) -> HomeState:
-    """Return a home before its first slot, without windows and stays that have ended."""
+    """Return a home's initial state, omitting windows and stays that have already ended."""
     storage, stored_uwh = None, 0
     if home.battery is not None:
         storage = storage_of(home.battery, row.length_s)
         stored_uwh = storage.level_uwh(home.battery.stored_initial_wh)
     parked = []
     for vehicle in home.vehicles:
-        # What fits into a slot follows from the stay, also where the slot is a shorter one.
-        held = storage_of_vehicle(vehicle, row.longest_s)
+        # Size for the longest slot; per-slot limits follow from the stay, in shorter slots too.
+        cells = storage_of_vehicle(vehicle, row.longest_s)
         parked += [
             Parked(
-                (vehicle.name, stay.arrival_s), vehicle, stay, held, held.level_uwh(stay.arrival_wh)
+                (vehicle.name, stay.arrival_s),
+                vehicle,
+                stay,
+                cells,
+                cells.level_uwh(stay.arrival_wh),
             )
             for stay in vehicle.stays
             if stay.departure_s > row.start_s
@@ -120,5 +124,5 @@ def home_state(home: Home, row: SlotRow) -> HomeState:
         runs=[],
         parked=[],
         later_runs=sorted(runs, key=lambda run: run.window.start_s, reverse=True),
-        later_parked=sorted(parked, key=lambda one: one.stay.arrival_s, reverse=True),
+        later_parked=sorted(parked, key=lambda entry: entry.stay.arrival_s, reverse=True),
     )

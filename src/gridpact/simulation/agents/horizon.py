@@ -1,7 +1,7 @@
-"""What a home knows when it plans T slots, and what a choice for them comes to, exactly.
+"""A home's planning horizon of T slots, and the exact evaluation of a schedule on it.
 
-Every way of planning hands its choice to `Horizon.outcome`: the same integer steps and the same
-cost for all, so that two plans can be compared to the last unit. Nothing here chooses.
+Every planning strategy passes its schedule to `Horizon.outcome`, which applies the same integer
+steps and cost function, so that plans can be compared exactly. This module makes no decisions.
 """
 
 from __future__ import annotations
@@ -21,39 +21,39 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.storage import Storage
 
 Key = tuple[str, int]
-"""Name of a load or vehicle, and start of its window or arrival."""
+"""Name of a load or vehicle, and the start time of its window or stay."""
 
 
 @dataclass(frozen=True, slots=True)
 class WaitingLoad:
-    """A load that can be interrupted, as far as the horizon sees it."""
+    """An interruptible load within the horizon."""
 
     key: Key
     limits_wh: list[int]
-    """Most energy in each slot."""
+    """Maximum energy in each slot."""
     due_wh: int
-    """Must be used within the horizon."""
+    """Energy that must be consumed within the horizon."""
     most_wh: int
-    """Left to use in all; above `due_wh` when the window is longer than the horizon."""
+    """Total remaining energy; it exceeds `due_wh` if the window outlasts the horizon."""
 
 
 @dataclass(frozen=True, slots=True)
 class ParkedVehicle:
-    """A vehicle's stay, as far as the horizon sees it."""
+    """A vehicle's stay within the horizon."""
 
     key: Key
     storage: Storage
     stored_uwh: int
     """Drawable energy at the start of the horizon, or on arrival."""
     charge_limit_wh: list[int]
-    """Per slot; 0 while it is away."""
+    """Charging limit in each slot; 0 while the vehicle is away."""
     discharge_limit_wh: list[int]
     floor_uwh: list[int]
-    """Least drawable energy after each slot from which it still leaves with what it needs."""
+    """Minimum drawable energy after each slot from which the departure target is reachable."""
     needed_uwh: int
-    """Drawable energy that it leaves with."""
+    """Drawable energy required at departure."""
     stays_on: bool
-    """It leaves after the horizon, so what it charges early counts."""
+    """Whether the vehicle leaves after the horizon, so that early charging has terminal value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,35 +61,35 @@ class HomeBattery:
     """The battery at the start of the horizon."""
 
     storages: list[Storage]
-    """As each slot sees it."""
+    """Battery limits in each slot."""
     stored_uwh: int
     due_uwh: list[int]
-    """Drawable energy due after each slot; 0 where nothing is."""
+    """Drawable energy required after each slot; 0 if there is no target."""
     wear_micro_per_kwh: int
     from_grid: bool
-    """It may charge more than the home's own surplus."""
+    """Whether the battery may charge from the grid as well as from the home's surplus."""
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What a way of planning decides, besides the battery."""
+    """The schedule that a strategy chooses for loads and vehicles."""
 
     loads_wh: dict[Key, list[int]] = field(default_factory=dict)
     vehicles_wh: dict[Key, list[int]] = field(default_factory=dict)
-    """Wanted: + to charge, - to discharge."""
+    """Requested energy per slot; positive to charge, negative to discharge."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a choice comes to if the forecast is right."""
+    """Cost and energy flows of a schedule if the forecast is exact."""
 
     cost_pico: int
     surplus_wh: list[int]
-    """What loads and vehicles leave for the battery, + = surplus."""
+    """Net energy after loads and vehicles, before the battery; positive for a surplus."""
     net_wh: list[int]
-    """What the meter would see, + = export."""
+    """Net energy at the meter; positive for export."""
     wanted_wh: list[int]
-    """What the battery was wanted to do, + charge, before any limit."""
+    """Requested battery energy before limits; positive to charge."""
     battery: Path
     floor_uwh: list[int]
     loads_wh: dict[Key, list[int]]
@@ -98,28 +98,28 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Horizon:
-    """T slots as a home foresees them."""
+    """The forecasts, prices and devices of a home over T slots."""
 
     base_wh: list[int]
-    """Generation less loads that are no longer to be decided, + = surplus."""
+    """Generation minus the loads that are already fixed; positive for a surplus."""
     markets: list[SlotMarket]
     leftover_micro_per_kwh: int
-    """Value of what is stored or done early when the horizon ends."""
+    """Terminal value of energy that is stored or consumed early at the end of the horizon."""
     battery: HomeBattery | None
     loads: list[WaitingLoad]
     vehicles: list[ParkedVehicle]
     fixed_pico: int
-    """Disutility that is no longer to be decided."""
+    """Disutility of the flexible loads that are already fixed."""
 
     def outcome(
         self, choice: Choice, decide: Callable[[Sequence[int]], Sequence[int]] | None
     ) -> Outcome:
-        """Step through the horizon with a choice.
+        """Simulate a schedule over the horizon.
 
         Args:
-            choice: loads as they are, vehicles as wanted.
-            decide: from the home's surplus in each slot, after loads and vehicles, what the
-                battery is wanted to do, + charge; None leaves the battery alone.
+            choice: load energies, which are applied as given, and requested vehicle energies.
+            decide: maps each slot's surplus after loads and vehicles to the requested battery
+                energy, positive to charge; None requests nothing.
         """
         surplus = list(self.base_wh)
         for energies in choice.loads_wh.values():
@@ -127,16 +127,18 @@ class Horizon:
         vehicles = {}
         for vehicle in self.vehicles:
             limits = zip(vehicle.discharge_limit_wh, surplus, strict=True)
-            taken = path(
+            trajectory = path(
                 [vehicle.storage] * len(surplus),
                 vehicle.stored_uwh,
                 choice.vehicles_wh[vehicle.key],
                 charge_limit_wh=vehicle.charge_limit_wh,
-                discharge_limit_wh=[max(0, min(most, -left)) for most, left in limits],
+                discharge_limit_wh=[max(0, min(limit_wh, -left)) for limit_wh, left in limits],
                 floor_uwh=vehicle.floor_uwh,
             )
-            vehicles[vehicle.key] = taken
-            surplus = [left - flow for left, flow in zip(surplus, taken.battery_wh, strict=True)]
+            vehicles[vehicle.key] = trajectory
+            surplus = [
+                left - flow for left, flow in zip(surplus, trajectory.battery_wh, strict=True)
+            ]
         wanted = [0] * len(surplus) if decide is None else list(decide(surplus))
         battery, floors = self._battery(surplus, wanted)
         net = [left - flow for left, flow in zip(surplus, battery.battery_wh, strict=True)]
@@ -151,7 +153,7 @@ class Horizon:
         return Outcome(cost, surplus, net, wanted, battery, floors, choice.loads_wh, vehicles)
 
     def _battery(self, surplus: list[int], wanted: list[int]) -> tuple[Path, list[int]]:
-        """Return the battery's path and its floors."""
+        """Return the battery's trajectory and its minimum level after each slot."""
         if self.battery is None:
             return Path([0] * len(surplus), [0] * len(surplus)), [0] * len(surplus)
         storages = self.battery.storages
@@ -166,7 +168,7 @@ class Horizon:
             else max(0, market.export_max_wh - left)
             for storage, market, left in zip(storages, self.markets, surplus, strict=True)
         ]
-        taken = path(
+        trajectory = path(
             storages,
             self.battery.stored_uwh,
             wanted,
@@ -174,7 +176,7 @@ class Horizon:
             discharge_limit_wh=discharge,
             floor_uwh=floors,
         )
-        return taken, floors
+        return trajectory, floors
 
     def _wear_nano(self, battery: Path) -> int:
         if self.battery is None or not self.battery.wear_micro_per_kwh:
@@ -182,7 +184,7 @@ class Horizon:
         return self.battery.wear_micro_per_kwh * sum(max(0, -flow) for flow in battery.battery_wh)
 
     def _leftover_nano(self, choice: Choice, battery: Path, vehicles: dict[Key, Path]) -> int:
-        """Value of whole Wh that are stored, or used for loads, before they are due."""
+        """Return the terminal value of the whole Wh stored or consumed before they are due."""
         early_wh = 0
         if self.battery is not None:
             usable_uwh = battery.stored_uwh[-1] - self.battery.storages[-1].min_uwh

@@ -1,7 +1,7 @@
-"""From where a home stands and what it expects to the horizon that plans are made on.
+"""Builds a planning horizon from a home's state, forecast and expected prices.
 
-Loads that bend and loads that cannot be interrupted are settled here by price; what remains open
-is the battery's, the vehicles' and the other loads'.
+Flexible and non-interruptible loads are scheduled here by price. The battery, vehicles and
+interruptible loads are left to the planning strategy.
 """
 
 from __future__ import annotations
@@ -12,7 +12,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model.assets import SECONDS_PER_HOUR, Window, room_wh, whole_slots
 from gridpact.simulation.agents.horizon import HomeBattery, Horizon, ParkedVehicle, WaitingLoad
-from gridpact.simulation.agents.loads import SlotMarket, bent_wh, best_run, slot_limits_wh
+from gridpact.simulation.agents.loads import (
+    SlotMarket,
+    best_run,
+    choose_flexible_wh,
+    slot_limits_wh,
+)
 from gridpact.simulation.agents.storage import floors_uwh
 
 if TYPE_CHECKING:
@@ -25,23 +30,23 @@ if TYPE_CHECKING:
 
 
 class Foresight(NamedTuple):
-    """A horizon, and what is settled before anything is planned on it."""
+    """A horizon, with the loads that were scheduled while building it."""
 
     horizon: Horizon
     flexible_wh: list[int]
-    """All flexible loads together, per slot."""
+    """Total energy of the flexible loads in each slot."""
     runs_wh: dict[Key, list[int]]
-    """Loads that cannot be interrupted, per slot."""
+    """Energy of each non-interruptible load in each slot."""
 
 
-def foresee(
+def build_horizon(
     state: HomeState,
     slots: Sequence[Slot],
     net_wh: Sequence[int],
     prices: PlanPrices,
     day_ends: Sequence[int],
 ) -> Foresight:
-    """Build the horizon of T slots; arguments as in `HomePlanner.plan`, already checked."""
+    """Build a horizon of T slots from the validated arguments of `HomePlanner.plan`."""
     markets = [
         SlotMarket(buy, sell, state.export_max_wh(slot))
         for buy, sell, slot in zip(
@@ -51,32 +56,36 @@ def foresee(
     base = list(net_wh)
     end_s = slots[-1].end_s
     state.look_ahead(end_s)
-    flexible, disutility_pico = _bend(state, slots, base, markets)
+    flexible, disutility_pico = _schedule_flexible_loads(state, slots, base, markets)
     runs = _place_runs(state, slots, base, markets, prices.leftover_micro_per_kwh)
     horizon = Horizon(
         base_wh=base,
         markets=markets,
         leftover_micro_per_kwh=prices.leftover_micro_per_kwh,
-        battery=_battery(state, slots, day_ends),
-        loads=_waiting(state, slots),
-        vehicles=[_parked(state, one, slots) for one in state.parked if one.stay.arrival_s < end_s],
+        battery=_build_battery(state, slots, day_ends),
+        loads=_list_interruptible_loads(state, slots),
+        vehicles=[
+            _build_vehicle(state, parked, slots)
+            for parked in state.parked
+            if parked.stay.arrival_s < end_s
+        ],
         fixed_pico=disutility_pico,
     )
     return Foresight(horizon, flexible, runs)
 
 
-def _bend(
+def _schedule_flexible_loads(
     state: HomeState, slots: Sequence[Slot], base: list[int], markets: list[SlotMarket]
 ) -> tuple[list[int], int]:
-    """Energy of all flexible loads per slot, and their disutility; `base` loses the energy."""
+    """Return the flexible loads' energy per slot and disutility, and subtract it from `base`."""
     used = [0] * len(base)
     pico = 0
     for load in state.home.flexible:
         for number, (slot, market) in enumerate(zip(slots, markets, strict=True)):
-            energy, off = bent_wh(load, slot.length_s, base[number], market)
+            energy, slot_pico = choose_flexible_wh(load, slot.length_s, base[number], market)
             used[number] += energy
             base[number] -= energy
-            pico += off
+            pico += slot_pico
     return used, pico
 
 
@@ -87,10 +96,10 @@ def _place_runs(
     markets: list[SlotMarket],
     leftover: int,
 ) -> dict[Key, list[int]]:
-    """Place loads that cannot be interrupted, by due time, and take them off `base`."""
+    """Schedule non-interruptible loads in deadline order and subtract them from `base`."""
     end_s = slots[-1].end_s
     placed = {}
-    for run in sorted(state.runs, key=lambda one: (one.window.end_s, one.key)):
+    for run in sorted(state.runs, key=lambda entry: (entry.window.end_s, entry.key)):
         if run.load.interruptible or run.window.start_s >= end_s:
             continue
         power_w = run.load.power_w
@@ -111,10 +120,10 @@ def _place_runs(
     return placed
 
 
-def _waiting(state: HomeState, slots: Sequence[Slot]) -> list[WaitingLoad]:
-    """Return the loads that can be interrupted."""
+def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[WaitingLoad]:
+    """Return the interruptible loads within the horizon."""
     end_s = slots[-1].end_s
-    found = []
+    loads = []
     for run in state.runs:
         if not run.load.interruptible or run.window.start_s >= end_s:
             continue
@@ -122,12 +131,12 @@ def _waiting(state: HomeState, slots: Sequence[Slot]) -> list[WaitingLoad]:
         later_wh = room_wh(after, run.load.power_w, state.row)
         limits = slot_limits_wh(run.window, run.load.power_w, slots)
         due_wh = max(0, run.remaining_wh - later_wh)
-        found.append(WaitingLoad(run.key, limits, due_wh, run.remaining_wh))
-    return found
+        loads.append(WaitingLoad(run.key, limits, due_wh, run.remaining_wh))
+    return loads
 
 
-def _parked(state: HomeState, parked: Parked, slots: Sequence[Slot]) -> ParkedVehicle:
-    """Return a vehicle, whose floor looks beyond the horizon to its departure."""
+def _build_vehicle(state: HomeState, parked: Parked, slots: Sequence[Slot]) -> ParkedVehicle:
+    """Return a vehicle's stay, with floors that account for a departure beyond the horizon."""
     stay, vehicle = parked.stay, parked.vehicle
     ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]
     charge = slot_limits_wh(stay.window, vehicle.charge_w, ahead)
@@ -145,7 +154,7 @@ def _parked(state: HomeState, parked: Parked, slots: Sequence[Slot]) -> ParkedVe
     )
 
 
-def _battery(
+def _build_battery(
     state: HomeState, slots: Sequence[Slot], day_ends: Sequence[int]
 ) -> HomeBattery | None:
     battery = state.home.battery

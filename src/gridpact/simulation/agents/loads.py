@@ -1,7 +1,7 @@
-"""Where loads that can wait or bend go, given surplus and prices: no solver, exact integers.
+"""Scheduling of deferrable and flexible loads by price, in integers and without a solver.
 
-What serves a load costs, in this order: surplus that would be spilled, nothing; surplus that
-would be sold, the selling price; the rest, the buying price. Nothing here knows batteries.
+A load is supplied in merit order: surplus that would be spilled is free, surplus that would be sold
+costs the selling price, and the rest costs the buying price. Batteries are not considered here.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ PICO_PER_NANO = 1000
 
 @dataclass(frozen=True, slots=True)
 class SlotMarket:
-    """What exchanging energy costs a home in one slot."""
+    """A home's prices and export limit in one slot."""
 
     buy_micro_per_kwh: int
     sell_micro_per_kwh: int
-    """At most the buying price."""
+    """Selling price, at most the buying price."""
     export_max_wh: int | None
-    """Surplus above it is spilled."""
+    """Export limit; surplus above it is spilled."""
 
     def exchange_nano(self, net_wh: int) -> int:
-        """Cost of taking (net below 0) or giving (above); negative when it pays."""
+        """Return the cost of a net exchange (positive for export); revenue is negative."""
         if net_wh < 0:
             return -net_wh * self.buy_micro_per_kwh
         if self.export_max_wh is not None and net_wh > self.export_max_wh:
@@ -41,7 +41,7 @@ class SlotMarket:
         return -net_wh * self.sell_micro_per_kwh
 
     def steps(self, net_wh: int) -> Iterator[tuple[int, int | None]]:
-        """(price, energy) of what more load would use, cheapest first; the last has no end."""
+        """Yield the merit order for extra load as (price, energy); the last step is unbounded."""
         if net_wh > 0:
             exported_wh = net_wh
             if self.export_max_wh is not None and net_wh > self.export_max_wh:
@@ -53,7 +53,7 @@ class SlotMarket:
 
 
 def slot_limits_wh(window: Window, power_w: int, slots: Sequence[Slot]) -> list[int]:
-    """Most energy in each of a row of slots at this power, only while the window lasts."""
+    """Return the maximum energy in each slot at this power, limited to the window."""
     limits = [0] * len(slots)
     first = bisect_right(slots, window.start_s, key=_end_s)
     last = bisect_left(slots, window.end_s, key=_start_s)
@@ -80,20 +80,21 @@ def fill_cheapest(
     most_wh: int,
     early_micro_per_kwh: int,
 ) -> list[int]:
-    """Energy of a load that can be interrupted: the cheapest parts of its slots, early ones first.
+    """Schedule an interruptible load at the cheapest prices, breaking ties by earliest slot.
 
-    Without a battery nothing costs less, because each part costs its price wherever else the
-    load runs.
+    This is optimal without a battery, because the price of each step does not depend on the load in
+    other slots.
 
     Args:
-        net_wh: of T slots, what the home gives (+) or takes (-) without the load.
-        markets: what exchanging costs in each.
-        limits_wh: most energy in each.
-        due_wh: to be used in these slots.
-        most_wh: what may be used when it is cheap; at least `due_wh`.
-        early_micro_per_kwh: what using more than is due is worth.
+        net_wh: net energy of T slots without the load, positive for export.
+        markets: prices and export limit of each slot.
+        limits_wh: maximum energy of the load in each slot.
+        due_wh: energy that must be consumed in these slots.
+        most_wh: energy that may be consumed if it is cheap; at least `due_wh`.
+        early_micro_per_kwh: value of consuming more than is due.
+
     Returns:
-        energy per slot; its sum is below `due_wh` only when the limits are.
+        The energy per slot. Its sum is below `due_wh` only if the limits allow no more.
     """
     parts: list[tuple[int, int, int]] = []
     for number, (net, market, limit) in enumerate(zip(net_wh, markets, limits_wh, strict=True)):
@@ -106,14 +107,14 @@ def fill_cheapest(
                 break
     parts.sort()
     used = [0] * len(net_wh)
-    done = 0
+    scheduled_wh = 0
     for price, number, part in parts:
         goal = most_wh if price < early_micro_per_kwh else due_wh
-        taken = min(part, goal - done)
-        if taken <= 0:
+        amount_wh = min(part, goal - scheduled_wh)
+        if amount_wh <= 0:
             break
-        used[number] += taken
-        done += taken
+        used[number] += amount_wh
+        scheduled_wh += amount_wh
     return used
 
 
@@ -127,23 +128,24 @@ def best_run(
     started: bool,
     later_nano: int | None,
 ) -> list[int] | None:
-    """Energy of a load that runs at full power until done: the cheapest start, the earliest of two.
+    """Schedule a non-interruptible load at its cheapest start, the earliest in a tie.
 
     Args:
-        net_wh: of T slots, what the home gives (+) or takes (-) without the load.
-        markets: what exchanging costs in each.
-        limits_wh: most energy in each; it runs only in slots where that is `full_wh`.
-        energy_wh: left to use, > 0.
+        net_wh: net energy of T slots without the load, positive for export.
+        markets: prices and export limit of each slot.
+        limits_wh: maximum energy in each slot; the load runs only where this is `full_wh`.
+        energy_wh: remaining energy, positive.
         full_wh: energy of each slot at full power.
-        started: it runs already, so it goes on in the first slot.
-        later_nano: what running after these slots would cost; None when that is too late.
+        started: whether the load is already running and must continue in the first slot.
+        later_nano: cost of running after these slots; None if that would be too late.
+
     Returns:
-        energy per slot, all zero when later is better; None when it does not fit.
+        The energy per slot, all zero if running later is cheaper; None if the load does not fit.
     """
     slots = len(net_wh)
     best: tuple[int, int, list[int]] | None = None
     for start in range(min(1, slots) if started else slots):
-        run = _run(limits_wh, full_wh, start, energy_wh)
+        run = _schedule_run(limits_wh, full_wh, start, energy_wh)
         if not run or (sum(run) < energy_wh and not started):
             continue
         cost = sum(
@@ -161,8 +163,10 @@ def best_run(
     return [0] * start + run + [0] * (slots - start - len(run))
 
 
-def _run(limits_wh: Sequence[int], full_wh: Sequence[int], start: int, energy_wh: int) -> list[int]:
-    """Energies at full power from a slot on, until done or the last slot; none when interrupted."""
+def _schedule_run(
+    limits_wh: Sequence[int], full_wh: Sequence[int], start: int, energy_wh: int
+) -> list[int]:
+    """Return the slot energies of a full-power run from `start`; empty if it is interrupted."""
     run: list[int] = []
     for number in range(start, len(limits_wh)):
         if not energy_wh:
@@ -174,17 +178,17 @@ def _run(limits_wh: Sequence[int], full_wh: Sequence[int], start: int, energy_wh
     return run
 
 
-def bent_wh(
+def choose_flexible_wh(
     load: FlexibleLoad, slot_length_s: int, net_wh: int, market: SlotMarket
 ) -> tuple[int, int]:
-    """Choose a flexible load's energy in a slot: where cost and comfort of a Wh more are equal.
+    """Choose a flexible load's energy in a slot, minimizing energy cost plus disutility.
 
-    The cost is convex in its energy, with a kink where the home neither gives nor takes and one
-    where it spills. So the best is one of few: a limit, a kink, or where price and slope of the
-    disutility meet, rounded down or up.
+    The total is convex in the energy, with one kink at zero net exchange and one where spilling
+    starts. The optimum is therefore among a few candidates: a limit, a kink, or the point where the
+    price equals the marginal disutility, rounded down or up.
 
     Returns:
-        energy in Wh and disutility in pico-currency, rounded up.
+        The energy in Wh, and the disutility in pico-currency, rounded up.
 
     Source: [CESDT23], section 3.1. Ours: disutility a (P - P_nominal)^2 per hour.
     """
@@ -192,24 +196,24 @@ def bent_wh(
     nominal = load.power_nominal_w * slot_length_s // SECONDS_PER_HOUR
     high = load.power_max_w * slot_length_s // SECONDS_PER_HOUR
     slope = 2 * load.disutility_micro_per_kw2h * SECONDS_PER_HOUR
-    tried = {low, nominal, high, net_wh}
+    candidates = {low, nominal, high, net_wh}
     if market.export_max_wh is not None:
-        tried.add(net_wh - market.export_max_wh)
+        candidates.add(net_wh - market.export_max_wh)
     for price in (market.buy_micro_per_kwh, market.sell_micro_per_kwh):
         below = nominal - ceil_divide(price * PICO_PER_NANO * slot_length_s, slope)
-        tried |= {below, below + 1}
+        candidates |= {below, below + 1}
 
     def cost(energy_wh: int) -> tuple[int, int]:
         pico = disutility_pico(load, slot_length_s, energy_wh - nominal)
-        away = abs(energy_wh - nominal)
-        return pico + PICO_PER_NANO * market.exchange_nano(net_wh - energy_wh), away
+        deviation_wh = abs(energy_wh - nominal)
+        return pico + PICO_PER_NANO * market.exchange_nano(net_wh - energy_wh), deviation_wh
 
-    best = min({min(max(energy, low), high) for energy in tried}, key=cost)
+    best = min({min(max(energy, low), high) for energy in candidates}, key=cost)
     return best, disutility_pico(load, slot_length_s, best - nominal)
 
 
 def disutility_pico(load: FlexibleLoad, slot_length_s: int, off_wh: int) -> int:
-    """Discomfort of one slot, rounded up: a x (off / hours)^2 x hours.
+    """Return the disutility of one slot, rounded up: a x (off / hours)^2 x hours.
 
     In units: micro/(kW^2 h) x Wh^2 / h = pico.
 
@@ -219,11 +223,13 @@ def disutility_pico(load: FlexibleLoad, slot_length_s: int, off_wh: int) -> int:
     return ceil_divide(scaled, slot_length_s)
 
 
-def whole_parts(values_wh: list[int], limits_wh: Sequence[int], low_wh: int, high_wh: int) -> None:
-    """Bring rounded energies back between their limits and their sum between `low` and `high`.
+def repair_rounding(
+    values_wh: list[int], limits_wh: Sequence[int], low_wh: int, high_wh: int
+) -> None:
+    """Repair rounded energies in place, to satisfy the slot limits and the bounds on their sum.
 
-    Missing energy goes to the first slots with room, surplus comes off the last ones: each is a
-    few Wh that rounding made.
+    Missing energy is added to the first slots with headroom, and excess is removed from the last
+    slots. Either is a rounding error of a few Wh.
     """
     for number, limit in enumerate(limits_wh):
         values_wh[number] = min(max(values_wh[number], 0), limit)

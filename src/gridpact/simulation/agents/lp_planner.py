@@ -1,10 +1,10 @@
-"""A home's horizon as a linear programme, solved by HiGHS.
+"""A home's planning horizon as a linear program (LP), solved by HiGHS.
 
-The matrix depends only on the shape of the home, so it is built once per shape; from home to home
-and day to day bounds and costs change. Every solve starts from nothing, so that an answer does
-not depend on what was solved before it. Floats live here and leave through `quantize`.
+The constraint matrix depends only on the shape of the home, so it is built once per shape; only
+bounds and costs change between homes and days. Every solve is a cold start, so that a solution does
+not depend on earlier solves. Floats become integers only through `quantize`.
 
-Energies are in kWh and prices in currency per kWh inside, so that all numbers are near one.
+Internally, energies are in kWh and prices in currency per kWh, so that all values are near one.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 UWH_PER_KWH = UWH_PER_WH * WH_PER_KWH
 ITERATIONS_MAX = 100_000
-"""Of the simplex method. A limit in iterations, not in time: the same on every machine."""
+"""Simplex iteration limit. Unlike a time limit, it gives the same result on every machine."""
 TIDY_PASSES = 4
-"""How often a slot may be found that charges the battery while the home takes from outside."""
+"""Maximum number of re-solves to remove slots in which the battery charges from imports."""
 TOUCH_KWH = 1e-6
-"""Below this a flow counts as none: a thousandth of a Wh, far above the solver's 1e-7 kWh."""
+"""Flows below this count as zero: 0.001 Wh, well above the solver's tolerance of 1e-7 kWh."""
 
 
 class PlanSolveError(GridpactError):
@@ -43,40 +43,40 @@ class PlanSolveError(GridpactError):
 
 @dataclass(frozen=True, slots=True)
 class LinearPlan:
-    """An optimal plan in fractions."""
+    """An optimal plan before rounding to whole Wh."""
 
     cost: float
-    """In currency, of what the horizon leaves open: exchange, wear, less the value of energy that
-    is stored above the minimum, or that reached vehicles and loads, when it ends."""
+    """Objective in currency: grid exchange plus battery wear, minus the terminal value of energy
+    stored above the minimum or delivered early to vehicles and loads."""
     battery_wh: FloatArray
-    """Shape (T,), + charge, - discharge."""
+    """Battery energy, shape (T,); positive to charge."""
     loads_wh: dict[Key, FloatArray]
     vehicles_wh: dict[Key, FloatArray]
-    """+ charge, - discharge."""
+    """Energy of each vehicle per slot; positive to charge."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Shape:
-    """What the matrix depends on."""
+    """The properties of a horizon that determine the constraint matrix."""
 
     slots: int
     storages: tuple[tuple[int, tuple[float, ...]], ...]
-    """Round trip in millionths, and share kept in each slot, of each storage."""
+    """For each storage: round-trip efficiency in ppm, and the share retained in each slot."""
     loads: int
 
     @property
     def columns(self) -> int:
-        """Buy, sell, spill; charge, discharge, store of each storage; each load."""
+        """Number of variables: buy, sell, spill; charge, discharge, level per storage; loads."""
         return self.slots * (3 + 3 * len(self.storages) + self.loads)
 
     @property
     def rows(self) -> int:
-        """Balance; one state per storage and slot; one sum per load."""
+        """Number of constraints: balances, storage levels per slot, and one total per load."""
         return self.slots * (1 + len(self.storages)) + self.loads
 
 
 class LinearSolver:
-    """Solves horizons, one after the other; keeps one model per shape.
+    """Solves horizons one at a time, caching one model per shape.
 
     Raises:
         InputError: HiGHS is not installed.
@@ -95,33 +95,33 @@ class LinearSolver:
         self._models: dict[_Shape, Any] = {}
 
     def solve(self, horizon: Horizon) -> LinearPlan:
-        """Find the plan of least cost on a horizon's forecast.
+        """Find the least-cost plan for a horizon's forecast.
 
-        All limits of the exact steps hold, with fractions allowed. A battery that may charge from
-        surplus only is bounded by the surplus before loads that can wait; where these loads
-        then take from outside while the battery charges, the smaller of the two flows is
-        forbidden in that slot and the programme solved again. So with such loads the plan is
-        feasible but need not be the very best; without them it is.
+        All limits of the integer steps apply, but fractions are allowed. A battery that may charge
+        only from surplus is bounded by the surplus before deferrable loads. If these loads then
+        cause imports while the battery charges, the smaller of the two flows is fixed to zero in
+        that slot and the LP is solved again. The plan is therefore optimal without such loads, and
+        feasible but possibly suboptimal with them.
 
         Raises:
-            PlanSolveError: no optimum, with the solver's own word for why.
+            PlanSolveError: no optimum was found; the error carries the solver's status.
 
         Source: [CESDT23], eq. (2)-(11). Ours: the objective; the paper's (5), (6) set prices.
         """
-        programme = _Programme(horizon)
-        model = self._model(programme.shape)
-        self._pass(model, programme)
+        problem = _LinearProgram(horizon)
+        model = self._model(problem.shape)
+        self._pass(model, problem)
         values = self._run(model)
         for _ in range(TIDY_PASSES):
-            if not programme.tidy(values):
+            if not problem.tidy(values):
                 break
-            self._pass(model, programme)
+            self._pass(model, problem)
             try:
                 values = self._run(model)
             except PlanSolveError:
-                # What is due leaves no other way: the exact steps clamp the charging instead.
+                # The targets make the restricted LP infeasible; the integer steps clamp instead.
                 break
-        return programme.plan(values)
+        return problem.plan(values)
 
     def _model(self, shape: _Shape) -> Any:
         if shape not in self._models:
@@ -135,22 +135,22 @@ class LinearSolver:
                 ("simplex_iteration_limit", ITERATIONS_MAX),
             ):
                 model.setOptionValue(option, value)
-            programme = highs.HighsLp()
-            programme.num_col_, programme.num_row_ = shape.columns, shape.rows
-            programme.col_cost_ = np.zeros(shape.columns)
-            programme.col_lower_ = programme.col_upper_ = np.zeros(shape.columns)
-            programme.row_lower_ = programme.row_upper_ = np.zeros(shape.rows)
-            start, index, value = _matrix(shape)
-            programme.a_matrix_.format_ = highs.MatrixFormat.kColwise
-            programme.a_matrix_.start_ = start
-            programme.a_matrix_.index_ = index
-            programme.a_matrix_.value_ = value
-            model.passModel(programme)
+            lp = highs.HighsLp()
+            lp.num_col_, lp.num_row_ = shape.columns, shape.rows
+            lp.col_cost_ = np.zeros(shape.columns)
+            lp.col_lower_ = lp.col_upper_ = np.zeros(shape.columns)
+            lp.row_lower_ = lp.row_upper_ = np.zeros(shape.rows)
+            start, index, value = _build_matrix(shape)
+            lp.a_matrix_.format_ = highs.MatrixFormat.kColwise
+            lp.a_matrix_.start_ = start
+            lp.a_matrix_.index_ = index
+            lp.a_matrix_.value_ = value
+            model.passModel(lp)
             self._models[shape] = model
         return self._models[shape]
 
-    def _pass(self, model: Any, programme: _Programme) -> None:
-        """Give the model this horizon's numbers; forget where the last solve ended."""
+    def _pass(self, model: Any, programme: _LinearProgram) -> None:
+        """Load a horizon's bounds and costs into the model, and discard the previous basis."""
         columns = np.arange(programme.shape.columns, dtype=np.int32)
         rows = np.arange(programme.shape.rows, dtype=np.int32)
         model.clearSolver()
@@ -167,8 +167,8 @@ class LinearSolver:
         return np.asarray(model.getSolution().col_value, dtype=np.float64)
 
 
-def _matrix(shape: _Shape) -> tuple[Any, Any, Any]:
-    """Return the constraints by column: starts, row numbers, values.
+def _build_matrix(shape: _Shape) -> tuple[Any, Any, Any]:
+    """Return the constraint matrix in compressed column form: starts, row indices, values.
 
     Row t: buy - sell - spill - charge + discharge - loads = - base.
     Row of a storage at t: store_t - kept store_{t-1} - gain charge + discharge = 0, at first
@@ -204,19 +204,22 @@ def _matrix(shape: _Shape) -> tuple[Any, Any, Any]:
     return starts.astype(np.int32), rows[order].astype(np.int32), values[order]
 
 
-class _Programme:
-    """Bounds and costs of one horizon, in the order of the matrix."""
+class _LinearProgram:
+    """Bounds and costs of one horizon, in the order of the constraint matrix."""
 
     def __init__(self, horizon: Horizon) -> None:
         self.horizon = horizon
         battery = [] if horizon.battery is None else [horizon.battery]
-        storages = [one.storages for one in battery]
+        storages = [storage.storages for storage in battery]
         storages += [[vehicle.storage] * len(horizon.base_wh) for vehicle in horizon.vehicles]
         self.shape = _Shape(
             len(horizon.base_wh),
             tuple(
-                (seen[0].gain_uwh, tuple(one.kept / one.kept_of for one in seen))
-                for seen in storages
+                (
+                    per_slot[0].gain_uwh,
+                    tuple(storage.kept / storage.kept_of for storage in per_slot),
+                )
+                for per_slot in storages
             ),
             len(horizon.loads),
         )
@@ -228,8 +231,8 @@ class _Programme:
         self.base = np.asarray(horizon.base_wh, dtype=np.float64) / WH_PER_KWH
         self.row_low[:slots] = -self.base
         self._exchange()
-        for number, one in enumerate(battery):
-            self._battery(number, one)
+        for number, storage in enumerate(battery):
+            self._battery(number, storage)
         for number, vehicle in enumerate(horizon.vehicles, len(battery)):
             self._vehicle(number, vehicle)
         self.row_high = self.row_low.copy()
@@ -241,19 +244,21 @@ class _Programme:
     def _exchange(self) -> None:
         markets = self.horizon.markets
         buy, sell, spill = (self._block(number) for number in range(3))
-        self.cost[buy] = [one.buy_micro_per_kwh / MICRO_PER_CURRENCY for one in markets]
-        self.cost[sell] = [-one.sell_micro_per_kwh / MICRO_PER_CURRENCY for one in markets]
-        export = [one.export_max_wh for one in markets]
-        self.high[sell] = [np.inf if most is None else most / WH_PER_KWH for most in export]
-        self.high[spill] = [0.0 if most is None else np.inf for most in export]
+        self.cost[buy] = [market.buy_micro_per_kwh / MICRO_PER_CURRENCY for market in markets]
+        self.cost[sell] = [-market.sell_micro_per_kwh / MICRO_PER_CURRENCY for market in markets]
+        export = [market.export_max_wh for market in markets]
+        self.high[sell] = [
+            np.inf if limit_wh is None else limit_wh / WH_PER_KWH for limit_wh in export
+        ]
+        self.high[spill] = [0.0 if limit_wh is None else np.inf for limit_wh in export]
 
     def _battery(self, number: int, battery: HomeBattery) -> None:
         storage, slots = battery.storages[0], self.shape.slots
         charge, discharge, store = (self._block(3 + 3 * number + block) for block in range(3))
-        most_wh = np.asarray(
-            [(one.charge_max_wh, one.discharge_max_wh) for one in battery.storages]
+        limits_wh = np.asarray(
+            [(item.charge_max_wh, item.discharge_max_wh) for item in battery.storages]
         )
-        charge_kwh, discharge_kwh = most_wh.T / WH_PER_KWH
+        charge_kwh, discharge_kwh = limits_wh.T / WH_PER_KWH
         if not battery.from_grid:
             charge_kwh = np.minimum(charge_kwh, np.maximum(self.base, 0.0))
         self.high[charge] = charge_kwh
@@ -261,11 +266,11 @@ class _Programme:
         self.cost[discharge] = battery.wear_micro_per_kwh / MICRO_PER_CURRENCY
         self.high[store] = (storage.max_uwh - storage.min_uwh) / UWH_PER_KWH
         start_kwh = (battery.stored_uwh - storage.min_uwh) / UWH_PER_KWH
-        # What is due but out of reach is lowered to what charging all the way would reach.
-        due = np.asarray([max(0, one - storage.min_uwh) for one in battery.due_uwh]) / UWH_PER_KWH
+        # Lower an unreachable target to the level that continuous charging would reach.
+        due = np.asarray([max(0, item - storage.min_uwh) for item in battery.due_uwh]) / UWH_PER_KWH
         kept = self.shape.storages[number][1]
         added = charge_kwh * storage.gain_uwh / UWH_PER_WH
-        reached = _reached(start_kwh, kept, added, float(self.high[store.start]))
+        reached = _max_reachable_kwh(start_kwh, kept, added, float(self.high[store.start]))
         self.low[store] = np.minimum(due, reached)
         self.cost[store.stop - 1] = -self.horizon.leftover_micro_per_kwh / MICRO_PER_CURRENCY
         self.row_low[slots * (1 + number)] = start_kwh * kept[0]
@@ -279,17 +284,20 @@ class _Programme:
         self.high[discharge] = np.minimum(limit, np.maximum(-self.base, 0.0))
         self.high[store] = storage.max_uwh / UWH_PER_KWH
         start_kwh = vehicle.stored_uwh / UWH_PER_KWH
-        # Floors stop below the last whole Wh; fractions can and should fill the battery up.
+        # Integer floors stop one charged Wh short of full; the LP should use the true target.
         top_uwh = storage.max_uwh - storage.gain_uwh
-        floors = [one if one <= top_uwh else vehicle.needed_uwh for one in vehicle.floor_uwh]
+        floors = [
+            floor_uwh if floor_uwh <= top_uwh else vehicle.needed_uwh
+            for floor_uwh in vehicle.floor_uwh
+        ]
         floor = np.asarray(floors, dtype=np.float64) / UWH_PER_KWH
         reached = start_kwh + np.cumsum(charge_kwh) * storage.gain_uwh / UWH_PER_WH
         self.low[store] = np.minimum(floor, np.minimum(reached, self.high[store]))
         if vehicle.stays_on:
             per_stored = UWH_PER_WH / storage.gain_uwh / MICRO_PER_CURRENCY
             self.cost[store.stop - 1] = -self.horizon.leftover_micro_per_kwh * per_stored
-            most_kwh = max(vehicle.needed_uwh, vehicle.stored_uwh) / UWH_PER_KWH
-            self.high[store.stop - 1] = max(most_kwh, self.low[store.stop - 1])
+            max_kwh = max(vehicle.needed_uwh, vehicle.stored_uwh) / UWH_PER_KWH
+            self.high[store.stop - 1] = max(max_kwh, self.low[store.stop - 1])
         self.row_low[slots * (1 + number)] = start_kwh
 
     def _loads(self) -> None:
@@ -304,32 +312,32 @@ class _Programme:
             self.row_high[row + number] = load.most_wh / WH_PER_KWH
 
     def tidy(self, values: FloatArray) -> bool:
-        """Forbid the smaller flow where a battery charges while the home takes from outside.
+        """Forbid the smaller flow in each slot where the battery charges while the home imports.
 
         Returns:
-            whether there was such a slot.
+            Whether there was such a slot.
         """
         battery = self.horizon.battery
         if battery is None or battery.from_grid:
             return False
         buy, sell, spill, charge = (self._block(number) for number in range(4))
-        # At equal prices both may be above zero, and only their difference says anything.
-        taken = values[buy] - values[sell] - values[spill]
-        both = (taken > TOUCH_KWH) & (values[charge] > TOUCH_KWH)
-        keep_charging = values[charge] >= taken
+        # At equal prices, buying and selling may both be positive; only the net is meaningful.
+        imported = values[buy] - values[sell] - values[spill]
+        both = (imported > TOUCH_KWH) & (values[charge] > TOUCH_KWH)
+        keep_charging = values[charge] >= imported
         self.high[buy][both & keep_charging] = 0.0
         self.high[charge][both & ~keep_charging] = 0.0
         return bool(both.any())
 
     def plan(self, values: FloatArray) -> LinearPlan:
-        """Read the plan from the variables."""
+        """Build the plan from the solution vector."""
         horizon = self.horizon
         flows = []
         for number in range(len(self.shape.storages)):
             charge, discharge = (self._block(3 + 3 * number + block) for block in range(2))
             flows.append((values[charge] - values[discharge]) * WH_PER_KWH)
-        nothing = np.zeros(self.shape.slots)
-        battery = nothing if horizon.battery is None else flows.pop(0)
+        zeros = np.zeros(self.shape.slots)
+        battery = zeros if horizon.battery is None else flows.pop(0)
         first = 3 + 3 * len(self.shape.storages)
         loads = {
             load.key: values[self._block(first + number)] * WH_PER_KWH
@@ -340,10 +348,10 @@ class _Programme:
         return LinearPlan(cost, battery, loads, dict(zip(keys, flows, strict=True)))
 
 
-def _reached(
+def _max_reachable_kwh(
     start_kwh: float, kept: Sequence[float], added_kwh: FloatArray, most_kwh: float
 ) -> FloatArray:
-    """Compute stored energy after each slot when every slot charges all it can."""
+    """Return the stored energy after each slot when every slot charges at its limit."""
     reached = []
     stored_kwh = start_kwh
     for share, added in zip(kept, added_kwh.tolist(), strict=True):

@@ -1,8 +1,8 @@
-"""A home's energy manager: plans a horizon, says what it expects, and carries slots out.
+"""Home energy management: planning a horizon, forecasting the net energy and dispatching slots.
 
-Per slot the caller asks `expected_net_wh` for the order, and after the clearing tells `deliver`
-what really came; once a day or more often it calls `plan` with a fresh forecast. The manager sees
-no other home and no market, only prices it is given.
+For each slot, the caller gets the order quantity from `expected_net_wh`, and passes the actual load
+and generation to `deliver` after clearing. It calls `plan` with a fresh forecast at least once a
+day. The planner sees no other home and no market, only the prices that it is given.
 
 Source: [CESDT23], section 3 (the home energy management system). Ours: everything between the
 forecast and the meter that the paper leaves open.
@@ -22,7 +22,7 @@ from gridpact.core.quantize import QuantizeError
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.simulation.agents.delivery import Flows, flow, settle
 from gridpact.simulation.agents.home_state import home_state
-from gridpact.simulation.agents.horizon_builder import foresee
+from gridpact.simulation.agents.horizon_builder import build_horizon
 from gridpact.simulation.agents.lp_planner import LinearSolver, PlanSolveError
 from gridpact.simulation.agents.strategies import arbitrage, optimised, self_consumption
 
@@ -36,15 +36,15 @@ if TYPE_CHECKING:
 
 
 class HomePlanner:
-    """The energy manager of one home.
+    """The energy management system of one home.
 
     Args:
-        home: what it has.
-        slots: those of the run, or the first alone where all are as long.
-        solver: for homes that plan by linear programme; one may serve many homes. A new one when
-            None.
+        home: the home and its devices.
+        slots: the slots of the run, or only the first if all have the same length.
+        solver: LP solver for optimised planning, which homes may share; created if None.
+
     Raises:
-        InputError: everything that is wrong with the home, or HiGHS is needed and missing.
+        InputError: the home is invalid (all problems are listed), or HiGHS is needed and missing.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class HomePlanner:
         self._state = home_state(home, row)
         self._plan: HomePlan | None = None
         self._slots: Sequence[Slot] = ()
-        """Those of the plan."""
+        """Slots of the current plan."""
         self._forecast_wh: list[int] = []
         self._due_uwh: list[int] = []
 
@@ -78,20 +78,21 @@ class HomePlanner:
         prices: PlanPrices,
         day_ends: Sequence[int] = (),
     ) -> HomePlan:
-        """Plan the next slots from where the home stands now.
+        """Plan the next slots from the home's current state.
 
         Args:
-            start_s: start of the first slot, the next one to deliver.
-            slots: T, how many; 92 to 100 for a day of quarter hours, more to look beyond it.
-            net_wh: T values, generation less load of the profile, + = surplus, as forecast.
+            start_s: start of the first slot, which is the next to be delivered.
+            slots: number of slots T; a day has 92 to 100 quarter hours, and more look beyond it.
+            net_wh: T forecasts of generation minus base load, positive for a surplus.
             prices: expected prices of the T slots.
-            day_ends: after how many of the slots a day ends, when the battery's final level is
-                due.
+            day_ends: slot counts after which a day ends and the battery's final level is due.
+
         Returns:
-            the plan, which holds until the next call.
+            The plan, which stays in force until the next call.
+
         Raises:
-            InputError: forecast or prices of the wrong length or out of range, or a start that
-                goes back; the last plan goes on to hold.
+            InputError: the forecast or prices have the wrong length or are out of range, or the
+                start is in the past. The previous plan stays in force.
         """
         problems = self._problems(start_s, slots, net_wh, prices, day_ends)
         if problems:
@@ -99,15 +100,15 @@ class HomePlanner:
         forecast = [int(value) for value in net_wh]
         row = self._state.row
         ahead = row.following(start_s, slots)
-        foresight = foresee(self._state, ahead, forecast, prices, day_ends)
+        foresight = build_horizon(self._state, ahead, forecast, prices, day_ends)
         horizon = foresight.horizon
-        outcome, rule, how, reason = self._decide(horizon)
+        outcome, rule, status, reason = self._decide(horizon)
         self._forecast_wh, self._slots = forecast, ahead
         self._due_uwh = [0] * slots if horizon.battery is None else horizon.battery.due_uwh
         self._plan = HomePlan(
             start_s=start_s,
             slot_length_s=row.length_s,
-            outcome=how,
+            outcome=status,
             reason=reason,
             cost_pico=outcome.cost_pico,
             rule_cost_pico=rule.cost_pico,
@@ -134,7 +135,7 @@ class HomePlanner:
         prices: PlanPrices,
         day_ends: Sequence[int],
     ) -> list[Problem]:
-        """Everything that is wrong with what the home is told, at once."""
+        """Return all problems with the arguments of `plan`."""
         where, row = self.home.participant_id, self._state.row
         problems: list[Problem] = []
 
@@ -166,11 +167,11 @@ class HomePlanner:
             if not -QUANTITY_MAX <= value <= QUANTITY_MAX:
                 message = f"{value} Wh is out of range; allowed: up to {QUANTITY_MAX} either way"
                 problem(f"net_wh[{number}]", message)
-        for number, (dear, cheap) in enumerate(zip(buy, sell, strict=False)):
-            if not 0 <= cheap <= dear <= QUANTITY_MAX:
+        for number, (buying, selling) in enumerate(zip(buy, sell, strict=False)):
+            if not 0 <= selling <= buying <= QUANTITY_MAX:
                 problem(
                     f"prices[{number}]",
-                    f"buying at {dear} and selling at {cheap} micro-currency per kWh; allowed: "
+                    f"buying at {buying} and selling at {selling} micro-currency per kWh; allowed: "
                     f"0 <= selling <= buying <= {QUANTITY_MAX}, or trading with oneself would pay",
                 )
         if prices.leftover_micro_per_kwh < 0:
@@ -182,7 +183,7 @@ class HomePlanner:
         return problems
 
     def _decide(self, horizon: Horizon) -> tuple[Outcome, Outcome, PlanOutcome, str]:
-        """Plan as the home asks and compare with the rule: (plan, rule, outcome, reason)."""
+        """Apply the home's strategy; return (plan, self-consumption plan, outcome, reason)."""
         rule = self_consumption(horizon)
         if self.home.planning is Planning.ARBITRAGE:
             return arbitrage(horizon, rule), rule, PlanOutcome.AS_ASKED, ""
@@ -199,9 +200,9 @@ class HomePlanner:
         return best, rule, PlanOutcome.AS_ASKED, ""
 
     def movable_runs(self) -> list[tuple[Run, Sequence[int]]]:
-        """Return loads that run without a pause and have not begun, with their planned energies.
+        """Return the non-interruptible loads that have not started, with their planned energies.
 
-        Whoever narrows the `window` of one moves it: the next plan keeps to it.
+        To move such a load, narrow its `window`; the next plan respects it.
         """
         invariant(self._plan is not None, "a home plans before its loads are moved")
         planned_wh = self._plan.deferrable_wh  # type: ignore[union-attr]
@@ -212,35 +213,37 @@ class HomePlanner:
         ]
 
     def expected_net_wh(self, start_s: int) -> int:
-        """Return the energy to order in a slot: the meter's reading if the forecast is right.
+        """Return the energy to order for a slot: the meter's reading if the forecast is exact.
 
-        From what the battery really holds, so it may differ from the plan's own number.
+        It uses the battery's actual state of charge, so it may differ from the planned value.
 
         Args:
-            start_s: the next slot to deliver, within the plan.
+            start_s: start of the next slot to deliver, which must be within the plan.
+
         Returns:
-            Wh, + = export.
+            Net energy in Wh, positive for export.
         """
         forecast = self._forecast_wh[self._number(start_s)]
         flows = self._flow(start_s, max(0, -forecast), max(0, forecast), 0)
         return flows.slot.net_wh
 
     def deliver(self, start_s: int, load_wh: int, pv_wh: int, *, unmatched_wh: int = 0) -> HomeSlot:
-        """Carry out a slot with the load and the generation that came.
+        """Dispatch a slot with the actual load and generation.
 
-        Loads and vehicles run as planned. The battery does what was expected of it, plus or minus
-        what came differently, so that the meter sees what was announced as long as the battery
-        can. It takes what was not sold, and does not charge from what was not bought.
+        Loads and vehicles run as planned. The battery follows the plan and absorbs the forecast
+        error as far as it can, so that the metered energy matches the order. It stores unsold
+        energy, and does not charge energy that was not bought.
 
         Args:
-            start_s: the next slot to deliver, within the plan.
-            load_wh: of the profile, >= 0.
+            start_s: start of the next slot to deliver, which must be within the plan.
+            load_wh: base load from the profile, >= 0.
             pv_wh: generation, >= 0.
-            unmatched_wh: part of the home's own order that found no other side, + of an offer,
-                - of a bid.
+            unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a
+                bid.
+
         Returns:
-            all flows; `net_wh` is what the meter reports, and `shortfalls` what fell due and is
-            not there.
+            All flows of the slot. `net_wh` is the metered energy, and `shortfalls` lists the energy
+            that was due but is missing.
         """
         invariant(load_wh >= 0 and pv_wh >= 0, f"load {load_wh} Wh, generation {pv_wh} Wh")
         flows = self._flow(start_s, load_wh, pv_wh, unmatched_wh)
@@ -262,7 +265,7 @@ class HomePlanner:
         )
 
     def _number(self, start_s: int) -> int:
-        """Which slot of the plan begins at `start_s`; it must be the next to deliver."""
+        """Return the plan index of the slot at `start_s`, which must be the next to deliver."""
         number = bisect_left(self._slots, start_s, key=attrgetter("start_s"))
         if start_s != self._state.next_s or number >= len(self._slots):
             raise InvariantError(f"the slot at {utc_text(start_s)} is not the next one of a plan")

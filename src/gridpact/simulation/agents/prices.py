@@ -1,4 +1,4 @@
-"""What a home expects energy to cost, from the tariff and from what trades have cost before."""
+"""Expected energy prices of a home, from the tariff and past trade prices."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ if TYPE_CHECKING:
 def expected_prices(
     prices: Sequence[SlotPrices], reference_micro_per_kwh: Sequence[int] | None = None
 ) -> PlanPrices:
-    """Prices to plan with: the tariff, or the trade price where one is expected.
+    """Return the prices for planning: the tariff, or the trade price where one is expected.
 
-    A trade price is brought between feed-in and retail less fee, where trades are possible; the
-    home then sells at it and buys at it plus the fee. Where no trade is expected it sells at
-    feed-in and buys at retail; surplus that costs money to feed in counts as worthless. What is
-    left over at the end is worth half-way between the last slot's two prices: more than selling it
-    at once, less than not having to buy it.
+    A trade price is clamped to the range in which trades are possible, from feed-in to retail minus
+    the fee. The home sells at that price and buys at it plus the fee. Without an expected trade, it
+    sells at feed-in and buys at retail; a negative feed-in tariff counts as zero. Energy left at
+    the end is valued at the midpoint of the last slot's two tariffs: more than an immediate sale,
+    less than an avoided purchase.
 
     Args:
         prices: the tariff of T slots.
-        reference_micro_per_kwh: T trade prices that the home counts on, below 0 where there is
-            none; None to plan on the tariff alone.
+        reference_micro_per_kwh: T expected trade prices, negative where no trade is expected; None
+            to plan on the tariff alone.
 
     >>> from gridpact.core.model import SlotPrices
     >>> day = [SlotPrices(320_000, 80_000, 50_000)] * 2
@@ -48,8 +48,8 @@ leftover_micro_per_kwh=200000)
             buy.append(slot.retail_micro_per_kwh)
             sell.append(max(0, min(slot.feed_in_micro_per_kwh, slot.retail_micro_per_kwh)))
             continue
-        most = slot.retail_micro_per_kwh - slot.network_fee_micro_per_kwh
-        trade = max(slot.feed_in_micro_per_kwh, min(reference, most))
+        highest = slot.retail_micro_per_kwh - slot.network_fee_micro_per_kwh
+        trade = max(slot.feed_in_micro_per_kwh, min(reference, highest))
         buy.append(min(slot.retail_micro_per_kwh, trade + slot.network_fee_micro_per_kwh))
         sell.append(min(trade, buy[-1]))
     last = prices[-1]

@@ -1,7 +1,7 @@
-"""Quotes: what a member offers or bids for one slot, from its forecast and its outside option.
+"""Quoting strategies: a member's bid or offer for a slot, from its forecast and outside option.
 
-Chance is drawn per (seed, participant, slot) by hashing. So a quote depends neither on who else
-takes part nor on the order in which quotes are made, and no float is involved.
+Random values are hashes of (seed, participant, slot). A quote therefore depends neither on the
+other participants nor on the order of quoting, and no floats are involved.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
 _TAG = b"gridpact/quote/v1"
 _DRAW_BITS = 64
 SHADE_STEPS_PER_PERCENT = 10_000
-"""Shares are drawn in millionths of the price band."""
+"""Shading is measured in millionths of the price band."""
 BAND_STEPS = 100 * SHADE_STEPS_PER_PERCENT
-"""The whole band."""
+"""The full price band, in millionths."""
 ADAPTIVE_STEP = 2 * SHADE_STEPS_PER_PERCENT
-"""How far one order moves an adaptive shade at most: 2 % of the band."""
+"""Maximum change of an adaptive shade after one order: 2 % of the band."""
 
 
 def first_shade(shade_max_percent: int) -> int:
-    """Where an adaptive member begins: half of what it may keep, in millionths of the band.
+    """Return an adaptive member's initial shade: half its maximum, in millionths of the band.
 
     >>> first_shade(60)
     300000
@@ -41,14 +41,15 @@ def first_shade(shade_max_percent: int) -> int:
 def next_shade(shade: int, shade_max_percent: int, ordered_wh: int, traded_wh: int) -> int:
     """Return the adaptive shade after the result of one order.
 
-    Traded in full, it dares 2 % of the band more; not at all, 2 % less; in part, in between, so
-    that it settles where half of its energy trades. Without an order it stays.
+    The shade rises by 2 % of the band after a full fill, falls by 2 % after no fill, and is
+    interpolated for a partial fill, so it converges to where half of the energy trades. Without an
+    order it is unchanged.
 
     Args:
-        shade: before, in millionths of the band.
-        shade_max_percent: most that it may keep.
-        ordered_wh: energy of the order, 0 when there was none.
-        traded_wh: what of it found another side.
+        shade: the previous shade, in millionths of the band.
+        shade_max_percent: the maximum shade.
+        ordered_wh: energy of the order; 0 if there was none.
+        traded_wh: matched part of the order.
 
     >>> next_shade(300_000, 60, 100, 100), next_shade(300_000, 60, 100, 25)
     (320000, 290000)
@@ -72,22 +73,20 @@ def quotes(
 ) -> list[PlacedOrder]:
     """Return the quotes of all members for one slot, sorted by participant id.
 
-    The limit is private: the worst price that is still as good as the outside option. For a seller
-    that is the feed-in tariff, what the grid pays for the same energy, and for a buyer the retail
-    tariff. Who pays the network fee, or a part of it, needs a better price by as much.
+    The limit is the member's private reservation price, at which trading equals the outside option:
+    the feed-in tariff for a seller and the retail tariff for a buyer. It is adjusted by the
+    member's share of the network fee.
 
-    A truthful quote is the limit. The others are moved from the limit towards the other side's
-    limit by a share of the band between them: a shaded one by a random share up to
-    `shade_max_percent`, a random one by any share, an adaptive one by the share it has come to.
-    A member that expects neither surplus nor need sends nothing. Submissions fall at random into
-    the last slot length before the slot starts.
+    A truthful quote equals the limit. Other strategies move it towards the other side's limit by a
+    share of the band between the two: a random share up to `shade_max_percent` if shaded, any share
+    if random, and the current learned share if adaptive. A member with an expected net energy of
+    zero does not quote. Submission times are random within one slot length before the slot starts.
 
     Args:
-        net_wh: for each of them the energy it expects, + = surplus.
-        prices: the tariff of the slot; without room between feed-in and retail less fee nobody
-            quotes.
-        shades: of adaptive members by id, in millionths of the band, as `next_shade` gives them;
-            who is not in it begins at `first_shade`.
+        net_wh: expected net energy of each member, positive for a surplus.
+        prices: the tariff of the slot; nobody quotes unless retail minus the fee exceeds feed-in.
+        shades: shades of adaptive members by id, in millionths of the band, from `next_shade`; a
+            missing member starts at `first_shade`.
     """
     known = shades or {}
     lowest, buyer_limit = price_limits(payer, prices)
@@ -103,7 +102,7 @@ def quotes(
         if energy_wh == 0:
             continue
         digest = tagged_hash(_TAG, moment + member.participant_id.encode())
-        steps = _steps(member, energy_wh, slot, digest[:8], known)
+        steps = _choose_shade(member, energy_wh, slot, digest[:8], known)
         move = band * steps // BAND_STEPS
         selling = energy_wh > 0
         result.append(
@@ -120,10 +119,10 @@ def quotes(
     return result
 
 
-def _steps(
+def _choose_shade(
     member: Member, energy_wh: int, slot: Slot, digest: bytes, shades: Mapping[str, int]
 ) -> int:
-    """How far a quote moves away from the limit, in millionths of the band."""
+    """Return the distance of a quote from its limit, in millionths of the band."""
     agent = member.agent
     if isinstance(agent.quoting, str):
         kept = load(agent.quoting)(energy_wh, slot.start_s, _draw(digest, BAND_STEPS))

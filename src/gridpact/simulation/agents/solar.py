@@ -1,7 +1,7 @@
-"""Generation of a photovoltaic plant from the weather, in whole Wh per slot.
+"""Photovoltaic generation from weather data, in integer Wh per slot.
 
-All times are UTC instants, so days of 23 and 25 hours need no care. pvlib and pandas are needed
-for the sun's position and the plant, not for the simple model.
+All times are in UTC, so days of 23 and 25 hours need no special handling. The solar position and
+plant models need pvlib and pandas; the simple model does not.
 """
 
 from __future__ import annotations
@@ -24,23 +24,23 @@ if TYPE_CHECKING:
 
 W_PER_KW = 1000.0
 STEP_MAX_S = 900
-"""Longer slots are summed over moments so far apart, as the sun moves within them."""
+"""Sampling interval within longer slots, during which the sun moves appreciably."""
 GAMMA_PER_DEGREE = -0.004
-"""Loss of power per degree above 25 degrees of cell temperature; usual for crystalline cells."""
+"""Temperature coefficient of power per degree above 25 Celsius, typical of crystalline cells."""
 SYSTEM_LOSS_PERCENT = 14.0
-"""Dirt, wiring, mismatch and the like; PVWatts' own figure."""
+"""Losses from soiling, wiring, mismatch and similar causes; the PVWatts default."""
 INVERTER_EFFICIENCY = 0.96
 CLEAR_DAY_CELSIUS = 20.0
-"""Air temperature where none is given."""
+"""Default air temperature."""
 GHI_MAX_W_PER_M2 = 2000.0
-"""No sky brings more; edges of clouds reach some 1,900 for moments."""
+"""Upper bound on plausible irradiance; cloud-edge enhancement briefly reaches about 1,900."""
 CELSIUS_MIN, CELSIUS_MAX = -90.0, 60.0
 
 
 def pv_simple(
     area_m2: float, efficiency: float, irradiance_kw_per_m2: FloatArray, slot_length_s: int
 ) -> IntArray:
-    """Energy of a panel from the radiation on it: area x efficiency x radiation.
+    """Return a panel's energy as area x efficiency x irradiance.
 
     Args:
         area_m2: surface of the panel, >= 0.
@@ -57,10 +57,10 @@ def pv_simple(
     Source: [CESDT23], eq. (1).
     """
     radiation = np.asarray(irradiance_kw_per_m2, dtype=np.float64)
-    most = GHI_MAX_W_PER_M2 / W_PER_KW
+    max_kw_per_m2 = GHI_MAX_W_PER_M2 / W_PER_KW
     problems = real_problems("area_m2", area_m2, 0.0, 1e6, "m2")
     problems += real_problems("efficiency", efficiency, 0.0, 1.0, "as a share")
-    problems += _first_outside("irradiance_kw_per_m2", radiation, 0.0, most, "kW/m2")
+    problems += _check_range("irradiance_kw_per_m2", radiation, 0.0, max_kw_per_m2, "kW/m2")
     if problems:
         raise InputError(problems)
     return wh_from_mean_kw(area_m2 * efficiency * radiation, slot_length_s)
@@ -73,23 +73,25 @@ def pv_energy_wh(
     ghi_w_per_m2: FloatArray | None = None,
     air_celsius: FloatArray | None = None,
 ) -> IntArray:
-    """Energy of a plant in each slot, from measured radiation or under a clear sky.
+    """Return a plant's energy in each slot, from measured irradiance or under a clear sky.
 
-    The sun's position at the middle of each slot, or at several moments of slots longer than a
-    quarter of an hour; radiation on a flat surface is split into direct and diffuse by Erbs'
-    correlation and turned onto the panels by the Hay-Davies model; cells warm up by the
-    Faiman model; PVWatts' figures for losses and inverter.
+    The solar position is taken at the middle of each slot, or at several times in slots longer than
+    a quarter of an hour. Horizontal irradiance is decomposed into direct and diffuse parts by the
+    Erbs correlation and transposed to the plane of the array by the Hay-Davies model. Cell
+    temperature follows the Faiman model, and losses and inverter follow PVWatts.
 
     Args:
-        plant: where and how.
+        plant: location, orientation and rating.
         slots: T slots.
-        ghi_w_per_m2: mean global horizontal radiation of each slot, shape (T,); the clear sky of
-            the place (Ineichen, with the climate's turbidity) when None.
-        air_celsius: mean air temperature of each slot, shape (T,); 20 degrees when None.
+        ghi_w_per_m2: mean global horizontal irradiance of each slot, shape (T,); if None, the clear
+            sky of the location (Ineichen, with climatological turbidity).
+        air_celsius: mean air temperature of each slot, shape (T,); 20 degrees if None.
+
     Returns:
-        shape (T,), Wh.
+        Energy in Wh, shape (T,).
+
     Raises:
-        InputError: everything that is wrong with plant and weather; or pvlib is not installed.
+        InputError: the plant or weather data are invalid, or pvlib is not installed.
 
     Source: pvlib. Ours: the choice of models.
     """
@@ -102,7 +104,7 @@ def pv_energy_wh(
             message = f"shape {values.shape}; expected ({len(slots)},), one value for each slot"
             problems.append(Problem(name, message))
         elif values is not None:
-            problems += _first_outside(name, values, low, high, unit)
+            problems += _check_range(name, values, low, high, unit)
     if problems:
         raise InputError(problems)
     if not slots:
@@ -110,17 +112,19 @@ def pv_energy_wh(
     starts_s, lengths_s = np.asarray([(slot.start_s, slot.length_s) for slot in slots]).T
     energy_wh = np.zeros(len(slots), dtype=np.int64)
     for length_s in np.unique(lengths_s).tolist():
-        alike = lengths_s == length_s
-        moments = -(-length_s // STEP_MAX_S)
-        offsets_s = (np.arange(moments) + 0.5) * length_s / moments
+        same_length = lengths_s == length_s
+        samples = -(-length_s // STEP_MAX_S)
+        offsets_s = (np.arange(samples) + 0.5) * length_s / samples
         power_kw = _power_kw(
-            _pvlib(),
+            _import_pvlib(),
             plant,
-            (starts_s[alike][:, np.newaxis] + offsets_s).ravel(),
-            None if ghi_w_per_m2 is None else np.repeat(ghi_w_per_m2[alike], moments),
-            None if air_celsius is None else np.repeat(air_celsius[alike], moments),
+            (starts_s[same_length][:, np.newaxis] + offsets_s).ravel(),
+            None if ghi_w_per_m2 is None else np.repeat(ghi_w_per_m2[same_length], samples),
+            None if air_celsius is None else np.repeat(air_celsius[same_length], samples),
         )
-        energy_wh[alike] = wh_from_mean_kw(power_kw.reshape(-1, moments).mean(axis=1), length_s)
+        energy_wh[same_length] = wh_from_mean_kw(
+            power_kw.reshape(-1, samples).mean(axis=1), length_s
+        )
     return energy_wh
 
 
@@ -131,17 +135,17 @@ def _power_kw(
     ghi: FloatArray | None,
     air_celsius: FloatArray | None,
 ) -> FloatArray:
-    """Power at each moment, kW."""
+    """Return the AC power at each time, in kW."""
     import pandas as pd
 
     times = pd.to_datetime((moments_s * 1e9).astype(np.int64), utc=True)
-    place = pvlib.location.Location(
+    site = pvlib.location.Location(
         plant.latitude_deg, plant.longitude_deg, tz="UTC", altitude=plant.altitude_m
     )
-    sun = place.get_solarposition(times)
+    sun = site.get_solarposition(times)
     zenith = sun["apparent_zenith"].to_numpy()
     if ghi is None:
-        sky = place.get_clearsky(times, model="ineichen", solar_position=sun)
+        sky = site.get_clearsky(times, model="ineichen", solar_position=sun)
         ghi, dni, dhi = (sky[name].to_numpy() for name in ("ghi", "dni", "dhi"))
     else:
         split = pvlib.irradiance.erbs(ghi, sun["zenith"].to_numpy(), times)
@@ -157,18 +161,18 @@ def _power_kw(
         dni_extra=pvlib.irradiance.get_extra_radiation(times).to_numpy(),
         model="haydavies",
     )
-    falling = np.maximum(np.nan_to_num(np.asarray(on_panel["poa_global"])), 0.0)
-    air = np.full(len(falling), CLEAR_DAY_CELSIUS) if air_celsius is None else air_celsius
-    cells = pvlib.temperature.faiman(falling, air)
-    dc = pvlib.pvsystem.pvwatts_dc(falling, cells, plant.peak_kw, GAMMA_PER_DEGREE)
+    poa_w_per_m2 = np.maximum(np.nan_to_num(np.asarray(on_panel["poa_global"])), 0.0)
+    air = np.full(len(poa_w_per_m2), CLEAR_DAY_CELSIUS) if air_celsius is None else air_celsius
+    cells = pvlib.temperature.faiman(poa_w_per_m2, air)
+    dc = pvlib.pvsystem.pvwatts_dc(poa_w_per_m2, cells, plant.peak_kw, GAMMA_PER_DEGREE)
     dc = dc * (1 - SYSTEM_LOSS_PERCENT / 100)
-    # An inverter as large as the panels, so that the rating is that of the plant.
+    # Size the inverter to the array, so that its AC rating equals the plant's peak power.
     ac = pvlib.inverter.pvwatts(dc, max(plant.peak_kw, 1e-9) / INVERTER_EFFICIENCY)
     power: FloatArray = np.maximum(np.nan_to_num(np.asarray(ac)), 0.0)
     return power
 
 
-def _pvlib() -> ModuleType:
+def _import_pvlib() -> ModuleType:
     try:
         import pvlib
     except ImportError as error:
@@ -181,13 +185,13 @@ def _pvlib() -> ModuleType:
     return module
 
 
-def _first_outside(
+def _check_range(
     name: str, values: FloatArray, low: float, high: float, unit: str
 ) -> list[Problem]:
     """Name the first value that is NaN or out of range, and count the others."""
     bad = np.flatnonzero(~((values >= low) & (values <= high)))
     if not bad.size:
         return []
-    found = float(np.ravel(values)[bad[0]])
+    value = float(np.ravel(values)[bad[0]])
     more = f" ({bad.size - 1} more like it)" if bad.size > 1 else ""
-    return real_problems(f"{name}[{bad[0]}]", found, low, high, unit + more)
+    return real_problems(f"{name}[{bad[0]}]", value, low, high, unit + more)

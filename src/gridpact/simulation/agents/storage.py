@@ -1,8 +1,8 @@
-"""Batteries in exact integers: one slot, a row of slots, and how low one may go on the way.
+"""Integer battery model: single steps, trajectories, and minimum levels for reaching targets.
 
-What is stored counts as drawable micro-Wh (`gridpact.core.model.assets`). Every limit is a whole
-number, so whatever a plan asks for, no step leaves the limits and no energy comes from nowhere.
-Nothing here knows prices, loads or why a battery should do anything.
+Stored energy is counted in drawable micro-Wh (`gridpact.core.model.assets`). All limits are
+integers, so no step can violate a limit or create energy, whatever a plan requests. This module
+knows nothing of prices or loads.
 """
 
 from __future__ import annotations
@@ -26,24 +26,24 @@ UWH_PER_CELL_WH = UWH_PER_WH // PERMILLE
 
 @dataclass(frozen=True, slots=True)
 class Storage:
-    """A battery as slots of one length see it: all limits whole, in the units of a step."""
+    """Integer limits of a battery for one slot length, in the units that `step` uses."""
 
     charge_max_wh: int
-    """In one slot, at the wiring."""
+    """Maximum charging energy in one slot, measured at the terminals."""
     discharge_max_wh: int
     gain_uwh: int
     """Drawable energy that one charged Wh adds: the round-trip efficiency in millionths."""
     min_uwh: int
-    """Drawable energy at `stored_min_wh`, and so on."""
+    """Drawable energy at `stored_min_wh`; `max_uwh` corresponds to `stored_max_wh`."""
     max_uwh: int
     kept: int
-    """Share of what lies above the minimum that is still there after a slot, over `kept_of`."""
+    """Share of the energy above the minimum that a slot retains, as `kept` / `kept_of`."""
     kept_of: int
     cell_uwh: int
     """Drawable energy of one Wh in the cells."""
 
     def level_uwh(self, stored_wh: int) -> int:
-        """Drawable energy of so much energy in the cells."""
+        """Convert energy in the cells to drawable energy."""
         return stored_wh * self.cell_uwh
 
     def after_rest_uwh(self, stored_uwh: int) -> int:
@@ -52,35 +52,35 @@ class Storage:
 
 
 class Step(NamedTuple):
-    """One slot of a battery: 10^6 x charged = 10^6 x discharged + both losses + change."""
+    """Result of one battery slot: 10^6 x charged = 10^6 x discharged + both losses + change."""
 
     charged_wh: int
     discharged_wh: int
-    """At most one of the two is above zero."""
+    """Discharged energy; at most one of this and `charged_wh` is positive."""
     stored_uwh: int
-    """At the end of the slot."""
+    """Drawable energy at the end of the slot."""
     self_discharge_uwh: int
     conversion_loss_uwh: int
-    """Of charging and of discharging later, booked when charging."""
+    """Round-trip conversion loss, booked in full when charging."""
 
 
 class Path(NamedTuple):
-    """What a battery does in T slots."""
+    """Trajectory of a battery over T slots."""
 
     battery_wh: list[int]
-    """+ charged, - discharged."""
+    """Energy in each slot; positive for charging, negative for discharging."""
     stored_uwh: list[int]
-    """At the end of each slot."""
+    """Drawable energy at the end of each slot."""
 
 
 def storage_of(battery: Battery, slot_length_s: int) -> Storage:
-    """Return a battery's limits in slots of this length; powers round down to whole Wh.
+    """Return a battery's limits for this slot length; power limits round down to whole Wh.
 
-    Source: [CESDT23], eq. (7)-(10). Ours: what is stored is counted as drawable energy, and
-    self-discharge acts on what lies above the minimum.
+    Source: [CESDT23], eq. (7)-(10). Ours: stored energy is counted as drawable energy, and
+    self-discharge acts only on the energy above the minimum.
     """
-    whole = PPM * SECONDS_PER_HOUR
-    lost = min(whole, battery.self_discharge_ppm_per_hour * slot_length_s)
+    denominator = PPM * SECONDS_PER_HOUR
+    lost = min(denominator, battery.self_discharge_ppm_per_hour * slot_length_s)
     cell_uwh = battery.discharge_permille * UWH_PER_CELL_WH
     return Storage(
         charge_max_wh=battery.charge_w * slot_length_s // SECONDS_PER_HOUR,
@@ -88,8 +88,8 @@ def storage_of(battery: Battery, slot_length_s: int) -> Storage:
         gain_uwh=battery.charge_permille * battery.discharge_permille,
         min_uwh=battery.stored_min_wh * cell_uwh,
         max_uwh=battery.stored_max_wh * cell_uwh,
-        kept=whole - lost,
-        kept_of=whole,
+        kept=denominator - lost,
+        kept_of=denominator,
         cell_uwh=cell_uwh,
     )
 
@@ -118,20 +118,21 @@ def step(
     discharge_limit_wh: int | None = None,
     floor_uwh: int = 0,
 ) -> Step:
-    """One slot: as much of what is wanted as all limits allow.
+    """Simulate one slot, following the requested energy as far as the limits allow.
 
-    First self-discharge, then charging or discharging. Charging stops at the maximum, and
-    discharging at the minimum or at the floor, whichever is higher. Below the floor it charges
-    towards it, as far as power and `charge_limit_wh` go, whatever is wanted.
+    Self-discharge is applied first. Charging stops at the maximum, and discharging at the higher of
+    the minimum and the floor. Below the floor, the battery charges towards it regardless of the
+    request, limited by its power and `charge_limit_wh`.
 
     Args:
-        stored_uwh: drawable energy at the start of the slot, from minimum to maximum.
-        wanted_wh: + to charge, - to discharge, at the wiring.
-        charge_limit_wh: what there is to charge from, >= 0; no limit but power when None.
-        discharge_limit_wh: what there is to discharge into, >= 0.
-        floor_uwh: drawable energy that should be there at the end of the slot.
+        stored_uwh: drawable energy at the start of the slot, between minimum and maximum.
+        wanted_wh: requested energy at the terminals; positive to charge, negative to discharge.
+        charge_limit_wh: energy available for charging, >= 0; if None, only power limits it.
+        discharge_limit_wh: maximum energy that may be discharged, >= 0.
+        floor_uwh: target minimum of drawable energy at the end of the slot.
+
     Raises:
-        InvariantError: the state lies outside the limits.
+        InvariantError: the stored energy is outside the limits.
 
     Source: [CESDT23], eq. (7)-(10).
     """
@@ -145,8 +146,8 @@ def step(
         wanted_wh = max(wanted_wh, ceil_divide(floor_uwh - rested_uwh, storage.gain_uwh))
     charged_wh = discharged_wh = 0
     if wanted_wh > 0:
-        room_wh = (storage.max_uwh - rested_uwh) // storage.gain_uwh
-        charged_wh = min(wanted_wh, storage.charge_max_wh, room_wh)
+        headroom_wh = (storage.max_uwh - rested_uwh) // storage.gain_uwh
+        charged_wh = min(wanted_wh, storage.charge_max_wh, headroom_wh)
         if charge_limit_wh is not None:
             charged_wh = min(charged_wh, charge_limit_wh)
     elif wanted_wh < 0:
@@ -172,10 +173,10 @@ def path(
     discharge_limit_wh: Sequence[int] | None = None,
     floor_uwh: Sequence[int] | None = None,
 ) -> Path:
-    """Run a row of steps; every argument as in `step`, one value per slot.
+    """Simulate consecutive slots; the arguments are those of `step`, with one value per slot.
 
     Args:
-        storages: the battery as each slot sees it.
+        storages: the battery's limits in each slot.
     """
     slots = len(wanted_wh)
     battery_wh: list[int] = []
@@ -188,7 +189,7 @@ def path(
         repeat(0, slots) if floor_uwh is None else floor_uwh,
         strict=True,
     ):
-        taken = step(
+        result = step(
             storage,
             stored_uwh,
             wanted,
@@ -196,8 +197,8 @@ def path(
             discharge_limit_wh=discharge,
             floor_uwh=floor,
         )
-        stored_uwh = taken.stored_uwh
-        battery_wh.append(taken.charged_wh - taken.discharged_wh)
+        stored_uwh = result.stored_uwh
+        battery_wh.append(result.charged_wh - result.discharged_wh)
         states_uwh.append(stored_uwh)
     return Path(battery_wh, states_uwh)
 
@@ -205,19 +206,20 @@ def path(
 def floors_uwh(
     storages: Sequence[Storage], charge_limit_wh: Sequence[int], due_uwh: Sequence[int]
 ) -> list[int]:
-    """Compute the least energy after each slot from which due levels can still be reached.
+    """Compute the minimum level after each slot from which all targets are still reachable.
 
-    Going backwards: before a slot there must be what is due after it, less the most that the slot
-    can charge, plus what self-discharge takes. Who stays on or above the path in one slot can do
-    so in the next by charging, which `step` sees to.
+    The recursion runs backwards: the level before a slot is the level required after it, minus the
+    slot's maximum charge, plus self-discharge. A battery at or above the floor in one slot can
+    reach the next floor by charging, which `step` enforces.
 
     Args:
-        storages: the battery as each slot sees it.
-        charge_limit_wh: what each slot has to charge from, >= 0.
-        due_uwh: drawable energy due at the end of each slot; 0 where nothing is.
+        storages: the battery's limits in each slot.
+        charge_limit_wh: energy available for charging in each slot, >= 0.
+        due_uwh: drawable energy required at the end of each slot; 0 if there is no target.
+
     Returns:
-        drawable energy for the end of each slot, from minimum to maximum. One whole charged Wh
-        below the maximum it stops, because steps of whole Wh may not meet the last one.
+        Drawable energy for the end of each slot, between minimum and maximum. It is capped one
+        charged Wh below the maximum, which steps of whole Wh may be unable to reach exactly.
 
     Source: [CESDT23], eq. (11). Ours: the paper leaves open how the end of the day is reached.
     """

@@ -1,7 +1,7 @@
-"""Three ways to plan the same horizon: a rule, one value for stored energy, a linear programme.
+"""Planning strategies for a horizon: self-consumption, threshold arbitrage and linear programming.
 
-Each returns an `Outcome` of the exact steps; what the linear programme leaves in fractions goes
-through `quantize`.
+Each returns an `Outcome` of the exact integer steps; fractional LP solutions are rounded by
+`quantize`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from gridpact.core.model.assets import PPM
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import QUANTITY_MAX, ceil_divide
 from gridpact.simulation.agents.horizon import Choice
-from gridpact.simulation.agents.loads import fill_cheapest, whole_parts
+from gridpact.simulation.agents.loads import fill_cheapest, repair_rounding
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,27 +24,27 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.lp_planner import LinearSolver
 
 WORTHS_MAX = 16
-"""How many values of stored energy arbitrage tries at most, evenly among those that differ."""
+"""Maximum number of storage values that arbitrage tries, spread evenly over the candidates."""
 
 
 def self_consumption(horizon: Horizon) -> Outcome:
-    """Put loads and vehicles where they cost least, and leave the rest to the battery.
+    """Schedule loads and vehicles at least cost, and use the battery for self-consumption.
 
-    Loads are placed one after the other, those that are due first before the others, each seeing
-    what the ones before it left. The battery charges from any surplus and covers any need; it
-    sells nothing, and vehicles give nothing back.
+    Loads are scheduled one at a time in deadline order, each against the remaining surplus. The
+    battery charges from any surplus and covers any deficit. It never exports, and vehicles never
+    discharge.
 
     Source: [CESDT23], section 3.3.1, "energy self-arrangement of the demand side".
     """
-    return horizon.outcome(placed(horizon), _as_it_comes)
+    return horizon.outcome(placed(horizon), _follow_surplus)
 
 
-def _as_it_comes(surplus_wh: Sequence[int]) -> Sequence[int]:
+def _follow_surplus(surplus_wh: Sequence[int]) -> Sequence[int]:
     return surplus_wh
 
 
 def placed(horizon: Horizon) -> Choice:
-    """Place loads and vehicles by price alone, as if there were no battery."""
+    """Schedule loads and vehicles by price alone, ignoring the battery."""
     surplus = list(horizon.base_wh)
     choice = Choice()
 
@@ -61,21 +61,25 @@ def placed(horizon: Horizon) -> Choice:
         surplus = [left - energy for left, energy in zip(surplus, used, strict=True)]
         return used
 
-    for load in sorted(horizon.loads, key=lambda one: (_last(one.limits_wh), one.key)):
+    for load in sorted(
+        horizon.loads, key=lambda device: (_last_usable_slot(device.limits_wh), device.key)
+    ):
         choice.loads_wh[load.key] = place(load.limits_wh, load.due_wh, load.most_wh)
-    for vehicle in sorted(horizon.vehicles, key=lambda one: (_last(one.charge_limit_wh), one.key)):
-        due_wh, most_wh = _to_charge(vehicle)
+    for vehicle in sorted(
+        horizon.vehicles, key=lambda device: (_last_usable_slot(device.charge_limit_wh), device.key)
+    ):
+        due_wh, most_wh = _charge_range_wh(vehicle)
         choice.vehicles_wh[vehicle.key] = place(vehicle.charge_limit_wh, due_wh, most_wh)
     return choice
 
 
-def _last(limits_wh: Sequence[int]) -> int:
-    """Return the last slot in which something fits."""
+def _last_usable_slot(limits_wh: Sequence[int]) -> int:
+    """Return the index of the last slot with a positive limit, or -1."""
     return max((number for number, limit in enumerate(limits_wh) if limit), default=-1)
 
 
-def _to_charge(vehicle: ParkedVehicle) -> tuple[int, int]:
-    """Energy at the wiring that a vehicle must and may take within the horizon."""
+def _charge_range_wh(vehicle: ParkedVehicle) -> tuple[int, int]:
+    """Return the minimum and maximum energy that a vehicle charges within the horizon."""
     gain_uwh = vehicle.storage.gain_uwh
     most_wh = max(0, ceil_divide(vehicle.needed_uwh - vehicle.stored_uwh, gain_uwh))
     due_wh = max(0, ceil_divide(vehicle.floor_uwh[-1] - vehicle.stored_uwh, gain_uwh))
@@ -83,22 +87,22 @@ def _to_charge(vehicle: ParkedVehicle) -> tuple[int, int]:
 
 
 def arbitrage(horizon: Horizon, rule: Outcome) -> Outcome:
-    """Hold every slot's prices against one value of stored energy, the best of several tried.
+    """Dispatch the battery by price thresholds, using the best of several storage values.
 
-    At the value w, surplus is stored where selling it brings less than w after losses, needs are
-    covered from the battery where buying costs more than w, and the battery sells where that
-    brings more than w. Where the grid may charge it, it does so below w after losses. Ours.
+    For a value w of stored energy, the battery stores surplus whose selling price is below w after
+    losses, covers demand whose buying price exceeds w, and exports when the selling price exceeds
+    w. If grid charging is allowed, it charges when the buying price is below w after losses. Ours.
 
     Args:
-        rule: what self-consumption comes to; it is among what is tried, so on its own forecast
-            the result never costs more.
+        rule: the self-consumption outcome. It is one of the candidates, so the result never costs
+            more on the same forecast.
     """
     best = rule
     if horizon.battery is None:
         return best
     choice = placed(horizon)
     storages = horizon.battery.storages
-    for worth in _worths(horizon):
+    for worth in _list_storage_values(horizon):
 
         def decide(surplus_wh: Sequence[int], worth: int = worth) -> list[int]:
             wanted = []
@@ -115,14 +119,14 @@ def arbitrage(horizon: Horizon, rule: Outcome) -> Outcome:
                     wanted.append(0)
             return wanted
 
-        tried = horizon.outcome(choice, decide)
-        if tried.cost_pico < best.cost_pico:
-            best = tried
+        candidate = horizon.outcome(choice, decide)
+        if candidate.cost_pico < best.cost_pico:
+            best = candidate
     return best
 
 
-def _worths(horizon: Horizon) -> list[int]:
-    """Values of stored energy between which decisions differ, at most WORTHS_MAX of them."""
+def _list_storage_values(horizon: Horizon) -> list[int]:
+    """Return at most `WORTHS_MAX` storage values that lead to different decisions."""
     gain_uwh = horizon.battery.storages[0].gain_uwh if horizon.battery is not None else PPM
     values = set()
     for market in horizon.markets:
@@ -135,26 +139,26 @@ def _worths(horizon: Horizon) -> list[int]:
 
 
 def optimised(horizon: Horizon, solver: LinearSolver) -> Outcome:
-    """Solve the linear programme, round its plan to whole Wh and run the exact steps.
+    """Solve the linear program, round its plan to whole Wh and apply the exact steps.
 
     Raises:
-        PlanSolveError: the solver did not find an optimum.
-        QuantizeError: its answer is not finite.
+        PlanSolveError: the solver found no optimum.
+        QuantizeError: the solution is not finite.
     """
     solution = solver.solve(horizon)
     choice = Choice()
     for load in horizon.loads:
-        energies = _whole(solution.loads_wh[load.key], "deferrable_wh")
-        whole_parts(energies, load.limits_wh, load.due_wh, load.most_wh)
+        energies = _round_to_wh(solution.loads_wh[load.key], "deferrable_wh")
+        repair_rounding(energies, load.limits_wh, load.due_wh, load.most_wh)
         choice.loads_wh[load.key] = energies
     choice.vehicles_wh.update(
-        {key: _whole(values, "vehicle_wh") for key, values in solution.vehicles_wh.items()}
+        {key: _round_to_wh(values, "vehicle_wh") for key, values in solution.vehicles_wh.items()}
     )
-    wanted = _whole(solution.battery_wh, "battery_wh")
+    wanted = _round_to_wh(solution.battery_wh, "battery_wh")
     return horizon.outcome(choice, lambda _: wanted)
 
 
-def _whole(values_wh: FloatArray, name: str) -> list[int]:
+def _round_to_wh(values_wh: FloatArray, name: str) -> list[int]:
     rounded = round_half_even(
         np.asarray(values_wh), name=name, low=-QUANTITY_MAX, high=QUANTITY_MAX
     )

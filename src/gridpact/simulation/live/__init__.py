@@ -1,4 +1,4 @@
-"""A market that trades while the day runs: what pages and programs need of it, without HTTP."""
+"""A simulated market that trades in real time, with the interface that the web app and API use."""
 
 from gridpact.simulation.live.clock import LiveClock, RunningClock
 from gridpact.simulation.live.demo import demo_scenario

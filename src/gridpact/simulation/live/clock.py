@@ -1,4 +1,4 @@
-"""Market time: a start plus real time times a speed."""
+"""Market time, computed as a start time plus elapsed real time multiplied by a speed."""
 
 from __future__ import annotations
 
@@ -10,23 +10,23 @@ from gridpact.simulation.runner.clock import MarketClock
 
 
 class LiveClock(MarketClock, Protocol):
-    """A clock that also tells the time."""
+    """A market clock that also reports the current time."""
 
     @property
     def now_s(self) -> int:
-        """The market's time, seconds UTC."""
+        """Current market time, in Unix seconds."""
 
     @property
     def speed(self) -> int:
-        """Seconds that pass in the market in a real second; 0 when it follows no real time."""
+        """Market seconds per real second; 0 if the clock does not follow real time."""
 
 
 class RunningClock:
-    """Runs from the moment it is made.
+    """A clock that starts running when it is created.
 
     Args:
-        start_s: the market's time then, seconds UTC.
-        speed: seconds that pass in the market in a real second; 60 for an hour in a minute.
+        start_s: market time at creation, in Unix seconds.
+        speed: market seconds per real second; 60 runs one market hour per minute.
     """
 
     def __init__(self, start_s: int, speed: int = 1) -> None:
@@ -35,10 +35,10 @@ class RunningClock:
 
     @property
     def now_s(self) -> int:
-        """The market's time, seconds UTC."""
+        """Current market time, in Unix seconds."""
         return self._start_s + int((time.monotonic() - self._began) * self.speed)
 
     async def until(self, time_s: int) -> None:
-        """Wait until this time of the market; let others work even if it is past."""
+        """Wait until the given market time; yield to other tasks even if it has passed."""
         due = self._began + (time_s - self._start_s) / self.speed
         await asyncio.sleep(max(0.0, due - time.monotonic()))

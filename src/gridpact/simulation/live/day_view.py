@@ -1,4 +1,4 @@
-"""Follows a day on the ledger and keeps what pages show of it, so that no page reads the ledger."""
+"""An in-memory view of the current trading day, so that web pages need not read the ledger."""
 
 from __future__ import annotations
 
@@ -36,33 +36,33 @@ if TYPE_CHECKING:
 
 
 DAYS_KEPT = 7
-"""Of whose money pages can show."""
+"""Number of past days whose amounts are kept for display."""
 
 
 class DayBook:
-    """The billing day that is traded: totals for everybody, and each member's own.
+    """Market totals and per-member data of the billing day being traded.
 
     Args:
-        market: id on the ledger.
-        names: of all members.
-        slots: of all days, in time order.
+        market: ID of the market on the ledger.
+        names: IDs of all members.
+        slots: the slots of all days, in time order.
     """
 
     def __init__(self, market: str, names: Sequence[str], slots: Sequence[Slot]) -> None:
         self._market, self._names, self._slots = market, names, slots
         self._settled_slots = 0
-        """How many were settled when the day was last looked at; they settle in time order."""
+        """Number of slots settled at the last update; slots settle in time order."""
         self.earlier: deque[tuple[str, dict[str, MemberMoney]]] = deque(maxlen=DAYS_KEPT)
-        """Days that are over, with what they came to for each member."""
+        """Completed days, each with the amounts of every member."""
         self._begin("")
 
     def _begin(self, day: str) -> None:
         self.day = day
         self.shared_wh = 0
         self.traders: dict[Side, tuple[str, ...]] = dict.fromkeys(Side, ())
-        """Who trades in the last cleared slot."""
+        """Members with contracts in the latest cleared slot, by side."""
         self._shown: dict[int, SlotNow] = {}
-        """Cleared slots by start."""
+        """Cleared slots, keyed by start time."""
         self._orders: dict[str, dict[int, MemberOrder]] = defaultdict(dict)
         self._settled: dict[str, list[MemberSlot]] = defaultdict(list)
         self._bills: dict[str, Bill] = {}
@@ -76,19 +76,20 @@ class DayBook:
 
     @property
     def next_slot(self) -> Slot | None:
-        """The first slot that is not cleared."""
+        """The first slot that is not yet cleared."""
         later = self._slots[self._settled_slots :]
         return next((slot for slot in later if slot.start_s not in self._shown), None)
 
     async def follow(self, engine: EnginePort) -> None:
-        """Take in what has happened on the ledger since the last call.
+        """Update the view with the ledger's changes since the previous call.
 
-        Call it between any two steps of a day: bills only hold sums.
+        Call it after every step of a day: bills hold only running totals, and each slot's amounts
+        are derived from their differences.
         """
         if self._settled_slots and not self._is_final:
             await self._note_corrections(engine)
-        for place in range(self._settled_slots, len(self._slots)):
-            slot = self._slots[place]
+        for index in range(self._settled_slots, len(self._slots)):
+            slot = self._slots[index]
             keys = [slot_key(self._market, slot.start_s), shared_key(self._market, slot.start_s)]
             state, shared = await engine.values(keys)
             if not isinstance(state, SlotState) or state.phase < Phase.CLEARED:
@@ -98,15 +99,15 @@ class DayBook:
                 self._begin(state.tariff.billing_day)
             if slot.start_s not in self._shown:
                 await self._note_orders(engine, slot.start_s)
-            known = shared if isinstance(shared, SharedEnergy) else None
-            self._shown[slot.start_s] = _shown(slot, state, known)
+            shared_energy = shared if isinstance(shared, SharedEnergy) else None
+            self._shown[slot.start_s] = _summarize_slot(slot, state, shared_energy)
             if state.phase >= Phase.SETTLED:
                 self.shared_wh += self._shown[slot.start_s].shared_wh or 0
                 await self._note_bills(engine, slot.start_s, state)
                 self._settled_slots += 1
 
     def end_day(self) -> None:
-        """Keep what the day came to, if there was one."""
+        """Add the current day's amounts to `earlier`, if a day has begun."""
         if self.day:
             self.earlier.append((self.day, {name: self._money(name) for name in self._names}))
 
@@ -115,29 +116,33 @@ class DayBook:
         return await engine.values(keys)
 
     async def _note_orders(self, engine: EnginePort, start_s: int) -> None:
-        """Keep what members ordered and agreed on, which leaves the ledger when the day is over."""
+        """Record the members' orders and contracts, which the ledger drops after the day."""
         orders = await self._of_members(engine, "orders", start_s)
         contracts = await self._of_members(engine, "contracts", start_s)
         traders: dict[Side, list[str]] = {side: [] for side in Side}
-        for name, placed, agreed in zip(self._names, orders, contracts, strict=True):
-            held = agreed.contracts if isinstance(agreed, SlotContracts) else []
-            for side in {contract.side for contract in held}:
+        for name, slot_orders, slot_contracts in zip(self._names, orders, contracts, strict=True):
+            member_contracts = (
+                slot_contracts.contracts if isinstance(slot_contracts, SlotContracts) else []
+            )
+            for side in {contract.side for contract in member_contracts}:
                 traders[side].append(name)
-            for order in placed.orders if isinstance(placed, SlotOrders) else []:
-                filled_wh = sum(one.energy_wh for one in held if one.order_nonce == order.nonce)
+            for order in slot_orders.orders if isinstance(slot_orders, SlotOrders) else []:
+                filled_wh = sum(
+                    fill.energy_wh for fill in member_contracts if fill.order_nonce == order.nonce
+                )
                 self._orders[name][start_s] = MemberOrder(
                     start_s, order.side, order.energy_wh, order.price_micro_per_kwh, filled_wh
                 )
-        self.traders = {side: tuple(some) for side, some in traders.items()}
+        self.traders = {side: tuple(members) for side, members in traders.items()}
 
     async def _note_bills(self, engine: EnginePort, start_s: int, state: SlotState) -> None:
-        """Keep what a slot added to each bill, and its readings."""
+        """Record each member's readings and the change of its bill in a slot."""
         readings = await self._of_members(engine, "readings", start_s)
         bills = await engine.values([bill_key(name, self.day) for name in self._names])
-        for name, seen, bill in zip(self._names, readings, bills, strict=True):
-            if not isinstance(seen, SlotReadings) or not isinstance(bill, Bill):
+        for name, slot_readings, bill in zip(self._names, readings, bills, strict=True):
+            if not isinstance(slot_readings, SlotReadings) or not isinstance(bill, Bill):
                 continue
-            chosen = choose_readings(seen.readings)
+            chosen = choose_readings(slot_readings.readings)
             given_wh, taken_wh = registers_of(chosen)
             before = self._bills.get(name, NO_BILL)
             self._bills[name] = bill
@@ -163,7 +168,7 @@ class DayBook:
             )
 
     async def _note_corrections(self, engine: EnginePort) -> None:
-        """Take in what readings that came late have changed, if the day is final."""
+        """Record the corrections from late readings, once the day is final."""
         last = slot_key(self._market, self._slots[self._settled_slots - 1].start_s)
         (state,) = await engine.values([last])
         if not isinstance(state, SlotState) or state.phase < Phase.FINAL:
@@ -194,7 +199,7 @@ class DayBook:
         )
 
 
-def _shown(slot: Slot, state: SlotState, shared: SharedEnergy | None) -> SlotNow:
+def _summarize_slot(slot: Slot, state: SlotState, shared: SharedEnergy | None) -> SlotNow:
     shared_wh, turnover_nano = state.traded_wh, state.turnover_nano
     if shared is not None:
         shared_wh, turnover_nano = shared.shared_wh, shared.turnover_nano

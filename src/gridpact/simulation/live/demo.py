@@ -8,12 +8,13 @@ from gridpact.core.model import Scenario
 from gridpact.simulation.scenario import builtin_scenario
 
 DAYS_OF_A_LEDGER = 2
-"""Going on executes them all again, for 5 to 10 seconds a day."""
+"""Days per ledger. Resuming replays all of them, at 5 to 10 seconds per day."""
 
 
 def demo_scenario() -> Scenario:
-    """Return the village whose homes guests can take over.
+    """Return the village scenario in which guests can take over homes.
 
-    Without power flow and carbon, which follow simulated meters: a guest may bring a real one.
+    Power flow and carbon are disabled, because they use simulated meter values and a guest may
+    connect a real meter.
     """
     return replace(builtin_scenario(), days=DAYS_OF_A_LEDGER, network=None, carbon=None)

@@ -1,4 +1,4 @@
-"""Homes whose meters are real devices: who they are, and which of them are silent."""
+"""Tracking of the homes that use real metering devices, and of their missing readings."""
 
 from __future__ import annotations
 
@@ -17,34 +17,34 @@ if TYPE_CHECKING:
     from gridpact.node import EnginePort
 
 DEAD_AFTER = 4
-"""Slots without a reading after which a device is taken for dead."""
+"""Number of consecutive slots without a reading after which a device counts as dead."""
 
 
 class LiveDevices:
-    """Meters that report from outside; see `gridpact.simulation.runner.metering.Devices`.
+    """External meters, implementing `gridpact.simulation.runner.metering.Devices`.
 
     Args:
-        market: id on the ledger.
-        engine: to see who has reported.
-        journal: remembers who had not, for a market that goes on.
-        patience_s: how long after its end a slot waits for readings.
+        market: ID of the market on the ledger.
+        engine: used to check which meters have reported.
+        journal: records missing readings, so that a resumed market replays them.
+        patience_s: time after a slot's end for which settlement waits for readings.
     """
 
     def __init__(self, market: str, engine: EnginePort, journal: Journal, patience_s: int) -> None:
         self._market, self._engine = market, engine
         self._journal, self._patience_s = journal, patience_s
         self.changes: Changes[bool] = Changes()
-        """True: reports from outside; False: did so before."""
+        """True while a member's meter is external; False after it was disconnected."""
         self.silent: dict[int, list[str]] = {}
-        """By slot, as decided before."""
+        """Members without a reading, by slot start, as restored from the journal."""
         self._missed: Counter[str] = Counter()
-        """Slots since the last reading, by owner."""
+        """Number of slots since the last reading, by owner."""
         self._heard: set[str] = set()
         """Owners whose device has reported since it was connected."""
 
     @property
     def late(self) -> tuple[str, ...]:
-        """Members whose device missed the last settlement, and not many before it."""
+        """Members whose device missed the last settlement but does not yet count as dead."""
         return tuple(sorted(n for n, missed in self._missed.items() if missed < DEAD_AFTER))
 
     @property
@@ -53,11 +53,11 @@ class LiveDevices:
         return tuple(sorted(n for n, missed in self._missed.items() if missed >= DEAD_AFTER))
 
     def waits_s(self, start_s: int) -> int:
-        """See `Devices.waits_s`."""
+        """Return the settlement delay of a slot; 0 if no device is connected."""
         return self._patience_s if any(self.changes.at(start_s).values()) else 0
 
     async def reported(self, start_s: int) -> Mapping[str, Device]:
-        """See `Devices.reported`."""
+        """Return the status of each member's device in a slot, and journal missing readings."""
         known = self.changes.at(start_s)
         outside = [name for name, reports in known.items() if reports]
         silent = self.silent.get(start_s)
@@ -78,12 +78,12 @@ class LiveDevices:
         }
 
     async def _silent(self, start_s: int, outside: list[str]) -> list[str]:
-        """Return who of these has sent no reading of a slot."""
+        """Return the members in `outside` whose device sent no reading for the slot."""
         keys = [position_key("readings", name, self._market, start_s) for name in outside]
-        held = await self._engine.values(keys)
+        values = await self._engine.values(keys)
         return [
             name
-            for name, seen in zip(outside, held, strict=True)
-            if not isinstance(seen, SlotReadings)
-            or all(reading.sender != name + METER_SUFFIX for reading in seen.readings)
+            for name, slot_readings in zip(outside, values, strict=True)
+            if not isinstance(slot_readings, SlotReadings)
+            or all(reading.sender != name + METER_SUFFIX for reading in slot_readings.readings)
         ]

@@ -1,6 +1,6 @@
-"""What people and devices decided during a run, beside its ledger.
+"""Journal of the external inputs to a live run, stored beside its ledger.
 
-A market that goes on trades the stored part again, and must decide as it did then.
+A resumed market replays the stored slots, and needs these inputs to make the same decisions again.
 """
 
 from __future__ import annotations
@@ -19,26 +19,26 @@ Value = TypeVar("Value")
 
 
 class Began(msgspec.Struct, frozen=True, tag="began"):
-    """First line: where the run begins."""
+    """First journal entry, with the initial state of the run."""
 
     first_day: str
-    """ISO."""
+    """First day of the run, as an ISO date."""
     registers_wh: dict[str, tuple[int, int]]
-    """What each member's meter showed before: import, export."""
+    """Initial (import, export) register values of each member's meter."""
 
 
 class Limited(msgspec.Struct, frozen=True, tag="limits"):
-    """A member has set its limits, or lets its agent quote again."""
+    """A member set its standing limits, or cleared them so that its agent quotes again."""
 
     from_s: int
-    """Counts for slots that start from here on."""
+    """The change applies to slots that start at or after this time."""
     participant: str
     limits: tuple[int | None, int | None] | None
-    """Sells above, buys below, micro-currency per kWh."""
+    """(minimum selling price, maximum buying price), in micro-currency per kWh."""
 
 
 class Metered(msgspec.Struct, frozen=True, tag="metered"):
-    """A member's readings come from outside from a slot on, or no longer."""
+    """A member connected or disconnected an external meter, effective from a slot."""
 
     from_s: int
     participant: str
@@ -57,16 +57,16 @@ _LINE = msgspec.json.Decoder(Note)
 
 
 class Journal:
-    """Appends notes to a file and makes each durable."""
+    """An append-only file of entries, each synced to disk."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def write(self, note: Note) -> None:
-        """Append a note, in the place of one that a full disk or a power cut left unfinished.
+        """Append an entry, replacing a partial last line left by a full disk or power failure.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the file could not be written.
         """
         try:
             with self._path.open("a+b") as file:
@@ -80,15 +80,15 @@ class Journal:
             raise StoreError(f"{self._path}: {text}") from error
 
     def begin(self, notes: Sequence[Note]) -> None:
-        """Replace all notes.
+        """Replace all entries atomically.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the file could not be written.
         """
-        write_atomically(self._path, b"".join(msgspec.json.encode(one) + b"\n" for one in notes))
+        write_atomically(self._path, b"".join(msgspec.json.encode(note) + b"\n" for note in notes))
 
     def read(self) -> Iterator[Note]:
-        """Yield the notes in order, but for one that was not written to its end.
+        """Yield the entries in order, skipping a partial last line.
 
         Raises:
             StoreError: the file is damaged.
@@ -104,20 +104,20 @@ class Journal:
 
 
 class Changes(Generic[Value]):
-    """What members have set, each from a slot on."""
+    """Per-member settings, each effective from a given slot."""
 
     def __init__(self) -> None:
         self._made: dict[str, list[tuple[int, Value | None]]] = {}
 
     def add(self, name: str, from_s: int, value: Value | None) -> None:
-        """Set a value for slots that start from `from_s` on; None takes it back."""
+        """Set a value for slots that start at or after `from_s`; None clears it."""
         self._made.setdefault(name, []).append((from_s, value))
 
     def at(self, start_s: int) -> dict[str, Value]:
-        """Return the values by member that count for a slot."""
-        found = {}
-        for name, made in self._made.items():
-            known = [value for from_s, value in made if from_s <= start_s]
-            if known and known[-1] is not None:
-                found[name] = known[-1]
-        return found
+        """Return the values that apply to a slot, by member."""
+        current = {}
+        for name, history in self._made.items():
+            effective = [value for from_s, value in history if from_s <= start_s]
+            if effective and effective[-1] is not None:
+                current[name] = effective[-1]
+        return current

@@ -1,4 +1,4 @@
-"""Limits that members of a live market set themselves, and which ones it allows."""
+"""Validation of the standing limits that members set in a live market."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ MICRO = 10**6
 
 
 def price_range(prices: Iterable[SlotPrices], payer: FeePayer) -> tuple[int, int]:
-    """Return the lowest and the highest price of any trade, micro-currency per kWh."""
-    bands = [price_limits(payer, each) for each in set(prices)]
+    """Return the lowest and highest possible trade price, in micro-currency per kWh."""
+    bands = [price_limits(payer, slot_prices) for slot_prices in set(prices)]
     return max(0, min(lowest for lowest, _ in bands)), max(highest for _, highest in bands)
 
 
 def check_limits(limits: StandingLimits, allowed: tuple[int, int], currency: str) -> None:
-    """Refuse limits at which a member could never trade, or that no trade could reach.
+    """Reject limits outside the range of possible trade prices.
 
     Raises:
-        InputError: with the allowed range.
+        InputError: a limit is out of range; the message gives the allowed range.
     """
     lowest, highest = allowed
     named = {

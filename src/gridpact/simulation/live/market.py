@@ -1,4 +1,4 @@
-"""A simulated community that trades by the clock, as a task of the loop that serves its pages."""
+"""A simulated community that trades in real time, as a task in the web server's event loop."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from gridpact.simulation.live.run import LiveRun, open_run, put_ledger_aside
 from gridpact.simulation.runner.standing_limits import StandingLimits
 
 PATIENCE_S = 600
-"""How long after its end a slot waits for devices, unless its length is nearer."""
+"""Time after a slot's end for which settlement waits for devices; at most two thirds of a slot."""
 
 _log = structlog.get_logger(__name__)
 
 
 class LiveMarket:
-    """A market while its day runs. `start` makes one; it is also the clock of its trader."""
+    """A running market, created by `start`. It also serves as its trader's clock."""
 
     def __init__(
         self, folder: Path, scenario: Scenario, clock_at: Callable[[int], LiveClock], begins_s: int
@@ -36,7 +36,7 @@ class LiveMarket:
         self.scenario = scenario
         self._folder, self._clock_at, self._begins_s = folder, clock_at, begins_s
         self._clock: LiveClock | None = None
-        """None until the market has come to the time at which it begins to run."""
+        """None until the market has caught up to the time at which real-time pacing starts."""
         self._reached_s = 0
         self._run: LiveRun
         self._patience_s = min(PATIENCE_S, scenario.slot_length_s * 2 // 3)
@@ -53,18 +53,19 @@ class LiveMarket:
         *,
         begins_s: int = 0,
     ) -> LiveMarket:
-        """Begin to trade in the background, or go on where the folder's ledger ends.
+        """Start trading in the background, resuming the folder's ledger if it has one.
 
         Args:
-            folder: keeps the ledger; see `gridpact.simulation.live.run`. `put_aside` makes it begin
-                anew.
-            scenario: what to trade; each meter reports its own readings. After its last day a new
-                ledger begins with the day after.
-            clock_at: makes the clock, given the market's time at which it begins to run.
-            begins_s: that time; slots before it are traded at once. 0: the first slot.
+            folder: holds the ledger; see `gridpact.simulation.live.run`. Call `put_aside` first to
+                start afresh.
+            scenario: the scenario to trade; each meter must report its own readings. After its last
+                day, a new ledger starts with the following day.
+            clock_at: creates the clock from the market time at which it starts running.
+            begins_s: that start time; earlier slots are traded at once. 0 means the first slot.
+
         Raises:
-            InputError: the scenario's data are wrong, or the ledger is another market's.
-            StoreError: the disk refused.
+            InputError: the scenario's data are invalid, or the ledger belongs to another market.
+            StoreError: the folder could not be written.
         """
         if scenario.metering.reporting is not Reporting.METER:
             text = "'metering_operator' reports when a day is over; allowed while it runs: 'meter'"
@@ -76,7 +77,7 @@ class LiveMarket:
         return market
 
     async def stop(self) -> None:
-        """Stop trading and close the ledger; all that was acknowledged is on the disk."""
+        """Stop trading and close the ledger; every acknowledged transaction is on disk."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -84,7 +85,7 @@ class LiveMarket:
 
     @property
     def engine(self) -> EnginePort:
-        """Takes signed transactions from outside. Ask for it each time: each run has its own."""
+        """The engine for external transactions. Do not cache it: each run has its own."""
         return self._run.engine
 
     async def until_trading(self) -> None:
@@ -92,7 +93,7 @@ class LiveMarket:
         await self._trades.wait()
 
     async def until_stopped(self) -> None:
-        """Wait until the market stops by itself, which it does only when something is wrong."""
+        """Wait until the market stops by itself, which happens only after an error."""
         if self._task is not None:
             await asyncio.wait([self._task])
 
@@ -108,11 +109,11 @@ class LiveMarket:
 
     @property
     def takes_limits(self) -> bool:
-        """Whether members may have limits of their own; False in a market without orders."""
+        """Whether members may set standing limits; False in a market without orders."""
         return self._run.takes_limits
 
     def now(self) -> MarketNow:
-        """Return the market as everybody may see it."""
+        """Return the public state of the market."""
         book, devices = self._run.book, self._run.devices
         following = book.next_slot
         return MarketNow(
@@ -153,11 +154,11 @@ class LiveMarket:
         )
 
     def set_limits(self, participant_id: str, limits: StandingLimits | None) -> None:
-        """Let a member's own limits count from the next open gate on; None: its agent quotes.
+        """Set a member's limits from the next open gate on; with None, its agent quotes again.
 
         Raises:
             InputError: no such member, a price outside `price_range`, or a market without orders.
-            StoreError: the disk refused; nothing has changed.
+            StoreError: the journal could not be written; nothing has changed.
         """
         self._row(participant_id)
         run = self._run
@@ -171,14 +172,14 @@ class LiveMarket:
         run.decide(Limited(run.closed_s + 1, participant_id, pair))
 
     def connect_device(self, participant_id: str) -> DeviceKey:
-        """Leave a member's readings to a device of its own, from the next slot on.
+        """Let an external device report a member's readings, from the next slot on.
 
         Returns:
-            What the device signs with.
+            The device's identity and signing key.
 
         Raises:
-            InputError: no such member, or carbon or certificates follow the simulated meters.
-            StoreError: the disk refused; nothing has changed.
+            InputError: no such member, or carbon or certificates depend on the simulated meters.
+            StoreError: the journal could not be written; nothing has changed.
         """
         row, run = self._row(participant_id), self._run
         if self.scenario.carbon is not None or self.scenario.certificates is not None:
@@ -193,7 +194,7 @@ class LiveMarket:
 
         Raises:
             InputError: no such member, or it has no device.
-            StoreError: the disk refused; nothing has changed.
+            StoreError: the journal could not be written; nothing has changed.
         """
         if not self.member(participant_id).has_device:
             raise InputError([Problem(participant_id, "has no device; nothing to disconnect")])
@@ -201,7 +202,7 @@ class LiveMarket:
         run.decide(Metered(run.closed_s + 1, participant_id, outside=False))
 
     def registers(self, participant_id: str) -> MeterRegisters:
-        """Return what the meter of a simulated home shows now, for a program that is its device.
+        """Return a simulated home's current register values, for a program that acts as its meter.
 
         Raises:
             InputError: no such member.
@@ -215,7 +216,7 @@ class LiveMarket:
         return self._run.names.index(participant_id)
 
     async def until(self, time_s: int) -> None:
-        """Pace the day: see `MarketClock`. What is on the ledger already takes no time."""
+        """Update the day view and wait for market time; replayed slots do not wait."""
         run = self._run
         await run.book.follow(run.port)
         if run.book.slots:
@@ -230,7 +231,7 @@ class LiveMarket:
         run.closed_s = max(run.closed_s, time_s)
 
     async def _trade(self) -> None:
-        """Trade one run after the other, and say why when that ends."""
+        """Trade successive runs, and record the error that stops them."""
         try:
             while True:
                 run = self._run
@@ -239,7 +240,7 @@ class LiveMarket:
                 await self._begin_next()
         except Exception as error:
             self._problem = str(error) or type(error).__name__
-            if self._clock is None:  # on the way to where it had stopped
+            if self._clock is None:  # The failure happened while catching up with the ledger.
                 self._problem += "; the market cannot go on from this ledger: begin it anew"
             _log.exception("the live market has stopped")
             raise
@@ -247,7 +248,7 @@ class LiveMarket:
             self._trades.set()
 
     async def _begin_next(self) -> None:
-        """Begin a new ledger with the day after the last one."""
+        """Start a new ledger on the day after the current run's last day."""
         run = self._run
         notes, end_s = run.last_notes(), run.profiles.slots[-1].end_s
         await run.engine.close()
@@ -256,5 +257,6 @@ class LiveMarket:
         run.book.end_day()
         self._run = await open_run(self._folder, self.scenario, self, self._patience_s)
         self._run.book.earlier = run.book.earlier
-        if self._run.profiles.slots[0].start_s != end_s:  # the data end here: back to their start
+        # The profile data have ended, so the run restarts at their first day.
+        if self._run.profiles.slots[0].start_s != end_s:
             self._clock, self._reached_s = None, 0

@@ -1,4 +1,4 @@
-"""What the meter of a simulated home shows: two registers that only rise."""
+"""The cumulative import and export registers of a simulated home's meter."""
 
 from __future__ import annotations
 
@@ -13,29 +13,29 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class MeterRegisters:
-    """What a meter shows at one moment."""
+    """Register values of a meter at one time."""
 
     time_s: int
-    """The market's time, seconds UTC."""
+    """Market time, in Unix seconds."""
     import_wh: int
-    """Taken from the grid since the meter was installed."""
+    """Energy imported since the meter was installed."""
     export_wh: int
-    """Given to it."""
+    """Energy exported since the meter was installed."""
 
 
 def register_at(
     trader: DayTrader, row: int, time_s: int, before_wh: tuple[int, int]
 ) -> MeterRegisters:
-    """Add up what a home has taken and given until a time.
+    """Return a home's cumulative import and export at a given time.
 
-    Both registers rest in the first and the last tenth of a slot. So a program that reads them some
-    seconds late still finds the energy of each slot.
+    Both registers are constant during the first and last tenth of a slot, so a program that reads
+    them a few seconds late still gets the exact energy of each slot.
 
     Args:
-        trader: whose homes have delivered the slots that began before.
-        row: of the member.
-        time_s: the market's.
-        before_wh: what the registers showed before the first slot.
+        trader: has simulated the slots that started before `time_s`.
+        row: index of the member.
+        time_s: market time.
+        before_wh: register values before the first slot.
     """
     scenario, profiles = trader.scenario, trader.profiles
     import_wh, export_wh = before_wh
@@ -43,10 +43,12 @@ def register_at(
         if slot.start_s >= time_s:
             break
         net_wh = int(trader.net_wh[row, index])
-        taken, given = registers_wh(scenario.members[row], profiles, row, index, net_wh)
+        slot_import_wh, slot_export_wh = registers_wh(
+            scenario.members[row], profiles, row, index, net_wh
+        )
         rest_s = slot.length_s // 10
         rising_s = slot.length_s - 2 * rest_s
-        passed_s = min(max(time_s - slot.start_s - rest_s, 0), rising_s)
-        import_wh += taken * passed_s // rising_s
-        export_wh += given * passed_s // rising_s
+        elapsed_s = min(max(time_s - slot.start_s - rest_s, 0), rising_s)
+        import_wh += slot_import_wh * elapsed_s // rising_s
+        export_wh += slot_export_wh * elapsed_s // rising_s
     return MeterRegisters(time_s, import_wh, export_wh)

@@ -1,7 +1,7 @@
-"""Going on with a ledger: its trader trades the stored part once more, in memory.
+"""Resuming a live market by replaying the stored slots in memory.
 
-Simulated homes, batteries and forecasts are no part of a ledger. They come to where they were by
-living through the same slots again: the same transactions get the answers that they got then.
+The ledger does not hold the state of simulated homes, batteries and forecasts. That state is
+rebuilt by simulating the same slots again, with each transaction getting its original receipt.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 
 class ResumedEngine:
-    """The engine port for a trader that begins again on a ledger that goes on.
+    """Engine port for a trader that replays from the start of an existing ledger.
 
-    What it sends and the ledger has is answered from there. What it reads is the state as it was
-    then, until it sends something new.
+    A transaction that the ledger already holds gets its stored receipt. Reads return the historical
+    state until the trader submits a new transaction.
     """
 
     def __init__(self, engine: EmbeddedEngine) -> None:
@@ -34,32 +34,34 @@ class ResumedEngine:
         """State at `_height`; None once the trader has caught up."""
         self._height = 0
         self._told: dict[bytes, tuple[int, Receipt]] = {}
-        """Height and receipt of what was sent again, until it is asked for."""
+        """Height and receipt of each replayed transaction, kept until its receipt is requested."""
 
     @property
     def genesis_hash(self) -> bytes:
-        """Name of the chain."""
+        """Hash that identifies the chain."""
         return self._engine.genesis_hash
 
     async def is_behind(self) -> bool:
-        """Tell whether the trader has not yet come to the ledger's last phase."""
-        return self._past is not None and await _phase(self._past) < await _phase(self._engine)
+        """Return whether the replay has not yet reached the ledger's latest phase."""
+        return self._past is not None and await _read_phase_number(
+            self._past
+        ) < await _read_phase_number(self._engine)
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`."""
+        """Submit a transaction; one that the ledger already holds counts as accepted."""
         verdict = await self._engine.submit(envelope, payload)
         if verdict == Verdict.NONCE_USED:
             transaction_id = sha256(envelope)
-            found = self._engine.store.find_transaction(transaction_id)
-            if found is not None:
-                self._told[transaction_id] = found
+            stored = self._engine.store.find_transaction(transaction_id)
+            if stored is not None:
+                self._told[transaction_id] = stored
                 return Verdict.ACCEPTED
         elif verdict == Verdict.ACCEPTED:
             self._past = None
         return verdict
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """See `EnginePort.receipts`."""
+        """Return stored receipts for replayed transactions and wait for those of new ones."""
         known = {name: self._told.pop(name) for name in ids if name in self._told}
         if known and self._past is not None:
             await self._execute(self._past, max(height for height, _ in known.values()))
@@ -67,7 +69,7 @@ class ResumedEngine:
         return [known[name][1] if name in known else next(new) for name in ids]
 
     async def _execute(self, past: MemoryEngine, height: int) -> None:
-        """Bring the past state to a height."""
+        """Execute stored blocks on the historical state up to a height."""
         while self._height < height:
             self._height += 1
             for row in self._engine.store.transactions(self._height):
@@ -75,15 +77,15 @@ class ResumedEngine:
                 await past.receipts([row.id])
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """See `EnginePort.values`."""
+        """Read values from the historical state during replay, and from the current one after."""
         return await (self._past or self._engine).values(keys)
 
     async def query(self, key: str) -> QueryResult:
-        """See `EnginePort.query`."""
+        """Query the current ledger, even during replay."""
         return await self._engine.query(key)
 
 
-async def _phase(engine: EnginePort) -> int:
-    """Return the number of the last phase."""
+async def _read_phase_number(engine: EnginePort) -> int:
+    """Return the sequence number of the latest phase transaction."""
     (clock,) = await engine.values([CLOCK])
     return clock.phase if isinstance(clock, Clock) else 0

@@ -1,4 +1,4 @@
-"""What pages show of a running market. Energy Wh, prices micro-currency per kWh, money nano."""
+"""Views of a running market. Energy is in Wh, prices in micro-currency per kWh, money in nano."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from gridpact.simulation.runner.standing_limits import StandingLimits
 
 @dataclass(frozen=True, slots=True)
 class SlotNow:
-    """What everybody may know of a delivery slot."""
+    """Public data of a delivery slot."""
 
     start_s: int
-    """UTC."""
+    """Start of the slot, in Unix seconds."""
     end_s: int
     phase: Phase
     retail_micro_per_kwh: int
@@ -22,58 +22,58 @@ class SlotNow:
     orders: int
     trades: int
     traded_wh: int
-    """Agreed before delivery."""
+    """Energy contracted before delivery."""
     shared_wh: int | None
-    """What went from members to members by their meters; None until the slot is settled."""
+    """Metered energy exchanged between members; None until the slot is settled."""
     price_micro_per_kwh: int | None
-    """Mean of what members pay each other; None when nothing was traded or shared."""
+    """Mean price between members; None if nothing was traded or shared."""
 
 
 @dataclass(frozen=True, slots=True)
 class MarketNow:
-    """The market at one moment."""
+    """Public state of the market at one time."""
 
     name: str
     market: str
-    """Id on the ledger."""
+    """ID of the market on the ledger."""
     currency: str
     time_s: int
-    """The market's time, seconds UTC."""
+    """Market time, in Unix seconds."""
     speed: int
-    """Seconds that pass in the market in a real second."""
+    """Market seconds per real second."""
     day: str
-    """Billing day, ISO; empty before the first one."""
+    """Billing day as an ISO date; empty before the first day."""
     slot: SlotNow | None
     """The slot that is being delivered; None before the first trade."""
     gate_closes_s: int | None
-    """When the gate of the next slot closes; None after the last slot of a run."""
+    """Gate closure time of the next slot; None after the last slot of a run."""
     slots: tuple[SlotNow, ...]
-    """Of the day so far, in time order; `slot` is the last."""
+    """The day's slots so far, in time order; `slot` is the last."""
     shared_wh: int
-    """What members shared today, in settled slots."""
+    """Energy exchanged between members in today's settled slots."""
     sellers: tuple[str, ...]
-    """Who sells in `slot`, by name."""
+    """IDs of the members that sell in `slot`."""
     buyers: tuple[str, ...]
     late_meters: tuple[str, ...]
-    """Members whose device missed the last settlement: it has an estimate, which a reading that
-    still comes replaces."""
+    """Members whose device missed the last settlement. That slot was settled with an estimate,
+    which a late reading replaces."""
     dead_meters: tuple[str, ...]
     """Members whose device has been silent for several slots."""
     problem: str
-    """Why the market has stopped; empty while all is well."""
+    """Error that stopped the market; empty while it is running."""
 
 
 @dataclass(frozen=True, slots=True)
 class MemberOrder:
-    """What a member ordered for a slot."""
+    """A member's order for one slot."""
 
     start_s: int
-    """Of the slot."""
+    """Start of the slot, in Unix seconds."""
     side: Side
     energy_wh: int
     price_micro_per_kwh: int
     traded_wh: int
-    """What of it found another side."""
+    """Matched part of the order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,35 +82,35 @@ class MemberSlot:
 
     start_s: int
     taken_wh: int
-    """Import register."""
+    """Energy imported in the slot."""
     given_wh: int
-    """Export register."""
+    """Energy exported in the slot."""
     bought_wh: int
-    """From other members."""
+    """Energy bought from other members."""
     sold_wh: int
-    """To other members."""
+    """Energy sold to other members."""
     price_micro_per_kwh: int | None
-    """Mean of what it paid or got for those; None when it traded nothing."""
+    """Mean price of these trades; None if the member traded nothing."""
     total_nano: int
-    """What the slot adds to the bill, + = in the member's favour."""
+    """Amount that the slot adds to the bill; positive in the member's favour."""
     outside_nano: int
-    """What the same readings would have come to without a market."""
+    """Amount for the same readings without a market."""
     quality: Quality
-    """Of the readings, the worst."""
+    """Worst quality among the readings."""
 
 
 @dataclass(frozen=True, slots=True)
 class MemberMoney:
-    """What a member's day has come to so far, + = in its favour."""
+    """A member's amounts for a day so far; positive in the member's favour."""
 
     total_nano: int
-    """With the market."""
+    """Amount with the market."""
     outside_nano: int
-    """With feed-in and retail tariff alone."""
+    """Amount under the feed-in and retail tariffs alone."""
 
     @property
     def gained_nano(self) -> int:
-        """What the market made better."""
+        """The member's gain from the market."""
         return self.total_nano - self.outside_nano
 
 
@@ -120,26 +120,26 @@ class MemberDay:
 
     participant_id: str
     day: str
-    """Billing day, ISO."""
+    """Billing day as an ISO date."""
     slots: tuple[MemberSlot, ...]
-    """Settled ones, in time order."""
+    """Settled slots, in time order."""
     orders: tuple[MemberOrder, ...]
-    """Of the day, in time order, that of the slot that is being delivered included."""
+    """The day's orders in time order, including that of the slot being delivered."""
     money: MemberMoney
     earlier: tuple[tuple[str, MemberMoney], ...]
-    """The last days before, by billing day, corrections included."""
+    """Amounts of the preceding billing days, including corrections."""
     limits: StandingLimits | None = None
-    """That count from the next open gate on; None: its agent quotes."""
+    """Limits that apply from the next open gate; None if the member's agent quotes."""
     has_device: bool = False
-    """Whether a device of its own sends its readings, from the next slot on."""
+    """Whether an external device reports the member's readings from the next slot on."""
 
 
 @dataclass(frozen=True, slots=True)
 class DeviceKey:
-    """What a device needs to sign a member's readings."""
+    """Credentials with which a device signs a member's readings."""
 
     owner: str
     device: str
-    """Its id on the ledger."""
+    """ID of the device on the ledger."""
     key: bytes = field(repr=False)
     """Seed of its Ed25519 key, 32 bytes."""

@@ -1,7 +1,7 @@
-"""One ledger of a live market, from the first day of a scenario to its last.
+"""One run of a live market: a ledger from the first day of a scenario to its last.
 
-The folder holds `ledger`, beside it `journal.jsonl` with what people and devices decided, and in
-`before` the ledger of the run before this one.
+The folder holds `ledger`, `journal.jsonl` with the inputs from people and devices, and `before`
+with the ledger of the previous run.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ LEDGER, BEFORE, JOURNAL = "ledger", "before", "journal.jsonl"
 
 
 class LiveRun:
-    """A ledger with its engine, its trader, and what pages show of it."""
+    """A ledger with its engine, its trader and the view of the current day."""
 
     def __init__(
         self,
@@ -65,12 +65,12 @@ class LiveRun:
         self.trader.metering.devices = self.devices
         self.prices = price_range(prices_of(scenario, profiles), scenario.fee_payer)
         self.begin_wh: dict[str, tuple[int, int]] = {}
-        """What meters showed before the run: import, export."""
+        """Initial (import, export) register values of each meter."""
         self.closed_s = 0
-        """Gates up to here are closed: what people change counts for later slots."""
+        """Gates are closed up to this time; members' changes apply to later slots."""
 
     def remember(self, note: Note) -> None:
-        """Take a note of the journal in."""
+        """Apply a journal entry to the in-memory state."""
         match note:
             case Began():
                 self.begin_wh = note.registers_wh
@@ -83,29 +83,29 @@ class LiveRun:
                 self.devices.silent[note.start_s] = note.participants
 
     def decide(self, note: Note) -> None:
-        """Take in what somebody decided now, once it is on the disk."""
+        """Write a new entry to the journal, and apply it once it is durable."""
         self.journal.write(note)
         self.remember(note)
 
     def register(self, row: int, time_s: int) -> MeterRegisters:
-        """Return what a simulated home's meter shows at a time."""
+        """Return the register values of a simulated home's meter at a given time."""
         before_wh = self.begin_wh.get(self.names[row], (0, 0))
         return register_at(self.trader, row, time_s, before_wh)
 
     def last_notes(self) -> list[Note]:
-        """Return what the next run begins with."""
+        """Return the journal entries with which the next run starts."""
         end_s = self.profiles.slots[-1].end_s
         first_day = self.scenario.first_day + timedelta(days=self.scenario.days)
-        shown = [self.register(row, end_s) for row in range(len(self.names))]
+        readings = [self.register(row, end_s) for row in range(len(self.names))]
         registers_wh = {
-            name: (one.import_wh, one.export_wh)
-            for name, one in zip(self.names, shown, strict=True)
+            name: (value.import_wh, value.export_wh)
+            for name, value in zip(self.names, readings, strict=True)
         }
         limits = self.limits.at(end_s)
         devices = self.devices.changes.at(end_s)
         return [
             Began(first_day.isoformat(), registers_wh),
-            *(Limited(0, name, _pair(one)) for name, one in limits.items()),
+            *(Limited(0, name, _pair(value)) for name, value in limits.items()),
             *(Metered(0, name, outside=True) for name, outside in devices.items() if outside),
         ]
 
@@ -117,17 +117,17 @@ def _pair(limits: StandingLimits) -> tuple[int | None, int | None]:
 async def open_run(
     folder: Path, scenario: Scenario, clock: MarketClock, patience_s: int
 ) -> LiveRun:
-    """Go on with the ledger in a folder, or begin one.
+    """Resume the ledger in a folder, or create one.
 
     Raises:
-        InputError: the scenario's data are wrong, or the ledger is another market's.
-        StoreError: the disk refused, or another process writes the ledger.
+        InputError: the scenario's data are invalid, or the ledger belongs to another market.
+        StoreError: the folder could not be written, or another process is writing the ledger.
     """
     journal = Journal(folder / JOURNAL)
     notes = list(journal.read())
     if notes and isinstance(notes[0], Began):
         first_day = date.fromisoformat(notes[0].first_day)
-        scenario, profiles = await asyncio.to_thread(_from_day, scenario, first_day)
+        scenario, profiles = await asyncio.to_thread(_load_from_day, scenario, first_day)
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed))
@@ -150,8 +150,8 @@ async def open_run(
     return run
 
 
-def _from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:
-    """Move a scenario to a day; to its own first one where the data end before."""
+def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:
+    """Start a scenario on the given day, or on its own first day if the data do not reach it."""
     moved = replace(scenario, first_day=first_day)
     try:
         return moved, load_profiles(moved)
@@ -160,10 +160,10 @@ def _from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:
 
 
 def put_aside(folder: Path) -> None:
-    """Make the next `LiveMarket.start` begin anew; the ledger is kept in `before` until then.
+    """Make the next `LiveMarket.start` begin afresh, moving the old ledger to `before`.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the folder could not be changed.
     """
     put_ledger_aside(folder)
     try:
@@ -173,10 +173,10 @@ def put_aside(folder: Path) -> None:
 
 
 def put_ledger_aside(folder: Path) -> None:
-    """Move the ledger to `before`, and leave the journal: it has people's limits and devices.
+    """Move the ledger to `before`, keeping the journal with the members' limits and devices.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the folder could not be changed.
     """
     try:
         if (folder / LEDGER).exists():

@@ -1,1 +1,1 @@
-"""Traces that are handed out to providers who are not trusted, as jobs on a ledger."""
+"""Carbon tracing outsourced to untrusted providers, as jobs on a ledger."""

@@ -1,4 +1,4 @@
-"""Anchor running slave chains on a running master chain."""
+"""Anchoring of running child chains on a running parent chain."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ from gridpact.simulation.outsourcing.driver import ChainDriver
 from gridpact.simulation.outsourcing.parent_chain import registration_of
 
 PROVED_S = 0.1
-"""Between two looks at a ledger."""
+"""Polling interval while waiting for a commit proof, in seconds."""
 
 
 class Anchorers:
-    """A substation for each slave chain, which anchors its blocks."""
+    """The substations that anchor the blocks of their child chains."""
 
     def __init__(self, driver: ChainDriver, ledgers: Mapping[str, Sequence[Path]]) -> None:
-        """Take over chains; `register` is the first to send.
+        """Read the chains' genesis files; nothing is submitted before `register`.
 
         Args:
-            driver: of the master chain.
-            ledgers: by substation, those of the validators of its chain.
+            driver: driver of the parent chain.
+            ledgers: for each substation, the ledgers of its chain's validators.
         """
         self.driver, self._ledgers = driver, ledgers
         self._keys = {}
@@ -39,9 +39,9 @@ class Anchorers:
             self._keys[name] = chain_key(genesis_hash(genesis))
 
     async def register(self) -> None:
-        """Register the chains that the master chain does not know."""
+        """Register the chains that the parent chain does not know yet."""
         values = await self.driver.values(list(self._keys.values()))
-        missing = [name for name, held in zip(self._keys, values, strict=True) if held is None]
+        missing = [name for name, entry in zip(self._keys, values, strict=True) if entry is None]
         await self.driver.send(
             [
                 (name, Kind.REGISTER_CHAIN, registration_of(self._ledgers[name][0], 0))
@@ -52,38 +52,39 @@ class Anchorers:
             await self.driver.barrier()
 
     async def anchor(self, *, whole: bool = False) -> dict[str, int]:
-        """Anchor what the chains have decided; returns the last anchored heights.
+        """Anchor the chains' committed blocks, and return the latest anchored heights.
 
         Args:
-            whole: wait until their last blocks can be anchored too.
+            whole: wait until the latest blocks can be anchored too.
         """
         heights = {}
         values = await self.driver.values(list(self._keys.values()))
-        for (name, ledgers), held in zip(self._ledgers.items(), values, strict=True):
-            if not isinstance(held, SlaveChain):
+        for (name, ledgers), entry in zip(self._ledgers.items(), values, strict=True):
+            if not isinstance(entry, SlaveChain):
                 raise InvariantError(f"{name} is not registered")
-            heights[name] = held.height
+            heights[name] = entry.height
             if whole:
                 await until_proved(ledgers[0])
             for ledger in ledgers:
-                if sent := await self._anchor_from(ledger, name, held):
-                    heights[name] = sent
+                if height := await self._anchor_from(ledger, name, entry):
+                    heights[name] = height
                     break
         return heights
 
     async def _anchor_from(self, ledger: Path, name: str, held: SlaveChain) -> int:
-        """Anchor what one validator can prove; 0 when that is nothing new."""
+        """Anchor the blocks that one validator can prove; return the height, or 0 if none."""
         with closing(LedgerStore.open(ledger, writable=False)) as store:
             try:
-                found = next_anchors(store, held)
-            except InputError:  # it got blocks from another one's ledger, without their proofs
+                anchors = next_anchors(store, held)
+            # This validator synced blocks from a peer's ledger, without their proofs.
+            except InputError:
                 return 0
-        await self.driver.send([(name, Kind.ANCHOR, *one) for one in found])
-        return found[-1][0].height if found else 0
+        await self.driver.send([(name, Kind.ANCHOR, *anchor) for anchor in anchors])
+        return anchors[-1][0].height if anchors else 0
 
 
 async def until_proved(ledger: Path) -> None:
-    """Wait for the block that proves the last one, where the engine proves decisions."""
+    """Wait for the block that proves the latest one, if the engine proves its commits."""
     with closing(LedgerStore.open(ledger, writable=False)) as store:
         while True:
             if not store.is_unproved():

@@ -1,7 +1,7 @@
-"""A slave chain of a simulated job: its nodes package one part of the network, and no other.
+"""A child chain of a simulated job, whose nodes package only their own part of the network.
 
-Functional nodes encrypt what they know to the security node, which puts it together, encrypts it to
-the grid company of the master chain and signs for it.
+The functional nodes encrypt their data to the security node. That node merges the data, encrypts
+the result to the grid operator on the parent chain, and signs for it.
 
 Source: [SUN23], 3.1.
 """
@@ -13,10 +13,10 @@ from gridpact.core.model import Role
 from gridpact.ledger.anchoring.instructions import InstructNodes, NotePackage, NoteShare
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.simulation.outsourcing.driver import GRID_COMPANY, ChainDriver
-from gridpact.simulation.outsourcing.packages import Part, decrypted, encrypted, joined
+from gridpact.simulation.outsourcing.packages import Part, decrypt_part, encrypt_part, joined
 
 NODES = 3
-"""Functional nodes of a community, where it has so many buses."""
+"""Number of functional nodes in a community, unless it has fewer buses."""
 SECURITY = "security"
 
 
@@ -24,12 +24,12 @@ class Community:
     """One substation with its chain."""
 
     def __init__(self, name: str, part: Part, driver: ChainDriver) -> None:
-        """Take over a chain.
+        """Divide the community's part of the network among its functional nodes.
 
         Args:
-            name: of the substation, on both chains.
-            part: what its nodes know together.
-            driver: of the chain.
+            name: name of the substation on both chains.
+            part: the network data that its nodes hold together.
+            driver: driver of the child chain.
         """
         self.name, self._driver = name, driver
         count = min(NODES, len(part.buses))
@@ -44,31 +44,31 @@ class Community:
         await self._driver.open({self.name: Role.SUBSTATION, **nodes})
 
     async def package(self, master: bytes, job: int, public_key: bytes) -> bytes:
-        """Follow an index instruction; returns the package that only the grid company can read.
+        """Execute an index instruction and return the package, encrypted to the grid operator.
 
         Args:
-            master: genesis hash of the chain that asks.
-            job: nonce of the request there.
-            public_key: of the grid company.
+            master: genesis hash of the requesting chain.
+            job: nonce of the request on that chain.
+            public_key: the grid operator's public key.
         """
         driver, keys = self._driver, self._driver.wallet.keys.pair(SECURITY)
         self._instruction = driver.wallet.next_nonce(self.name)
-        asked = InstructNodes(master, GRID_COMPANY, job, list(self._known), SECURITY)
-        await driver.send([(self.name, Kind.INSTRUCTION, asked)])
+        instruction = InstructNodes(master, GRID_COMPANY, job, list(self._known), SECURITY)
+        await driver.send([(self.name, Kind.INSTRUCTION, instruction)])
         await driver.barrier()
-        boxes = {node: encrypted(known, keys[0]) for node, known in self._known.items()}
+        boxes = {node: encrypt_part(node_part, keys[0]) for node, node_part in self._known.items()}
         await driver.send(
             [(node, Kind.NODE_PART, self._noted(box)) for node, box in boxes.items()],
         )
         await driver.barrier()
-        whole = joined([decrypted(box, *keys) for box in boxes.values()])
-        box = encrypted(whole, public_key)
+        merged = joined([decrypt_part(box, *keys) for box in boxes.values()])
+        box = encrypt_part(merged, public_key)
         await driver.send([(SECURITY, Kind.CHAIN_PACKAGE, self._noted(box))])
         await driver.barrier()
         return box
 
     async def receive(self, box: bytes) -> None:
-        """Note the community's share of the result."""
+        """Record the hash of the community's share of the result."""
         share = NoteShare(self._instruction, sha256(box))
         await self._driver.send([(self.name, Kind.CHAIN_SHARE, share)])
 

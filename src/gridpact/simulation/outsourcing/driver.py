@@ -1,4 +1,4 @@
-"""Drive a chain whose parties are simulated: sign for them, and move its market time."""
+"""Driver of a chain with simulated parties: it signs for them and advances market time."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ GRID_COMPANY = "grid-company"
 MARKET = "tracing"
 SLOT_S = 900
 START_S = 1_704_067_200
-"""Midnight of 2024-01-01, UTC: market time of a simulated job begins somewhere."""
+"""Arbitrary start of market time in a simulated job: midnight UTC on 2024-01-01."""
 SLOTS = 4_000
-"""With a tariff, so that they can open; nobody trades in them."""
+"""Number of slots that get a tariff so that they can be opened; nobody trades in them."""
 TARIFF = SlotTariff(1, 0, 0, "none", "2024-01-01")
 
 
@@ -43,19 +43,19 @@ class ChainDriver:
     """Signs for all parties of a chain, and moves its market time from barrier to barrier."""
 
     def __init__(self, outbox: Outbox, start_s: int = START_S, slot_s: int = SLOT_S) -> None:
-        """Take over a chain.
+        """Attach to a chain.
 
         Args:
-            outbox: of the chain.
-            start_s: start of the next slot that opens.
-            slot_s: length of its market's slots.
+            outbox: outbox of the chain.
+            start_s: start of the next slot to open.
+            slot_s: slot length of the chain's market.
         """
         self.wallet, self.market, self.now_s = outbox.wallet, outbox.market, start_s
         self._outbox, self._slot_s, self._priced = outbox, slot_s, False
 
     @classmethod
     def on(cls, engine: EnginePort, keys: SimulatedKeys) -> ChainDriver:
-        """Take over a chain of `genesis_of_trace`; an old one has to be resumed."""
+        """Attach to a chain made by `genesis_of_trace`; call `resume` if it is not new."""
         return cls(Outbox(engine, Wallet(keys, engine.genesis_hash), MARKET))
 
     @property
@@ -64,47 +64,47 @@ class ChainDriver:
         return self._outbox.moved
 
     async def open(self, roles: Mapping[str, Role | None], deposit_nano: int = 0) -> None:
-        """Register parties by role; the grid company pays in what a job can cost it."""
-        sent = []
+        """Register parties by role; the grid operator deposits the maximum cost of a job."""
+        transactions = []
         for name, role in roles.items():
             paid_nano = deposit_nano if name == GRID_COMPANY else 0
             joining = Joining(participant_id=name, role=role, deposit_nano=paid_nano)
-            sent.extend(registration(self.wallet, joining))
+            transactions.extend(registration(self.wallet, joining))
         if not self._priced:
             tariff = SetTariff(self.market, self.now_s, SLOTS, TARIFF, 0)
-            sent.append(self._outbox.by(PRICE_AUTHORITY, Kind.TARIFF, tariff))
+            transactions.append(self._outbox.by(PRICE_AUTHORITY, Kind.TARIFF, tariff))
             self._priced = True
-        await self._outbox.send_sound(sent)
+        await self._outbox.send_sound(transactions)
         await self.barrier()
 
     async def resume(self, parties: Sequence[str]) -> None:
-        """Take over the phase, and nonces of these parties and the operator, from the ledger."""
+        """Restore the phase number and the nonces of the operator and `parties` from the ledger."""
         names = [OPERATOR, *parties]
-        clock, *found = await self.values([CLOCK, *map(party_key, names)])
-        for name, party in zip(names, found, strict=True):
+        clock, *entries = await self.values([CLOCK, *map(party_key, names)])
+        for name, party in zip(names, entries, strict=True):
             self.wallet.resume(name, party.nonce if isinstance(party, Party) else 0)
         self._outbox.moved = clock.phase if isinstance(clock, Clock) else 0
         self._priced = self.phase > 0
-        # No phase opens more than one slot.
+        # A phase opens at most one slot, so this is past every slot opened so far.
         self.now_s = START_S + self.phase * SLOT_S
 
     async def send(
         self, transactions: Iterable[tuple[str, Kind, Wire] | tuple[str, Kind, Wire, Wire]]
     ) -> None:
-        """Sign and send what must be accepted: (sender, kind, body, payload if any)."""
-        await self._outbox.send_sound([self._outbox.by(*one) for one in transactions])
+        """Sign and submit (sender, kind, body[, payload]) tuples, which must all be accepted."""
+        await self._outbox.send_sound([self._outbox.by(*fields) for fields in transactions])
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         """Read state values."""
         return await self._outbox.engine.values(keys)
 
     async def barrier(self) -> None:
-        """Open a slot, by which all waiting claims are decided."""
+        """Open a slot, which executes all deferred transactions."""
         await self._move(Phase.OPEN)
         self.now_s += self._slot_s
 
     async def finish(self) -> None:
-        """Bring the slot that has opened last to its end, so that barriers need no other one."""
+        """Finalize the most recently opened slot, so that later barriers need no new slot."""
         self.now_s -= self._slot_s
         for phase in Phase:
             if phase > Phase.OPEN and phase != Phase.REVEALED:
@@ -112,7 +112,7 @@ class ChainDriver:
         self.now_s += self._slot_s
 
     async def pass_by(self, deadline_s: int) -> None:
-        """Move market time beyond a deadline."""
+        """Advance market time past a deadline."""
         self.now_s = max(self.now_s, deadline_s + self._slot_s)
         await self._move(Phase.OPEN)
         await self._move(Phase.CLOSED)

@@ -1,7 +1,8 @@
-"""A trace handed out with everything on a ledger: request, packages, results, judgements, rates.
+"""An outsourced tracing job recorded on a ledger: request, packages, results, checks and rates.
 
-All parties sit in this process and sign with simulated keys; providers are processes of their own.
-What the ledger has hashes of lies beside it: `packages`, `shares` and `rates.json`.
+All parties run in this process and sign with simulated keys, except that providers compute in
+separate processes. The ledger holds only hashes; the data are stored beside it in `packages`,
+`shares` and `rates.json`.
 
 Source: [SUN23], sections 3.1 and 4.3.
 """
@@ -62,10 +63,10 @@ from gridpact.simulation.outsourcing.driver import (
 )
 from gridpact.simulation.outsourcing.packages import (
     Part,
-    decrypted,
-    encrypted,
+    decrypt_part,
+    encrypt_part,
+    encrypt_to,
     joined,
-    sealed_to,
     split,
 )
 from gridpact.simulation.outsourcing.providers import Provider, Terms
@@ -78,54 +79,54 @@ if TYPE_CHECKING:
 
 LEDGER, PACKAGES, SHARES, RATES = "ledger", "packages", "shares", "rates.json"
 CHAINS = "chains"
-"""What a run's folder holds."""
+"""Names of the entries in a run's folder."""
 STAGE_SLOTS = 4
-"""What each stage has, in slots of market time."""
+"""Time allowed for each stage, in slots of market time."""
 UNITS = ()
-"""No source has its coal curve worked out by providers: their intensities are given."""
+"""Units whose coal curves providers evaluate: none, because all intensities are given."""
 
 
 @dataclass(frozen=True, slots=True)
 class JobTerms:
-    """What the grid company offers."""
+    """The terms that the grid operator offers for a job."""
 
     mode: TraceMode
     fee_nano: int
     centre_cost_nano: int
     timeout_s: float
-    """How long a process may work, in seconds of this machine's clock."""
+    """Time limit of a provider process, in wall-clock seconds."""
     provider_timeout_s: Mapping[str, float] = field(default_factory=dict)
-    """The same for single providers, by name."""
+    """Overrides of the time limit, by provider name."""
     snapshot_s: int = START_S
     """Start of the slot that is traced."""
 
 
 @dataclass(frozen=True, slots=True)
 class Hosts:
-    """The engine, and the number of chains."""
+    """The engine and chain layout that host a job."""
 
     engine: str = EMBEDDED
-    """Of all chains; those of a network have four validators each."""
+    """Engine of all chains; a networked engine runs four validators per chain."""
     slaves: bool = False
-    """Whether each substation packages on a chain of its own, anchored on the ledger."""
+    """Whether each substation packages on its own child chain, anchored on the ledger."""
 
 
 ONE_CHAIN = Hosts()
 
 
 class RatesFile(msgspec.Struct, frozen=True):
-    """Carbon rates, t/h; a share has those of one substation."""
+    """Carbon rates in t/h; a share holds only those of one substation."""
 
     salt: str
-    """64 random hexadecimal digits, so that the hash tells nobody anything."""
+    """64 random hexadecimal digits, so that the hash reveals nothing about the rates."""
     loads: list[tuple[str, float]]
-    """By bus."""
+    """(bus, rate of its load)."""
     branches: list[tuple[str, float, float]]
-    """(id, entering, lost)."""
+    """(branch, rate entering it, rate lost in it)."""
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class JobStep:
     """State of a job after a barrier that changed it."""
 
     phase: int
@@ -138,17 +139,17 @@ class OutsourcedRun:
     """Result of a job."""
 
     key: str
-    """Of the job in the state, for proofs."""
+    """State key of the job, for proofs."""
     job: TraceJob
-    steps: tuple[Seen, ...]
+    steps: tuple[JobStep, ...]
     right: tuple[bool | None, ...]
-    """By run of the job: what the residual check says of it; None without a result."""
+    """Result of the residual check for each run of the job; None if the run has no result."""
     gained_nano: Mapping[str, int]
-    """By account, from registration on."""
+    """Balance change of each account since registration."""
     standings: Mapping[str, ProviderStanding]
-    """Of providers with wrong results."""
+    """Reputation of the providers that delivered wrong results."""
     residual_nano: int
-    """Sum of all accounts, escrow included; 0 when nothing appeared or vanished."""
+    """Sum of all accounts, including escrow; 0 if money is conserved."""
     load_t_per_h: float
     loss_t_per_h: float
     folder: Path
@@ -164,23 +165,24 @@ def outsource_on_ledger(
     seed: int,
     hosts: Hosts = ONE_CHAIN,
 ) -> OutsourcedRun:
-    """Have a network traced, on a new ledger.
+    """Run an outsourced tracing job on a new ledger.
 
     Args:
-        network: no single party has all of it until packages are put together.
-        commands: what starts each provider.
-        substations: how many parts package the network.
-        folder: of the run, empty or absent.
-        terms: of the job.
-        seed: of all simulated keys.
-        hosts: of the ledger, and of slave chains if there are any.
+        network: the network; no single party holds all of it until the packages are merged.
+        commands: the command that starts each provider.
+        substations: number of substations among which the network is split.
+        folder: folder of the run, which must be empty or absent.
+        terms: terms of the job.
+        seed: seed of all simulated keys.
+        hosts: engine and layout of the ledger and any child chains.
+
     Raises:
-        InputError: more substations than buses, or a ledger in the folder.
-        TracingError: power goes in a ring that no source feeds.
+        InputError: there are more substations than buses, or the folder holds a ledger.
+        TracingError: power circulates in a loop without a source.
     """
     stations = [f"substation-{i + 1}" for i in range(substations)]
     parts = dict(zip(stations, split(network, substations), strict=True))
-    problem_of(network.solve()[0])  # what cannot be traced is refused before anybody is hired
+    problem_of(network.solve()[0])  # Reject an untraceable network before hiring providers.
     keys, validators = SimulatedKeys(seed), 1 if hosts.engine == EMBEDDED else VALIDATORS
 
     async def play() -> OutsourcedRun:
@@ -214,16 +216,16 @@ async def trace_on(
     terms: JobTerms,
     own: Part | None = None,
 ) -> OutsourcedRun:
-    """Play a job on running chains.
+    """Run a job on chains that are already running.
 
     Args:
-        parts: what each substation knows; all of them are registered on the master chain.
-        communities: substations with a chain of their own.
-        anchorers: of these chains, which are registered.
-        commands: what starts each provider.
-        folder: for what the ledger has hashes of.
-        terms: of the job.
-        own: what the grid company knows itself.
+        parts: the data of each substation; all must be registered on the parent chain.
+        communities: the substations that have their own chain.
+        anchorers: anchorers of these chains, which must be registered.
+        commands: the command that starts each provider.
+        folder: folder for the data whose hashes the ledger holds.
+        terms: terms of the job.
+        own: network data that the grid operator holds itself.
     """
     async with AsyncExitStack() as stack:
         providers = {}
@@ -232,35 +234,35 @@ async def trace_on(
             providers[name] = Provider(name, command, timeout_s=terms.provider_timeout_s.get(name))
             stack.push_async_callback(providers[name].close)
         chains = {community.name: community for community in communities}
-        return await _Play(providers, parts, chains, anchorers, folder, terms, own).run()
+        return await _JobSimulation(providers, parts, chains, anchorers, folder, terms, own).run()
 
 
 @dataclass
-class _Play:
-    """All parties of one job."""
+class _JobSimulation:
+    """Simulates all parties of one job."""
 
     providers: Mapping[str, Provider]
     parts: Mapping[str, Part]
-    """By substation."""
+    """Network data of each substation."""
     communities: Mapping[str, Community]
-    """By substation, where each has a chain of its own."""
+    """Child chain of each substation that has one."""
     anchorers: Anchorers
     folder: Path
     terms: JobTerms
     own: Part | None
-    """What the grid company knows itself."""
+    """Network data that the grid operator holds itself."""
     held_nano: int = 0
-    """What the grid company has paid in."""
+    """The grid operator's deposit."""
     number: int = 0
     """Nonce of the request."""
     answers: dict[int, Answer] = field(default_factory=dict)
-    """What the grid company has opened, by run."""
-    steps: list[Seen] = field(default_factory=list)
+    """Answers that the grid operator has decrypted, by run."""
+    steps: list[JobStep] = field(default_factory=list)
     result: Rates | None = None
 
     @property
     def driver(self) -> ChainDriver:
-        """Return the driver of the master chain."""
+        """Return the driver of the parent chain."""
         return self.anchorers.driver
 
     async def run(self) -> OutsourcedRun:
@@ -313,41 +315,41 @@ class _Play:
 
     async def _job(self) -> TraceJob:
         keys = [key(GRID_COMPANY, self.number) for key in (open_job_key, ended_job_key)]
-        found = [job for job in await self.driver.values(keys) if isinstance(job, TraceJob)]
-        invariant(len(found) == 1, "a job is open or has ended")
-        seen = Seen(self.driver.phase, found[0].state, found[0].need)
-        if not self.steps or (self.steps[-1].state, self.steps[-1].need) != (seen.state, seen.need):
-            self.steps.append(seen)
-        return found[0]
+        jobs = [job for job in await self.driver.values(keys) if isinstance(job, TraceJob)]
+        invariant(len(jobs) == 1, "a job is open or has ended")
+        step = JobStep(self.driver.phase, jobs[0].state, jobs[0].need)
+        if not self.steps or (self.steps[-1].state, self.steps[-1].need) != (step.state, step.need):
+            self.steps.append(step)
+        return jobs[0]
 
     async def _package(self) -> None:
-        """Encrypt the package of each substation to the grid company, and anchor its hash."""
-        to_key, sent = self.driver.wallet.keys.pair(GRID_COMPANY)[0], []
+        """Encrypt each substation's package to the grid operator, and record its hash."""
+        to_key, transactions = self.driver.wallet.keys.pair(GRID_COMPANY)[0], []
         for name, part in self.parts.items():
             if community := self.communities.get(name):
                 master = self.driver.wallet.genesis_hash
                 box = await community.package(master, self.number, to_key)
             else:
-                box = encrypted(part, to_key)
+                box = encrypt_part(part, to_key)
             self._write(PACKAGES, f"{name}.box", box)
             body = SendPackage(GRID_COMPANY, self.number, sha256(box))
-            sent.append((name, Kind.TRACE_PACKAGE, body))
+            transactions.append((name, Kind.TRACE_PACKAGE, body))
         await self.anchorers.anchor(whole=True)
-        await self.driver.send(sent)
+        await self.driver.send(transactions)
 
     def _put_together(self) -> tuple[Equations, AnswerJudge, SolvedFlow, list[float]]:
-        """Solve the power flow of all packages, as the grid company does."""
+        """Merge all packages and solve their power flow, acting as the grid operator."""
         keys = self.driver.wallet.keys.pair(GRID_COMPANY)
         paths = (self.folder / PACKAGES / f"{name}.box" for name in self.parts)
-        parts = [decrypted(path.read_bytes(), *keys) for path in paths]
+        parts = [decrypt_part(path.read_bytes(), *keys) for path in paths]
         flow, factors = joined([*parts, self.own] if self.own else parts).solve()
         problem = problem_of(flow)
         return problem, judge_of(problem, UNITS), flow, factors
 
     async def _work(self, job: TraceJob, problem: Equations) -> bool:
-        """Ask for the results that are awaited; tell whether all have come."""
+        """Request the outstanding results, and return whether all of them arrived."""
         terms = Terms(timeout_s=self.terms.timeout_s)
-        waiting = [
+        pending = [
             (place, run.provider)
             for place, run in enumerate(job.runs)
             if not run.result and not run.absent
@@ -358,43 +360,43 @@ class _Play:
                 answer = self.answers[place] = computed(problem, UNITS)
                 return GRID_COMPANY, sha256(b"in the clear"), sha256(answer.x_mw.tobytes())
             reply = await hire(problem, UNITS, self.providers[name], terms)
-            if reply is None or (found := reply.opened()) is None:
+            if reply is None or (decoded := reply.opened()) is None:
                 return None
-            self.answers[place] = found
+            self.answers[place] = decoded
             return name, *reply.hashes
 
-        given = await asyncio.gather(*(one(*each) for each in waiting))
-        sent = [
-            (who, Kind.TRACE_RESULT, SendResult(GRID_COMPANY, self.number, task, result))
-            for who, task, result in filter(None, given)
+        replies = await asyncio.gather(*(one(*task_args) for task_args in pending))
+        transactions = [
+            (sender, Kind.TRACE_RESULT, SendResult(GRID_COMPANY, self.number, task, result))
+            for sender, task, result in filter(None, replies)
         ]
-        await self.driver.send(sent)
-        return all(given)
+        await self.driver.send(transactions)
+        return all(replies)
 
     def _judged(self, job: TraceJob, judge: AnswerJudge) -> JudgeResults:
-        """Check all results that are anchored and were not judged before."""
+        """Check all recorded results that have not been judged yet."""
         answers = self.answers
-        known = {(each.one, each.other) for each in job.same}
-        tried = {each.run for each in job.right}
+        known = {(entry.one, entry.other) for entry in job.same}
+        checked = {entry.run for entry in job.right}
         same, right = [], []
         if job.terms.mode is TraceMode.DOUBLE:
             same = [
-                TraceSame(one, other, int(judge.same(answers[one], answers[other])))
-                for one, other in combinations(sorted(answers), 2)
-                if (one, other) not in known
+                TraceSame(first, second, int(judge.same(answers[first], answers[second])))
+                for first, second in combinations(sorted(answers), 2)
+                if (first, second) not in known
             ]
         if job.terms.mode is TraceMode.RESIDUAL or job.state is TraceState.THIRD:
             right = [
-                TraceRight(place, int(judge.right(answers[place])))
-                for place in sorted(answers)
-                if place not in tried
+                TraceRight(index, int(judge.right(answers[index])))
+                for index in sorted(answers)
+                if index not in checked
             ]
         return JudgeResults(self.number, same, right)
 
     async def _publish(
         self, job: TraceJob, problem: Equations, flow: SolvedFlow, factors: Sequence[float]
     ) -> None:
-        """Publish the hash of all rates, and give each substation its own share alone."""
+        """Publish the hash of all rates, and send each substation only its own share."""
         network = flow.network
         x_mw = self.answers[job.stands].x_mw
         rates = self.result = carbon_rates(problem, x_mw, np.array(factors))
@@ -405,17 +407,17 @@ class _Play:
                 network.branch_ids, rates.branch.tolist(), rates.loss.tolist(), strict=True
             )
         }
-        whole = RatesFile(secrets.token_hex(32), list(loads.items()), list(branches.values()))
-        data, shares = msgspec.json.encode(whole), []
+        all_rates = RatesFile(secrets.token_hex(32), list(loads.items()), list(branches.values()))
+        data, shares = msgspec.json.encode(all_rates), []
         self._write("", RATES, data)
         for name, part in self.parts.items():
-            # Buses that switches join are one in the flow, and have one of their ids there.
+            # Buses joined by switches are merged in the flow, under one of their IDs.
             share = RatesFile(
                 secrets.token_hex(32),
                 [(bus, loads[bus]) for bus in part.buses if bus in loads],
                 [branches[branch] for branch, *_ in part.branches],
             )
-            box = sealed_to(self.driver.wallet.keys.pair(name)[0], msgspec.json.encode(share))
+            box = encrypt_to(self.driver.wallet.keys.pair(name)[0], msgspec.json.encode(share))
             self._write(SHARES, f"{name}.box", box)
             shares.append(sha256(box))
             if name in self.communities:
@@ -429,28 +431,28 @@ class _Play:
         write_atomically(self.folder / where / name, data)
 
     async def _found(self, job: TraceJob, judge: AnswerJudge) -> OutsourcedRun:
-        people = [GRID_COMPANY, *self.providers]
-        accounts = await self.driver.values([account_key(name) for name in people])
+        parties = [GRID_COMPANY, *self.providers]
+        accounts = await self.driver.values([account_key(name) for name in parties])
         systems = await self.driver.values([system_key(name) for name in ("bank", "fund", "grid")])
         sums = [
-            each.available_nano + each.escrow_nano
-            for each in (*accounts, *systems)
-            if isinstance(each, Account)
+            value.available_nano + value.escrow_nano
+            for value in (*accounts, *systems)
+            if isinstance(value, Account)
         ]
-        gained = dict(zip(people, sums, strict=False))
+        gained = dict(zip(parties, sums, strict=False))
         gained[GRID_COMPANY] -= self.held_nano
-        held = await self.driver.values([provider_key(name) for name in self.providers])
+        entries = await self.driver.values([provider_key(name) for name in self.providers])
         standings = {
-            name: each
-            for name, each in zip(self.providers, held, strict=True)
-            if isinstance(each, ProviderStanding)
+            name: value
+            for name, value in zip(self.providers, entries, strict=True)
+            if isinstance(value, ProviderStanding)
         }
-        answers = [self.answers.get(place) for place in range(len(job.runs))]
+        answers = [self.answers.get(index) for index in range(len(job.runs))]
         return OutsourcedRun(
             key=ended_job_key(GRID_COMPANY, self.number),
             job=job,
             steps=tuple(self.steps),
-            right=tuple(None if one is None else judge.right(one) for one in answers),
+            right=tuple(None if answer is None else judge.right(answer) for answer in answers),
             gained_nano=gained,
             standings=standings,
             residual_nano=sum(sums),

@@ -1,7 +1,7 @@
-"""Split what is known of a network among substations, encrypt the parts, put them together again.
+"""Splitting network data among substations, encrypting the parts, and merging them again.
 
 Source: [SUN23], 3.1: packages hold active and reactive power, topology, resistance and reactance.
-Ours: those of a flow that is solved already hold the active power at both ends of each branch.
+Ours: packages of an already solved flow hold the active power at both ends of each branch.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ PLACES = {
     "shunts": "bus",
     "loads": "bus",
 }
-"""Elements of a network, and the field with the bus at which they are known."""
+"""For each type of network element, the field naming the bus that the element belongs to."""
 
 
 class FlowPart(msgspec.Struct, frozen=True, tag=True):
@@ -54,7 +54,7 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
         return ((name, bus, far) for bus, name, far, *_ in self.lines)
 
     def at(self, buses: Collection[str]) -> FlowPart:
-        """Return what is known at some of the buses."""
+        """Return the part of the data that belongs to the given buses."""
         return FlowPart(
             [bus for bus in self.buses if bus in buses],
             [row for row in self.sources if row[0] in buses],
@@ -64,17 +64,17 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
 
     def solve(self) -> tuple[SolvedFlow, list[float]]:
         """Return the flow, and the intensity of each source, t/MWh."""
-        place = {bus: i for i, bus in enumerate(self.buses)}
+        bus_index = {bus: i for i, bus in enumerate(self.buses)}
         network = FlowNetwork(
             bus_ids=tuple(self.buses),
             branch_ids=tuple(row[1] for row in self.lines),
-            from_bus=np.array([place[row[0]] for row in self.lines], dtype=np.int64),
-            to_bus=np.array([place[row[2]] for row in self.lines], dtype=np.int64),
+            from_bus=np.array([bus_index[row[0]] for row in self.lines], dtype=np.int64),
+            to_bus=np.array([bus_index[row[2]] for row in self.lines], dtype=np.int64),
             source_ids=tuple(row[1] for row in self.sources),
-            source_bus=np.array([place[row[0]] for row in self.sources], dtype=np.int64),
+            source_bus=np.array([bus_index[row[0]] for row in self.sources], dtype=np.int64),
             source_kind=np.array([row[2] for row in self.sources], dtype=np.int64),
             load_ids=tuple(row[1] for row in self.loads),
-            load_bus=np.array([place[row[0]] for row in self.loads], dtype=np.int64),
+            load_bus=np.array([bus_index[row[0]] for row in self.loads], dtype=np.int64),
             load_kind=np.array([row[2] for row in self.loads], dtype=np.int64),
         )
         powers = (
@@ -85,11 +85,11 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
 
 
 class GridPart(msgspec.Struct, frozen=True, tag=True):
-    """Buses with their loads, plants, lines and transformers: what a power flow needs."""
+    """Power flow input for a set of buses: their loads, plants, lines and transformers."""
 
     network: Network
     t_per_mwh: dict[str, float]
-    """Of the sources at these buses, by the ids that `flow_to_trace` gives them."""
+    """Carbon intensity of the sources at these buses, keyed by their `flow_to_trace` IDs."""
 
     @property
     def buses(self) -> list[str]:
@@ -105,19 +105,23 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
             yield unit.transformer_id, unit.from_bus, unit.to_bus
 
     def at(self, buses: Collection[str]) -> GridPart:
-        """Return what is known at some of the buses."""
-        kept: dict[str, Any] = {
-            name: tuple(one for one in getattr(self.network, name) if getattr(one, place) in buses)
-            for name, place in PLACES.items()
+        """Return the part of the data that belongs to the given buses."""
+        elements: dict[str, Any] = {
+            name: tuple(
+                element
+                for element in getattr(self.network, name)
+                if getattr(element, bus_field) in buses
+            )
+            for name, bus_field in PLACES.items()
         }
-        network = replace(self.network, **kept)
+        network = replace(self.network, **elements)
         sources = {f"generation:{bus}" for bus in buses}
         sources.update(grid.external_grid_id for grid in network.external_grids)
         rates = {name: rate for name, rate in self.t_per_mwh.items() if name in sources}
         return GridPart(network, rates)
 
     def solve(self) -> tuple[SolvedFlow, list[float]]:
-        """Solve the power flow; returns it with the intensity of each source, t/MWh."""
+        """Solve the power flow, and return it with the intensity of each source in t/MWh."""
         flow = solve_nominal(self.network)
         return flow, [self.t_per_mwh[name] for name in flow.network.source_ids]
 
@@ -126,11 +130,11 @@ Part = FlowPart | GridPart
 
 
 def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
-    """Return all of a flow's first snapshot.
+    """Return the first snapshot of a flow as a single part.
 
     Args:
-        flow: solved.
-        t_per_mwh: by source; any number for what is off.
+        flow: a solved flow.
+        t_per_mwh: intensity of each source; arbitrary for sources that are off.
     """
     network, names = flow.network, np.array(flow.network.bus_ids)
     sources = names[network.source_bus].tolist(), network.source_ids, network.source_kind.tolist()
@@ -146,62 +150,64 @@ def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
 
 
 def split(whole: Part, count: int) -> list[Part]:
-    """Split a network into parts of about the same size.
+    """Split a network into parts of roughly equal size.
 
-    Parts grow breadth first from the first bus that is left, so each is connected as long as what
-    is left is.
+    Each part grows breadth-first from the first unassigned bus, so it is connected as long as the
+    unassigned buses are.
 
     Raises:
-        InputError: fewer buses than parts.
+        InputError: there are fewer buses than parts.
     """
     buses = whole.buses
     if not 1 <= count <= len(buses):
         message = f"{count} is not allowed for {len(buses)} buses; allowed: 1 to {len(buses)}"
         raise InputError([Problem("--substations", message)])
     neighbours: dict[str, list[str]] = {bus: [] for bus in buses}
-    for _, one, other in whole.branches:
-        neighbours[one].append(other)
-        neighbours[other].append(one)
-    left = dict.fromkeys(buses)
+    for _, near, other in whole.branches:
+        neighbours[near].append(other)
+        neighbours[other].append(near)
+    unassigned = dict.fromkeys(buses)
     parts: list[Part] = []
     for number in range(count):
-        size = -(-len(left) // (count - number))
+        size = -(-len(unassigned) // (count - number))
         part: set[str] = set()
         queue: deque[str] = deque()
         while len(part) < size:
             if not queue:
-                queue.append(next(iter(left)))
+                queue.append(next(iter(unassigned)))
             bus = queue.popleft()
-            if bus not in left:
+            if bus not in unassigned:
                 continue
-            del left[bus]
+            del unassigned[bus]
             part.add(bus)
-            queue.extend(other for other in neighbours[bus] if other in left)
+            queue.extend(other for other in neighbours[bus] if other in unassigned)
         parts.append(whole.at(part))
     return parts
 
 
 def joined(parts: Sequence[Part]) -> Part:
-    """Put parts of one kind together."""
+    """Merge parts of the same type."""
 
     def fields(names: Iterable[str], holders: Sequence[object]) -> dict[str, Any]:
-        return {name: [one for each in holders for one in getattr(each, name)] for name in names}
+        return {
+            name: [item for group in holders for item in getattr(group, name)] for name in names
+        }
 
     grids = [part for part in parts if isinstance(part, GridPart)]
     if not grids:
         return FlowPart(**fields(FlowPart.__struct_fields__, parts))
     elements = fields(PLACES, [part.network for part in grids])
-    whole: dict[str, Any] = {name: tuple(each) for name, each in elements.items()}
-    network = replace(grids[0].network, **whole)
+    merged: dict[str, Any] = {name: tuple(group) for name, group in elements.items()}
+    network = replace(grids[0].network, **merged)
     return GridPart(network, dict(ChainMap(*(part.t_per_mwh for part in grids))))
 
 
-def encrypted(part: Part, public_key: bytes) -> bytes:
+def encrypt_part(part: Part, public_key: bytes) -> bytes:
     """Return a package that only the owner of an Ed25519 key can open."""
-    return sealed_to(public_key, msgspec.msgpack.encode(part))
+    return encrypt_to(public_key, msgspec.msgpack.encode(part))
 
 
-def decrypted(box: bytes, public_key: bytes, signing_key: bytes) -> Part:
+def decrypt_part(box: bytes, public_key: bytes, signing_key: bytes) -> Part:
     """Open a package with the keys of its owner."""
     public = crypto_sign_ed25519_pk_to_curve25519(public_key)
     private = crypto_sign_ed25519_sk_to_curve25519(signing_key)
@@ -209,6 +215,6 @@ def decrypted(box: bytes, public_key: bytes, signing_key: bytes) -> Part:
     return part
 
 
-def sealed_to(public_key: bytes, data: bytes) -> bytes:
+def encrypt_to(public_key: bytes, data: bytes) -> bytes:
     """Encrypt data so that only the owner of an Ed25519 key can read it."""
     return crypto_box_seal(data, crypto_sign_ed25519_pk_to_curve25519(public_key))

@@ -1,4 +1,4 @@
-"""Anchor a ledger on its master chain: register what is missing there, then send the anchors."""
+"""Anchoring of a ledger on its parent chain: register the chain if needed, then submit anchors."""
 
 from __future__ import annotations
 
@@ -42,32 +42,32 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Anchorer:
-    """The party that anchors or reports, and how it signs."""
+    """The party that anchors a chain or reports a fork, with its key."""
 
     party: str
     key: SigningKey | int
-    """Its own, or the seed of a simulated master chain."""
+    """The party's signing key, or the seed of a simulated parent chain."""
     deposit_nano: int = 0
-    """For a chain that it registers."""
+    """Deposit to lodge when the party registers a chain."""
 
 
 @dataclass(frozen=True, slots=True)
 class Anchored:
-    """How far a chain is anchored."""
+    """Anchoring status of a chain."""
 
     chain: bytes
     height: int
     sent: int
-    """Blocks that were not anchored before."""
+    """Number of newly anchored blocks."""
     proved: bool
-    """Whether the master checks that validators decided on them."""
+    """Whether the parent chain verifies that validators committed the blocks."""
     waits: bool = False
-    """The chain is registered from the master's next phase on, and can be anchored then."""
+    """Whether anchoring must wait for the registration, effective at the parent's next phase."""
 
 
 @starts_a_loop
 def create_master(folder: Path, seed: int) -> None:
-    """Make a master chain whose parties' keys come from a seed.
+    """Create a parent chain whose parties' keys are derived from a seed.
 
     Raises:
         InputError: the folder is not empty.
@@ -87,96 +87,101 @@ def create_master(folder: Path, seed: int) -> None:
 
 
 def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | None) -> Anchored:
-    """Anchor all blocks of a ledger that its master chain lacks.
+    """Anchor all blocks of a ledger that its parent chain does not have yet.
 
     Args:
-        slave: the ledger.
-        master: of a validator that runs, or at rest.
-        anchorer: who sends.
-        home: folder of any validator of the slave chain; None where its engine proves nothing.
+        slave: ledger of the child chain.
+        master: ledger of the parent chain, at rest or of a running validator.
+        anchorer: the submitting party.
+        home: folder of any validator of the child chain; None if its engine has no commit proofs.
+
     Raises:
-        InputError: the ledger was rewritten, or the master refuses, and why.
+        InputError: the ledger was rewritten, or the parent chain rejects a transaction.
     """
     with closing(LedgerStore.open(slave, writable=False)) as store:
         chain = genesis_hash(store.genesis)
-        state = _state(master)
+        state = _read_state(master)
         simulated = isinstance(anchorer.key, int) and not runs_by_itself(master)
         if simulated and party_key(anchorer.party) not in state:
-            send_sound(master, _joining(state, anchorer))
-            state = _state(master)
+            send_sound(master, _register_anchorer(state, anchorer))
+            state = _read_state(master)
         sender = author(state, anchorer.party, anchorer.key)
-        held = anchored_chain(state, chain)
-        if held is None:
+        entry = anchored_chain(state, chain)
+        if entry is None:
             body = registration_of(slave, anchorer.deposit_nano, home)
-            written = [Written(sender, Kind.REGISTER_CHAIN, body, None)]
+            transactions = [Written(sender, Kind.REGISTER_CHAIN, body, None)]
             if simulated:
-                written.append(barrier(state, author(state, OPERATOR, anchorer.key)))
-            send_sound(master, written)
-            held = anchored_chain(_state(master), chain)
-            if held is None:
+                transactions.append(barrier(state, author(state, OPERATOR, anchorer.key)))
+            send_sound(master, transactions)
+            entry = anchored_chain(_read_state(master), chain)
+            if entry is None:
                 return Anchored(chain, 0, 0, bool(body.validators), waits=True)
-        found = next_anchors(store, held)
-    send_sound(master, [Written(sender, Kind.ANCHOR, *one) for one in found])
-    height = found[-1][0].height if found else held.height
-    return Anchored(chain, height, height - held.height, bool(held.validators))
+        anchors = next_anchors(store, entry)
+    send_sound(master, [Written(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
+    height = anchors[-1][0].height if anchors else entry.height
+    return Anchored(chain, height, height - entry.height, bool(entry.validators))
 
 
 def report_fork(slave: Path, master: Path, reporter: Anchorer) -> int:
-    """Show a master chain that a slave chain's validators decided twice; returns the height.
+    """Report conflicting commits of a child chain to its parent chain, and return the height.
 
     Args:
-        slave: a ledger of the chain whose blocks are not those that are anchored.
-        master: as of `anchor_ledger`.
+        slave: a ledger of the child chain whose blocks differ from the anchored ones.
+        master: ledger of the parent chain, as for `anchor_ledger`.
         reporter: any party with a role.
+
     Raises:
-        InputError: the ledger shows no fork, or the master refuses, and why.
+        InputError: the ledger shows no fork, or the parent chain rejects the report.
     """
-    state = _state(master)
+    state = _read_state(master)
     with closing(LedgerStore.open(slave, writable=False)) as store:
-        height, *shown = fork_shown(store, state)
-    written = [Written(author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, *shown)]
+        height, *evidence = fork_shown(store, state)
+    transactions = [
+        Written(author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, *evidence)
+    ]
     if isinstance(reporter.key, int) and not runs_by_itself(master):
-        written.append(barrier(state, author(state, OPERATOR, reporter.key)))
-    send_sound(master, written)
+        transactions.append(barrier(state, author(state, OPERATOR, reporter.key)))
+    send_sound(master, transactions)
     return height
 
 
-def _state(ledger: Path) -> dict[str, Entry]:
+def _read_state(ledger: Path) -> dict[str, Entry]:
     with closing(LedgerStore.open(ledger, writable=False)) as store:
         return dict(store.entries())
 
 
 def author(state: Mapping[str, Entry], party: str, key: SigningKey | int) -> Author:
-    """Return a party with its own key, or with the one that a seed gives it.
+    """Return a party's signer, using the given key or one derived from a seed.
 
     Raises:
-        InputError: the ledger has another key of it.
+        InputError: the ledger has a different key for the party.
     """
     if isinstance(key, int):
         return simulated_author(state, party, key)
     return author_of(state, party, key)
 
 
-def _joining(state: dict[str, Entry], anchorer: Anchorer) -> list[Written]:
-    """Write what makes the anchorer a substation with an account that covers its deposit."""
+def _register_anchorer(state: dict[str, Entry], anchorer: Anchorer) -> list[Written]:
+    """Return the transactions that register the anchorer as a substation and fund its deposit."""
     operator = author(state, OPERATOR, anchorer.key)
     keys = SimulatedKeys(anchorer.key if isinstance(anchorer.key, int) else 0)
     joining = Joining(
         participant_id=anchorer.party, role=Role.SUBSTATION, deposit_nano=anchorer.deposit_nano
     )
-    written = [Written(operator, *one) for one in registering(keys, joining)]
-    return [*written, barrier(state, operator)]
+    transactions = [Written(operator, *fields) for fields in registering(keys, joining)]
+    return [*transactions, barrier(state, operator)]
 
 
 def registration_of(ledger: Path, deposit_nano: int, home: Path | None = None) -> RegisterChain:
-    """Return what registers a chain, with the validators of its start where they prove decisions.
+    """Return a chain's registration, with its initial validators if they prove commits.
 
     Args:
-        ledger: of the chain.
+        ledger: ledger of the chain.
         deposit_nano: see `RegisterChain`.
-        home: folder of any of its validators; where the ledger lies, if left out.
+        home: folder of any of its validators; by default, the folder that contains the ledger.
+
     Raises:
-        InputError: the folder is of another chain.
+        InputError: the folder belongs to another chain.
     """
     if home is None and (ledger.parent / "node.json").is_file():
         home = ledger.parent
@@ -190,21 +195,24 @@ def registration_of(ledger: Path, deposit_nano: int, home: Path | None = None) -
             raise InputError([Problem(str(home), text)])
         engine = trusted.engine
         if protocol_of(engine).finality is not Finality.CRASH:
-            keys = {one.name: bytes.fromhex(one.public_key) for one in read_settings(home).members}
+            keys = {
+                validator.name: bytes.fromhex(validator.public_key)
+                for validator in read_settings(home).members
+            }
             validators = [
-                ChainValidator(one.name, one.weight, keys[one.name])
-                for one in trusted.members.voters
+                ChainValidator(validator.name, validator.weight, keys[validator.name])
+                for validator in trusted.members.voters
             ]
     return RegisterChain(chain, genesis.chain, engine, validators, deposit_nano, 0)
 
 
 def send_sound(ledger: Path, written: Sequence[Written]) -> None:
-    """Send what a ledger must accept.
+    """Submit transactions that the ledger must accept.
 
     Raises:
-        InputError: it refuses some, and why.
+        InputError: a transaction was rejected; the message gives the first verdict.
     """
-    refused = [verdict.name for verdict in send(ledger, written) if verdict != Verdict.ACCEPTED]
-    if refused:
-        text = f"the ledger refused {len(refused)} of {len(written)} transactions: "
-        raise InputError([Problem(str(ledger), text + refused[0])])
+    rejections = [verdict.name for verdict in send(ledger, written) if verdict != Verdict.ACCEPTED]
+    if rejections:
+        text = f"the ledger refused {len(rejections)} of {len(written)} transactions: "
+        raise InputError([Problem(str(ledger), text + rejections[0])])

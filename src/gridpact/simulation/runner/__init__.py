@@ -1,4 +1,4 @@
-"""A run from top to bottom. `trader.py` is the file to read first."""
+"""Batch simulation of a scenario. Start reading at `trader.py`."""
 
 from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.runner.run import run_scenario

@@ -1,8 +1,8 @@
-"""Carbon cycles of a simulated run: who allocates, and what members do about their emissions.
+"""Carbon allowance cycles in a simulation: allocation, trading and surrender.
 
-Cycles end with a day whose slots are all final. Members who emitted more than they have bid the
-fine for what is missing, the others offer what they do not need for half of it; the order book says
-what it costs. Personal carbon accounts need none of that.
+A cycle ends after a day whose slots are all final. Members with a deficit bid for it at the price
+of the fine, and members with a surplus offer it at half that price; the order book sets the price.
+Personal carbon accounts skip trading and surrender.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ Filled = TypeVar("Filled", AllowanceCycleResult, AllowanceStatementResult)
 UG_PER_G = 10**6
 PERMILLE = 1000
 SCHEMES = {AllowanceRule.TRADING: "trading", AllowanceRule.PERSONAL: "personal"}
-"""Names on the ledger."""
+"""Name of each scheme on the ledger."""
 BASES = {
     LaterAllocation.EQUAL: Basis.EQUAL,
     LaterAllocation.BENCHMARK: Basis.USE,
@@ -65,7 +65,7 @@ BASES = {
 
 
 def scheme_rules(policy: AllowancePolicy) -> SchemeRules:
-    """Return the rules that the ledger gets."""
+    """Convert an allowance policy to the scheme rules stored on the ledger."""
     trades = policy.rule is AllowanceRule.TRADING
     return SchemeRules(
         unit_ug=policy.unit_g * UG_PER_G,
@@ -83,13 +83,13 @@ def scheme_rules(policy: AllowancePolicy) -> SchemeRules:
 
 @dataclass(slots=True)
 class AllowanceRun:
-    """Plays the allowance authority, and the members as far as allowances go."""
+    """Simulates the allowance authority and the members' allowance transactions."""
 
     scenario: Scenario
     policy: AllowancePolicy
     outbox: Outbox
     _cycles: list[tuple[str, str]] = field(default_factory=list)
-    """First and last day of each so far."""
+    """First and last day of each cycle opened so far."""
 
     @property
     def scheme(self) -> str:
@@ -97,7 +97,7 @@ class AllowanceRun:
         return SCHEMES[self.policy.rule]
 
     def founding(self) -> list[Signed]:
-        """Write the scheme's rules, to be sent with the members' registrations."""
+        """Sign the transaction that sets the scheme's rules; it is sent after registration."""
         body = SetAllowanceRules(self.scheme, scheme_rules(self.policy), 0)
         return [self._by_authority(Kind.ALLOWANCE_RULES, body)]
 
@@ -120,7 +120,7 @@ class AllowanceRun:
     async def end_day(self, number: int, slots: Sequence[Slot]) -> None:
         """Verify, trade, surrender and close, if a cycle ends with this day of the run.
 
-        The day's slots are all final: moving them once more is a barrier.
+        The day's slots are already final, so moving them to `FINAL` again only triggers a barrier.
         """
         if self._day(number) != self._cycles[-1][1]:
             return
@@ -129,7 +129,7 @@ class AllowanceRun:
         await self.outbox.send_sound([verified])
         await self.outbox.move(slots, Phase.FINAL)
         if self.policy.rule is AllowanceRule.TRADING:
-            # Who cannot pay is refused, and fined in the end.
+            # A bid that its member cannot fund is rejected; the member is fined at closing.
             await self.outbox.send(self._orders(await self._holdings()))
             matched = MatchGoods(REGISTER, self.scheme, 0)
             await self.outbox.send_sound([self.outbox.by_operator(Kind.GOODS_MATCHING, matched)])
@@ -146,42 +146,42 @@ class AllowanceRun:
         return self.outbox.by(ALLOWANCE_AUTHORITY, kind, body)
 
     async def _holdings(self) -> dict[str, AllowanceHolding]:
-        """Return what members have, as far as they were in the cycle."""
+        """Return the allowance holdings of the members that took part in the cycle."""
         names = [member.participant_id for member in self.scenario.members]
         values = await self.outbox.engine.values([holding_key(name, self.scheme) for name in names])
         pairs = zip(names, values, strict=True)
         return {name: value for name, value in pairs if isinstance(value, AllowanceHolding)}
 
     def _orders(self, holdings: dict[str, AllowanceHolding]) -> list[Signed]:
-        sent = []
+        transactions = []
         fine_micro = self.policy.fine_micro
         for name, holding in holdings.items():
-            spare = holding.flows.held - holding.duty.due
-            if not spare:
+            surplus = holding.flows.held - holding.duty.due
+            if not surplus:
                 continue
             side, price_micro = (
-                (Side.OFFER, fine_micro // 2) if spare > 0 else (Side.BID, fine_micro)
+                (Side.OFFER, fine_micro // 2) if surplus > 0 else (Side.BID, fine_micro)
             )
-            order = GoodsOrderPayload(side, price_micro, min(abs(spare), QUANTITY_MAX), 0)
+            order = GoodsOrderPayload(side, price_micro, min(abs(surplus), QUANTITY_MAX), 0)
             body = PlaceGoodsOrder(REGISTER, self.scheme)
-            sent.append(self.outbox.by(name, Kind.GOODS_ORDER, body, order))
-        return sent
+            transactions.append(self.outbox.by(name, Kind.GOODS_ORDER, body, order))
+        return transactions
 
     def _surrenders(self, cycle: int, holdings: dict[str, AllowanceHolding]) -> list[Signed]:
         body = SurrenderAllowances(self.scheme, cycle)
-        sent = []
+        transactions = []
         for name, holding in holdings.items():
             quantity = min(holding.flows.held - holding.locked, holding.duty.due)
             if quantity:
                 payload = SurrenderPayload(quantity)
-                sent.append(self.outbox.by(name, Kind.SURRENDER, body, payload))
-        return sent
+                transactions.append(self.outbox.by(name, Kind.SURRENDER, body, payload))
+        return transactions
 
 
-def allowances_of(
+def read_allowance_results(
     store: RunLedger,
 ) -> tuple[tuple[AllowanceCycleResult, ...], tuple[AllowanceStatementResult, ...]]:
-    """Return the closed cycles of a run, in time order, and what each came to for its members."""
+    """Return the closed cycles of a run and the members' statements, in time order."""
     closed, statements, owed = {}, [], Counter[int]()
     for key, entry in store.entries():
         value = entry.value
@@ -190,7 +190,7 @@ def allowances_of(
         elif isinstance(value, AllowanceStatement):
             _, participant, _, number = key.split("/")
             statements.append(
-                _filled(
+                _build_result(
                     AllowanceStatementResult,
                     *(value, value.flows, value.duty),
                     participant_id=participant,
@@ -199,7 +199,7 @@ def allowances_of(
             )
             owed[int(number)] += value.duty.owed
     cycles = [
-        _filled(AllowanceCycleResult, cycle, cycle.flows, cycle=number, owed=owed[number])
+        _build_result(AllowanceCycleResult, cycle, cycle.flows, cycle=number, owed=owed[number])
         for number, cycle in closed.items()
     ]
     cycles.sort(key=lambda each: each.cycle)
@@ -207,8 +207,8 @@ def allowances_of(
     return tuple(cycles), tuple(statements)
 
 
-def _filled(kind: type[Filled], *sources: object, **known: Any) -> Filled:
-    """Make a result whose other fields are read from what the ledger calls the same."""
+def _build_result(kind: type[Filled], *sources: object, **known: Any) -> Filled:
+    """Build a result, copying each field not in `known` from the first source that has it."""
     for name in kind.__dataclass_fields__.keys() - known.keys():
-        known[name] = next(getattr(each, name) for each in sources if hasattr(each, name))
+        known[name] = next(getattr(source, name) for source in sources if hasattr(source, name))
     return kind(**known)

@@ -1,8 +1,8 @@
-"""An auditor's physics: carbon on a ledger traced again from the energies that are anchored there.
+"""Audit of a ledger's carbon allotments by retracing them from the recorded energies.
 
-The ledger proves that books balance, not that power flowed as the grid company says. With the
-network and who is connected where, whose hash each allotment names, anybody who may read the
-members' parts can solve the power flow and trace it again.
+The ledger proves that the carbon accounts balance, but not that power flowed as the grid operator
+claims. Each allotment carries a hash of the network and the members' connections. Anyone who has
+these and may read the member payloads can solve the power flow and repeat the tracing.
 """
 
 from __future__ import annotations
@@ -34,22 +34,22 @@ if TYPE_CHECKING:
     from gridpact.core.model import Scenario
 
 DIFFERENCE_MAX_PPB = 1
-"""Of a slot's carbon: what another processor's last digits may change."""
+"""Tolerance relative to a slot's carbon, for floating-point differences between processors."""
 UG_ALWAYS = 1000
-"""A milligram, which rounding may move where almost nothing flows."""
+"""Absolute tolerance of one milligram, for rounding in slots with almost no flow."""
 PPB = 10**9
 
 
 @dataclass(slots=True)
 class Retraced:
-    """What tracing again found."""
+    """Result of a carbon audit."""
 
     slots: int = 0
-    """Compared."""
+    """Number of slots compared."""
     largest_ug: int = 0
-    """Largest difference of one number of a slot or a member."""
+    """Largest difference in any single value of a slot or member, in micrograms."""
     pruned: int = 0
-    """Allotments whose members' parts are no longer here."""
+    """Number of allotments skipped because their member payloads were pruned."""
     violations: list[str] = field(default_factory=list)
 
 
@@ -60,35 +60,37 @@ class _Allotment:
 
 
 def retrace(folder: Path, scenario: Scenario) -> Retraced:
-    """Trace all carbon of a ledger again and compare.
+    """Retrace all carbon allotments of a ledger and compare them with the recorded values.
 
     Raises:
-        InputError: no ledger there, or a scenario without network or without carbon.
+        InputError: the folder has no ledger, or the scenario lacks a network or carbon policy.
     """
     if scenario.network is None or scenario.carbon is None:
         message = f"{scenario.name} has no [network] or no [carbon]; give that of the ledger"
         raise InputError([Problem("--scenario", message)])
-    found = Retraced()
+    audit = Retraced()
     lines = Lines(scenario.network, scenario.members)
     tracer = SlotTracer(scenario, lines.network, scenario.carbon.rules)
     zone = parse_zone(scenario.time_zone)
     row = row_of_days(scenario.first_day, scenario.days, zone, scenario.slot_length_s)
     store = LedgerStore.open(folder, writable=False)
     try:
-        for allotment in _allotments(store, scenario, found):
-            _compare(allotment, scenario, row, lines, tracer, found)
+        for allotment in _read_allotments(store, scenario, audit):
+            _compare(allotment, scenario, row, lines, tracer, audit)
     finally:
         store.close()
-    return found
+    return audit
 
 
-def _allotments(store: LedgerStore, scenario: Scenario, found: Retraced) -> Iterator[_Allotment]:
-    """Yield allotments in force, each with the members' parts that it made count."""
+def _read_allotments(
+    store: LedgerStore, scenario: Scenario, found: Retraced
+) -> Iterator[_Allotment]:
+    """Yield the allotments in force, each with the member payloads that it finalized."""
     state = {
         key: entry.value for key, entry in store.entries() if isinstance(entry.value, SlotCarbon)
     }
-    waiting: dict[tuple[str, int], dict[str, list[MemberCarbon]]] = {}
-    lost: set[tuple[str, int]] = set()
+    pending: dict[tuple[str, int], dict[str, list[MemberCarbon]]] = {}
+    pruned: set[tuple[str, int]] = set()
     for row in store.all_transactions():
         if row.verdict != Verdict.ACCEPTED:
             continue
@@ -97,26 +99,28 @@ def _allotments(store: LedgerStore, scenario: Scenario, found: Retraced) -> Iter
             part = decode(AllotMemberCarbon, envelope.public)
             where = part.market, part.first_start_s
             if row.sealed is None:
-                lost.add(where)
+                pruned.add(where)
                 continue
             payload = open_payload(MemberCarbonPayload, row.sealed)
-            waiting.setdefault(where, {})[part.participant] = payload.slots
+            pending.setdefault(where, {})[part.participant] = payload.slots
         elif envelope.kind == Kind.SLOT_CARBON:
             body = decode(AllotSlotCarbon, envelope.public)
             where = body.market, body.first_start_s
-            if body.market != scenario.market_id or not _in_force(body, scenario, state):
+            if body.market != scenario.market_id or not _is_in_force(body, scenario, state):
                 continue
-            if where in lost:
+            if where in pruned:
                 found.pruned += 1
                 continue
-            yield _Allotment(body, waiting.pop(where, {}))
+            yield _Allotment(body, pending.pop(where, {}))
 
 
-def _in_force(body: AllotSlotCarbon, scenario: Scenario, state: dict[str, SlotCarbon]) -> bool:
+def _is_in_force(body: AllotSlotCarbon, scenario: Scenario, state: dict[str, SlotCarbon]) -> bool:
     return all(
-        state.get(slot_carbon_key(body.market, body.first_start_s + place * scenario.slot_length_s))
+        state.get(
+            slot_carbon_key(body.market, body.first_start_s + offset * scenario.slot_length_s)
+        )
         == slot
-        for place, slot in enumerate(body.slots)
+        for offset, slot in enumerate(body.slots)
     )
 
 
@@ -137,25 +141,25 @@ def _compare(
         )
         return
     slots = row.following(body.first_start_s, len(body.slots))
-    parts = [[allotment.parts[name][place] for name in names] for place in range(len(slots))]
+    parts = [[allotment.parts[name][offset] for name in names] for offset in range(len(slots))]
     flows = lines.solve(
         slots,
         [[part.net_wh for part in members] for members in parts],
         [[part.load_wh for part in members] for members in parts],
     )
-    for place, (slot, stated, members) in enumerate(zip(slots, body.slots, parts, strict=True)):
+    for offset, (slot, stated, members) in enumerate(zip(slots, body.slots, parts, strict=True)):
         where = f"carbon of {slot.start_s}"
-        flow = flows.snapshot(place)
+        flow = flows.snapshot(offset)
         if not flow.converged[0]:
             found.violations.append(f"{where}: the network cannot carry these energies")
             continue
         try:
-            again = tracer.trace(slot.length_s, flow, stated.import_mg_per_kwh, members)
+            retraced = tracer.trace(slot.length_s, flow, stated.import_mg_per_kwh, members)
         except TracingError as error:
             found.violations.append(f"{where}: {error}")
             continue
         found.slots += 1
-        _compare_slot(where, stated, again.slot, members, again.members, names, found)
+        _compare_slot(where, stated, retraced.slot, members, retraced.members, names, found)
 
 
 def _compare_slot(
@@ -168,15 +172,15 @@ def _compare_slot(
     found: Retraced,
 ) -> None:
     total = stated.imported_ug + stated.generated_ug + stated.discharged_ug
-    allowed = UG_ALWAYS + total * DIFFERENCE_MAX_PPB // PPB
+    tolerance_ug = UG_ALWAYS + total * DIFFERENCE_MAX_PPB // PPB
     rows = [("all members", stated, again), *zip(names, parts, parts_again, strict=True)]
-    for who, one, other in rows:
-        for name in type(one).__struct_fields__:
-            difference = abs(getattr(one, name) - getattr(other, name))
+    for subject, recorded, retraced in rows:
+        for name in type(recorded).__struct_fields__:
+            difference = abs(getattr(recorded, name) - getattr(retraced, name))
             if name.endswith("_ug"):
                 found.largest_ug = max(found.largest_ug, difference)
-            if difference > (allowed if name.endswith("_ug") else 0):
+            if difference > (tolerance_ug if name.endswith("_ug") else 0):
                 found.violations.append(
-                    f"{where}: {who}: {name} is {getattr(one, name)}, traced again "
-                    f"{getattr(other, name)}"
+                    f"{where}: {subject}: {name} is {getattr(recorded, name)}, traced again "
+                    f"{getattr(retraced, name)}"
                 )

@@ -1,6 +1,6 @@
-"""What simulated members order on the book of certificates when their own use is covered.
+"""Certificate orders that simulated members place after retiring for their own consumption.
 
-Whose certificates of a slot are left offers them, who has fewer than it used bids for the rest.
+A member offers its remaining certificates of a slot, or bids for its uncovered consumption.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from gridpact.core.model import Side
 from gridpact.core.model.certificates import DailyUse, Holding
 
 BID_MICRO_PER_KWH = 5_000
-"""5 for a MWh, as guarantees of origin cost; sellers ask half of it."""
+"""Bid price of 5 currency units per MWh, typical of guarantees of origin. Offers ask half."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,13 +21,13 @@ class SlotOrder:
 
     member: str
     place: int
-    """Of the slot in its day."""
+    """Index of the slot within its day."""
     side: Side
     quantity: int
 
     @property
     def price_micro_per_kwh(self) -> int:
-        """Return what is bid or asked."""
+        """Return the limit price of the order."""
         return BID_MICRO_PER_KWH if self.side == Side.BID else BID_MICRO_PER_KWH // 2
 
 
@@ -38,34 +38,38 @@ def orders_of(
     technology: str,
     certificate_wh: int,
 ) -> list[SlotOrder]:
-    """Return the orders for a day's certificates, in slots where some have and others need them."""
-    found: dict[int, list[SlotOrder]] = {}
+    """Return a day's certificate orders for the slots that have both supply and demand."""
+    by_slot: dict[int, list[SlotOrder]] = {}
     for member, holding in holdings.items():
-        bundles = [one.counts for one in holding.bundles if one.origin.technology == technology]
-        _add(found, member, Side.OFFER, [sum(counts) for counts in zip(*bundles, strict=True)])
+        bundles = [
+            bundle.counts for bundle in holding.bundles if bundle.origin.technology == technology
+        ]
+        _add_orders(
+            by_slot, member, Side.OFFER, [sum(counts) for counts in zip(*bundles, strict=True)]
+        )
     for member, use in uses.items():
         missing = [
             max(0, used - retired) // certificate_wh
             for used, retired in zip(use.used_wh, use.retired_wh, strict=True)
         ]
-        _add(found, member, Side.BID, missing)
+        _add_orders(by_slot, member, Side.BID, missing)
     return [
         order
-        for orders in found.values()
+        for orders in by_slot.values()
         if len({order.side for order in orders}) == len(Side)
-        for order in _one_side_each(orders)
+        for order in _drop_bids_of_sellers(orders)
     ]
 
 
-def _add(
+def _add_orders(
     found: dict[int, list[SlotOrder]], member: str, side: Side, quantities: Sequence[int]
 ) -> None:
-    for place, quantity in enumerate(quantities):
+    for index, quantity in enumerate(quantities):
         if quantity:
-            found.setdefault(place, []).append(SlotOrder(member, place, side, quantity))
+            found.setdefault(index, []).append(SlotOrder(member, index, side, quantity))
 
 
-def _one_side_each(orders: Sequence[SlotOrder]) -> list[SlotOrder]:
-    """Leave out bids of members who offer: the book takes one side of each."""
+def _drop_bids_of_sellers(orders: Sequence[SlotOrder]) -> list[SlotOrder]:
+    """Drop the bids of members that also offer; the order book allows one side per member."""
     sellers = {order.member for order in orders if order.side == Side.OFFER}
     return [order for order in orders if order.side == Side.OFFER or order.member not in sellers]

@@ -1,4 +1,4 @@
-"""What a run's certificates came to, read from its ledger."""
+"""Certificate totals of a run, read from its ledger."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from gridpact.core.model.certificates import DailyUse, SourceSums, ZoneDay
 from gridpact.ledger.certificates.hourly_matching import matched_permille
 
 
-def certificates_of(
+def summarize_certificates(
     entries: Iterable[tuple[str, Wire]],
     policy: CertificatePolicy,
     premiums_nano: int,
     paid_nano: Mapping[tuple[str, str], int],
 ) -> CertificateResult:
-    """Add up what all zones, days and members have.
+    """Sum the certificate entries of all zones, days and members.
 
-    `paid_nano` is by member and day, below 0 for sellers.
+    `paid_nano` is keyed by member and day, and is negative for sellers.
     """
     sources: dict[str, SourceSums] = {}
     uses = []
@@ -38,21 +38,21 @@ def certificates_of(
                 )
             )
         elif isinstance(value, ZoneDay):
-            for one in value.sources:
-                sources[one.technology] = _added(sources.get(one.technology), one)
-    everybody = [each.use for each in uses]
+            for source in value.sources:
+                sources[source.technology] = _add_sums(sources.get(source.technology), source)
+    daily_uses = [each.use for each in uses]
     return CertificateResult(
         scheme=policy.scheme.scheme,
         certificate_wh=policy.scheme.certificate_wh,
         sources=dict(sorted(sources.items())),
-        used_wh=sum(sum(day.used_wh) for day in everybody),
-        matched_permille=matched_permille(everybody),
+        used_wh=sum(sum(day.used_wh) for day in daily_uses),
+        matched_permille=matched_permille(daily_uses),
         uses=tuple(sorted(uses, key=lambda each: (each.day, each.participant_id))),
         premiums_nano=premiums_nano,
     )
 
 
-def _added(before: SourceSums | None, more: SourceSums) -> SourceSums:
+def _add_sums(before: SourceSums | None, more: SourceSums) -> SourceSums:
     if before is None:
         return more
     technology, *sums = astuple(more)

@@ -1,8 +1,8 @@
-"""Certificates in a trading day: devices report, the issuer issues, members retire for their use.
+"""Certificates in a trading day: device reports, issuance, retirement and trading.
 
-Batteries take part twice: certificates that are left at noon are retired for charging, and what a
-battery then gives back in the evening gets new ones, less its losses. What is left then is sold on
-the order book to members who used more in the same slot.
+Batteries take part twice: surplus certificates at noon are retired for charging, and the evening
+discharge earns new ones, less storage losses. Any remaining certificates are sold on the order book
+to members with uncovered consumption in the same slot.
 """
 
 from __future__ import annotations
@@ -67,29 +67,29 @@ SECONDS_PER_HOUR = 3600
 
 
 @dataclass(slots=True)
-class _Owned:
-    """A device of the simulated day."""
+class _MemberDevice:
+    """A member's plant or battery, with its readings of the current day."""
 
     name: str
     owner: str
     row: int
-    """Of the owner."""
+    """Row of the owner among the scenario's members."""
     number: int
-    """Of the meter among all meters."""
+    """Index of the device's meter among all meters."""
     terms: DeviceTerms
     seen: list[tuple[int, int]] = field(default_factory=list)
-    """(taken, given) in the slots of the day so far."""
+    """(import, export) in Wh for each slot of the day so far."""
 
     def given_wh(self, slots: Sequence[Slot]) -> int:
-        """Return what can be certified of the day's output."""
+        """Return the certifiable part of the day's output."""
         return sum(
-            min(given, output_max_wh(self.terms, slot.length_s))
-            for (_, given), slot in zip(self.seen, slots, strict=True)
+            min(output_wh, output_max_wh(self.terms, slot.length_s))
+            for (_, output_wh), slot in zip(self.seen, slots, strict=True)
         )
 
 
 class CertificateRun:
-    """Writes what issuer, devices and members send about certificates."""
+    """Signs and submits the certificate transactions of the issuer, devices and members."""
 
     def __init__(
         self,
@@ -100,9 +100,10 @@ class CertificateRun:
         outbox: Outbox,
         policy: CertificatePolicy,
     ) -> None:
-        """Find out who has a plant or a battery."""
+        """Collect the members' plants and batteries."""
         self.paid_nano: Counter[tuple[str, str]] = Counter()
-        """By member and day of use: for certificates on the order book, below 0 for sellers."""
+        """Net payments on the certificate order book by (member, day of use); negative for
+        sellers."""
         self._scenario, self._profiles, self._meters = scenario, profiles, meters
         self._metered_wh, self._outbox, self._policy = metered_wh, outbox, policy
         self._devices = [
@@ -111,24 +112,24 @@ class CertificateRun:
             for device in self._devices_of(row, [n for n, m in enumerate(meters) if m.row == row])
         ]
         if policy.official_every:
-            plants = [one for one in self._devices if one.terms.technology != STORAGE]
-            for one in plants[:: policy.official_every]:
-                one.terms = msgspec.structs.replace(one.terms, official_go=1)
+            plants = [plant for plant in self._devices if plant.terms.technology != STORAGE]
+            for plant in plants[:: policy.official_every]:
+                plant.terms = msgspec.structs.replace(plant.terms, official_go=1)
 
-    def _devices_of(self, row: int, numbers: list[int]) -> list[_Owned]:
+    def _devices_of(self, row: int, numbers: list[int]) -> list[_MemberDevice]:
         """Return a member's plant and its battery."""
         member = self._scenario.members[row]
-        most_wh = int(self._profiles.plant_wh[row].max(initial=0))
-        if not most_wh or member.technology not in self._policy.scheme.technologies:
+        peak_wh = int(self._profiles.plant_wh[row].max(initial=0))
+        if not peak_wh or member.technology not in self._policy.scheme.technologies:
             return []
-        number = numbers[0]  # where there are several, the first sees the plant alone
+        number = numbers[0]  # If a member has several meters, the first measures only the plant.
         only_connection = member.registers and member.home is None and not member.plant.column
-        inside = self._policy.submetered and len(numbers) == 1 and not only_connection
-        power_w = ceil_divide(most_wh * SECONDS_PER_HOUR, self._scenario.slot_length_s)
-        found = [self._owned("pv", row, number, submetered=inside, p_max_w=power_w)]
+        submetered = self._policy.submetered and len(numbers) == 1 and not only_connection
+        power_w = ceil_divide(peak_wh * SECONDS_PER_HOUR, self._scenario.slot_length_s)
+        devices = [self._owned("pv", row, number, submetered=submetered, p_max_w=power_w)]
         battery = member.home.battery if member.home is not None else None
-        if inside and battery is not None and STORAGE in self._policy.scheme.technologies:
-            found.append(
+        if submetered and battery is not None and STORAGE in self._policy.scheme.technologies:
+            devices.append(
                 self._owned(
                     "battery",
                     row,
@@ -139,7 +140,7 @@ class CertificateRun:
                     efficiency_ppm=battery.charge_permille * battery.discharge_permille,
                 )
             )
-        return found
+        return devices
 
     def _owned(
         self,
@@ -151,7 +152,7 @@ class CertificateRun:
         p_max_w: int,
         p_min_w: int = 0,
         efficiency_ppm: int = 0,
-    ) -> _Owned:
+    ) -> _MemberDevice:
         scenario, member = self._scenario, self._scenario.members[row]
         is_plant, commissioned = not efficiency_ppm, member.plant.commissioned
         terms = DeviceTerms(
@@ -171,10 +172,10 @@ class CertificateRun:
             official_go=0,
             efficiency_ppm=efficiency_ppm,
         )
-        return _Owned(f"{what}.{row}", member.participant_id, row, number, terms)
+        return _MemberDevice(f"{what}.{row}", member.participant_id, row, number, terms)
 
     def opening(self) -> list[Signed]:
-        """Open the zone and register all devices: in force with the first slots."""
+        """Sign the zone opening and device registrations, effective from the first slots."""
         market = self._scenario.market_id
         zone = OpenZone(market, market, ISSUER, self._policy.scheme, 0)
         return [
@@ -182,20 +183,20 @@ class CertificateRun:
             *(
                 self._by_issuer(
                     Kind.REGISTER_DEVICE,
-                    RegisterDevice(one.name, one.owner, 0),
-                    DevicePayload(one.terms),
+                    RegisterDevice(device.name, device.owner, 0),
+                    DevicePayload(device.terms),
                 )
-                for one in self._devices
+                for device in self._devices
             ),
         ]
 
     def premiums(self, day: str) -> list[Signed]:
-        """Let some members state, from this day on, what they pay for certified energy."""
+        """Sign the premiums that members pay for certified energy from this day on."""
         policy, stated = self._policy, {}
         for row, member in enumerate(self._scenario.members):
-            usual = 0 if row % policy.premium_every else policy.premium_micro_per_kwh
+            default = 0 if row % policy.premium_every else policy.premium_micro_per_kwh
             own = member.premium_micro_per_kwh
-            stated[member.participant_id] = usual if own is None else own
+            stated[member.participant_id] = default if own is None else own
         return [
             self._outbox.by(
                 name, Kind.CERTIFICATE_PREMIUM, StatePremium(day), PremiumPayload(micro)
@@ -205,91 +206,96 @@ class CertificateRun:
         ]
 
     def observe(self, index: int, delivered: Delivered) -> None:
-        """Note what all devices took and gave in a slot."""
-        for one in self._devices:
-            row = one.row
+        """Record the import and export of every device in a slot."""
+        for device in self._devices:
+            row = device.row
             charged_wh, discharged_wh = delivered.charged_wh[row], delivered.discharged_wh[row]
-            if one.terms.technology == STORAGE:
-                one.seen.append((charged_wh, discharged_wh))
-            elif one.terms.submetered:
+            if device.terms.technology == STORAGE:
+                device.seen.append((charged_wh, discharged_wh))
+            elif device.terms.submetered:
                 used_wh = delivered.load_wh[row] + charged_wh - discharged_wh
                 column = self._profiles.history + index
-                # Behind the registers of a connection only the plant's own meter sees these.
+                # Behind connection registers, only the plant's own meter measures its full output.
                 used_wh += int(self._profiles.plant_wh[row, column])
                 used_wh -= int(self._profiles.pv_wh[row, column])
-                one.seen.append((0, max(0, delivered.net_wh[row] + used_wh)))
+                device.seen.append((0, max(0, delivered.net_wh[row] + used_wh)))
             else:
                 member, net_wh = (
                     self._scenario.members[row],
-                    int(self._metered_wh[one.number, index]),
+                    int(self._metered_wh[device.number, index]),
                 )
-                one.seen.append(registers_wh(member, self._profiles, row, index, net_wh))
+                device.seen.append(registers_wh(member, self._profiles, row, index, net_wh))
 
     def readings(self, first: int) -> list[Signed]:
-        """Write the reports of the day's submetered devices, due before their slots are final."""
+        """Sign the day's reports of submetered devices, due before their slots are final."""
         start_s = self._profiles.slots[first].start_s
         return [
             self._outbox.by(
-                one.terms.meter,
+                device.terms.meter,
                 Kind.DEVICE_READINGS,
-                ReportDevice(self._outbox.market, start_s, one.owner, one.name),
-                BatchPayload(1, [SlotReading(Quality.MEASURED, *seen) for seen in one.seen]),
+                ReportDevice(self._outbox.market, start_s, device.owner, device.name),
+                BatchPayload(
+                    1, [SlotReading(Quality.MEASURED, *energies) for energies in device.seen]
+                ),
                 expiry_s=start_s + EXPIRY_S,
             )
-            for one in self._devices
-            if one.terms.submetered
+            for device in self._devices
+            if device.terms.submetered
         ]
 
     async def of_day(self, slots: Sequence[Slot], day: str) -> None:
-        """Issue and retire when all slots of a day are final."""
+        """Issue, retire and trade certificates once all slots of a day are final."""
         plants = [
-            one
-            for one in self._devices
-            if one.terms.technology != STORAGE and not one.terms.official_go
+            device
+            for device in self._devices
+            if device.terms.technology != STORAGE and not device.terms.official_go
         ]
-        await self._issue(slots, day, {one.name: one.given_wh(slots) for one in plants})
+        await self._issue(slots, day, {device.name: device.given_wh(slots) for device in plants})
         await self._retire(day)
-        storages = [one for one in self._devices if one.terms.technology == STORAGE]
+        storages = [device for device in self._devices if device.terms.technology == STORAGE]
         if storages:
             await self._charge(day, storages)
             await self._issue(slots, day, await self._given_back(slots, day, storages))
             await self._retire(day)
         if self._policy.scheme.same_slot:
-            for technology in sorted({one.terms.technology for one in plants}):
+            for technology in sorted({device.terms.technology for device in plants}):
                 if await self._order(slots, day, technology):
                     await self._retire(day)
-        for one in self._devices:
-            one.seen.clear()
+        for device in self._devices:
+            device.seen.clear()
 
     async def _issue(self, slots: Sequence[Slot], day: str, energies_wh: dict[str, int]) -> None:
-        """Issue for these devices, and let it take effect."""
+        """Issue certificates for these devices and apply the issuance at a barrier."""
         names = sorted(name for name, energy_wh in energies_wh.items() if energy_wh)
         if not names:
             return
         body = IssueCertificates(self._outbox.market, day, 0)
         payload = IssuePayload(names, sum(energies_wh.values()))
         await self._outbox.send_sound([self._by_issuer(Kind.ISSUE_CERTIFICATES, body, payload)])
-        await self._outbox.move(slots, Phase.FINAL)  # nothing moves: it is a barrier
+        # The slots are already final; this only triggers a barrier.
+        await self._outbox.move(slots, Phase.FINAL)
 
     async def _given_back(
-        self, slots: Sequence[Slot], day: str, storages: Sequence[_Owned]
+        self, slots: Sequence[Slot], day: str, storages: Sequence[_MemberDevice]
     ) -> dict[str, int]:
-        """Return what batteries gave back of energy with certificates."""
+        """Return each battery's discharge that is backed by retired certificates, in Wh."""
         engine = self._outbox.engine
-        devices = await engine.values([device_key(one.owner, one.name) for one in storages])
-        days = await engine.values([measured_key(one.owner, day) for one in storages])
-        starts_s, found = [slot.start_s for slot in slots], {}
-        for one, device, measured in zip(storages, devices, days, strict=True):
+        devices = await engine.values(
+            [device_key(storage.owner, storage.name) for storage in storages]
+        )
+        days = await engine.values([measured_key(storage.owner, day) for storage in storages])
+        starts_s, certifiable_wh = [slot.start_s for slot in slots], {}
+        for storage, device, measured in zip(storages, devices, days, strict=True):
             if isinstance(device, Device) and isinstance(measured, MeasuredDay):
-                register = register_of(one.name, device)
-                (seen,) = (each for each in measured.registers if each.register == register)
-                found[one.name] = sum(
-                    certifiable_output(device, seen, seen.given_wh, starts_s).free_wh
+                register = register_of(storage.name, device)
+                (readings,) = (entry for entry in measured.registers if entry.register == register)
+                certifiable_wh[storage.name] = sum(
+                    certifiable_output(device, readings, readings.given_wh, starts_s).free_wh
                 )
-        return found
+        return certifiable_wh
 
     async def _retire(self, day: str) -> None:
-        """Let every member retire what it holds for what it used."""
+        """Retire each member's certificates against its consumption."""
         holdings, uses = await self._of_members(day)
         scheme = self._policy.scheme
         await self._outbox.send_sound(
@@ -302,7 +308,7 @@ class CertificateRun:
         )
 
     async def _order(self, slots: Sequence[Slot], day: str, technology: str) -> bool:
-        """Sell what is left to members who need it; tell whether there was anything to order."""
+        """Trade the remaining certificates, and return whether any order was submitted."""
         holdings, uses = await self._of_members(day)
         market, scheme = self._outbox.market, self._policy.scheme
         orders = orders_of(
@@ -313,7 +319,7 @@ class CertificateRun:
         goods = {
             order.place: f"{market}/{technology}/{slots[order.place].start_s}" for order in orders
         }
-        # Who cannot pay is refused, and goes without.
+        # A bid that its member cannot fund is rejected, and that consumption stays uncovered.
         verdicts = await self._outbox.send(
             self._outbox.by(
                 order.member,
@@ -338,55 +344,61 @@ class CertificateRun:
         return True
 
     async def _note_payments(self, placed: Sequence[tuple[SlotOrder, str]], day: str) -> None:
-        """Note what members paid for certificates: all of a good are sold at one price."""
+        """Record the members' payments; each instrument clears at a uniform price."""
         engine, certificate_wh = self._outbox.engine, self._policy.scheme.certificate_wh
-        left = await engine.values([orders_key(one.member, REGISTER, good) for one, good in placed])
+        remaining = await engine.values(
+            [orders_key(entry.member, REGISTER, good) for entry, good in placed]
+        )
         trades = await engine.values([trades_key(REGISTER, good) for _, good in placed])
-        for (order, _), held, traded in zip(placed, left, trades, strict=True):
-            if isinstance(traded, GoodsTrades):
-                rest = held.orders if isinstance(held, GoodsOrders) else []
-                quantity = order.quantity - sum(each.quantity for each in rest)
-                cost_nano = traded.price_micro * quantity * certificate_wh
+        for (order, _), book, clearing in zip(placed, remaining, trades, strict=True):
+            if isinstance(clearing, GoodsTrades):
+                open_orders = book.orders if isinstance(book, GoodsOrders) else []
+                quantity = order.quantity - sum(open_order.quantity for open_order in open_orders)
+                cost_nano = clearing.price_micro * quantity * certificate_wh
                 self.paid_nano[order.member, day] += (
                     cost_nano if order.side == Side.BID else -cost_nano
                 )
 
     async def _take_back(self, ordered: Sequence[tuple[str, str]]) -> None:
-        """Take back what is left of orders, given as (member, good)."""
+        """Cancel the unfilled orders of the given (member, instrument) pairs."""
         keys = [orders_key(member, REGISTER, good) for member, good in ordered]
-        left = await self._outbox.engine.values(keys)
+        remaining = await self._outbox.engine.values(keys)
         await self._outbox.send_sound(
             self._outbox.by(
                 member, Kind.GOODS_CANCEL, CancelGoodsOrder(REGISTER, good, order.nonce)
             )
-            for (member, good), held in zip(ordered, left, strict=True)
-            if isinstance(held, GoodsOrders)
-            for order in held.orders
+            for (member, good), book in zip(ordered, remaining, strict=True)
+            if isinstance(book, GoodsOrders)
+            for order in book.orders
         )
 
     async def _of_members(self, day: str) -> tuple[dict[str, Holding], dict[str, DailyUse]]:
-        """Return what members hold of a day, and what they used on it."""
+        """Return the members' certificate holdings and consumption for a day."""
         names = [member.participant_id for member in self._scenario.members]
         holdings = await self._outbox.engine.values([holding_key(name, day) for name in names])
         uses = await self._outbox.engine.values([use_key(name, day) for name in names])
         return (
-            {n: one for n, one in zip(names, holdings, strict=True) if isinstance(one, Holding)},
-            {n: one for n, one in zip(names, uses, strict=True) if isinstance(one, DailyUse)},
+            {
+                n: value
+                for n, value in zip(names, holdings, strict=True)
+                if isinstance(value, Holding)
+            },
+            {n: value for n, value in zip(names, uses, strict=True) if isinstance(value, DailyUse)},
         )
 
-    async def _charge(self, day: str, storages: Sequence[_Owned]) -> None:
-        """Let members retire certificates that are left for what their batteries took."""
+    async def _charge(self, day: str, storages: Sequence[_MemberDevice]) -> None:
+        """Retire the members' remaining certificates against the charging of their batteries."""
         holdings = await self._outbox.engine.values(
-            [holding_key(one.owner, day) for one in storages]
+            [holding_key(storage.owner, day) for storage in storages]
         )
         await self._outbox.send_sound(
-            self._retirement(one.owner, day, [], one.name)
-            for one, holding in zip(storages, holdings, strict=True)
+            self._retirement(storage.owner, day, [], storage.name)
+            for storage, holding in zip(storages, holdings, strict=True)
             if isinstance(holding, Holding)
             and any(
-                count and taken
+                count and charged_wh
                 for bundle in holding.bundles
-                for count, (taken, _) in zip(bundle.counts, one.seen, strict=True)
+                for count, (charged_wh, _) in zip(bundle.counts, storage.seen, strict=True)
             )
         )
 
@@ -399,7 +411,7 @@ class CertificateRun:
 
 
 def _can_retire(holding: Holding, use: DailyUse, certificate_wh: int, *, same_slot: bool) -> bool:
-    """Tell whether any certificate of a holding fits use that none covers yet."""
+    """Return whether any certificate in the holding matches uncovered consumption."""
     free_wh = [used - retired for used, retired in zip(use.used_wh, use.retired_wh, strict=True)]
     if not same_slot:
         return sum(free_wh) >= certificate_wh

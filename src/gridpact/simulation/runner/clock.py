@@ -1,7 +1,7 @@
-"""When the steps of a trading day happen: batch runs wait for nothing, live markets for the time.
+"""Clocks that pace a trading day: batch runs never wait, and live markets wait for market time.
 
-Whoever paces a day also sees each of its steps: everything before the moment that is waited for
-has happened on the ledger.
+A clock can also observe the day's progress: when `until` is called, every earlier step has been
+committed to the ledger.
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ from typing import Protocol
 
 
 class MarketClock(Protocol):
-    """Lets a day go on when the market's time has come."""
+    """Paces a trading day by market time."""
 
     async def until(self, time_s: int) -> None:
-        """Wait until this time of the market, in seconds UTC; return at once when it is past."""
+        """Wait until the given market time in Unix seconds; return at once if it has passed."""
 
 
 class BatchClock:
-    """Never waits: a day is over as soon as it can be."""
+    """A clock that never waits, so a day runs as fast as possible."""
 
     async def until(self, time_s: int) -> None:
         """Return at once."""

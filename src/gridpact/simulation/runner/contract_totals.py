@@ -1,4 +1,4 @@
-"""Read what members have contracted in a slot, as the ledger has it."""
+"""Reading a slot's contracted trades from the ledger."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 async def contracted_trades(
     engine: EnginePort, market: str, start_s: int, rows: Mapping[str, int], sellers: Sequence[str]
 ) -> list[Trade]:
-    """Return the trades of a slot in the order of their numbers.
+    """Return the trades of a slot, sorted by trade number.
 
-    Members who sell nothing may be left out of `sellers`.
+    `sellers` may omit members that sell nothing.
     """
     keys = [position_key("contracts", name, market, start_s) for name in sellers]
     trades = [
-        Trade(one.trade, rows[seller], rows[one.counterparty], one.energy_wh)
-        for seller, held in zip(sellers, await engine.values(keys), strict=True)
-        if isinstance(held, SlotContracts)
-        for one in held.contracts
-        if one.side == Side.OFFER
+        Trade(contract.trade, rows[seller], rows[contract.counterparty], contract.energy_wh)
+        for seller, position in zip(sellers, await engine.values(keys), strict=True)
+        if isinstance(position, SlotContracts)
+        for contract in position.contracts
+        if contract.side == Side.OFFER
     ]
     return sorted(trades, key=lambda trade: trade.number)

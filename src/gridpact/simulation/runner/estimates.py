@@ -1,6 +1,6 @@
-"""What of the bills rests on readings that were not measured.
+"""Billed energy that depends on estimated readings.
 
-Corrections are over when bills are added up, so only what stayed an estimate to the end counts.
+Bills are totalled after all corrections, so only readings that were never corrected count.
 """
 
 from __future__ import annotations
@@ -15,34 +15,33 @@ if TYPE_CHECKING:
     from gridpact.core.model import BillLine, Profiles, SlotResult
 
 METERED = frozenset({LineKind.PURCHASE, LineKind.SALE, LineKind.GRID_IMPORT, LineKind.GRID_EXPORT})
-"""Kinds whose energy follows from meters; a fee has the energy of its purchase."""
+"""Line kinds whose energy comes from meter readings. A fee repeats the energy of its purchase."""
 
 
 class Estimates:
-    """Adds up, bill by bill, the energy that estimated readings decided."""
+    """Accumulates, for each bill, the energy that depends on estimated readings."""
 
     def __init__(self, profiles: Profiles, slots: Sequence[SlotResult]) -> None:
         self._own = profiles.quality[:, profiles.history :] != Quality.MEASURED
-        anybody = self._own.any(axis=0)
-        # Members who share by meter divide one sum: one wrong reading changes everybody's part.
+        any_estimated = self._own.any(axis=0)
+        # Metered sharing divides a common total, so one estimate affects every member's share.
         self._moves_all = [
-            bool(some) and slot.shared is not None and slot.shared.shared_wh > 0
-            for some, slot in zip(anybody, slots, strict=True)
+            bool(has_estimate) and slot.shared is not None and slot.shared.shared_wh > 0
+            for has_estimate, slot in zip(any_estimated, slots, strict=True)
         ]
         self.of_bills: dict[tuple[str, str], Estimated] = {}
-        """By participant and day; only bills in which something is estimated."""
+        """Estimated energy by (participant, day); bills without estimates are absent."""
 
     def add(self, participant: str, row: int, index: int, day: str, line: BillLine) -> None:
-        """Take a line of a bill or of its credit note into account.
-
-        A line that takes another back counts against it.
-        """
+        """Add a line of a bill or credit note; a reversal line is subtracted."""
         own = bool(self._own[row, index])
         if line.kind not in METERED or not (own or self._moves_all[index]):
             return
-        found = self.of_bills.setdefault((participant, day), Estimated())
+        estimated = self.of_bills.setdefault((participant, day), Estimated())
         energies, starts = (
-            (found.own_wh, found.own_slots) if own else (found.others_wh, found.others_slots)
+            (estimated.own_wh, estimated.own_slots)
+            if own
+            else (estimated.others_wh, estimated.others_slots)
         )
         starts.add(line.slot_start_s)
         energy_wh = -line.energy_wh if line.correction < 0 else line.energy_wh

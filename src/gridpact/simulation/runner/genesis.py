@@ -1,4 +1,4 @@
-"""How a simulated market begins: its genesis file, its members, its tariffs."""
+"""Setup of a simulated market: genesis file, member registrations and tariffs."""
 
 from __future__ import annotations
 
@@ -55,21 +55,21 @@ ROLES = {
 }
 
 LIMITS = msgspec.structs.replace(DEFAULT_LIMITS, payload_bytes=250_000)
-"""A clearing proof of many microgrids is larger than what chains take from strangers; with its
-envelope it still fits an entry of Raft's log."""
+"""Raised payload limit: a clearing proof for many microgrids exceeds the default for untrusted
+senders. With its envelope, such a payload still fits in one Raft log entry."""
 
 
 def genesis_of(scenario: Scenario, keys: SimulatedKeys, validators: int = VALIDATORS) -> Genesis:
-    """Write the genesis file of a simulated run, with one market.
+    """Build the genesis file of a simulated run, with one market.
 
     All validators have equal weights.
     """
     network = scenario.network.reference if scenario.network is not None else ""
-    more: dict[str, Role] = {}
+    extra_roles: dict[str, Role] = {}
     if scenario.certificates is not None:
-        more[ISSUER] = Role.ISSUER
+        extra_roles[ISSUER] = Role.ISSUER
     if scenario.allowances is not None:
-        more[ALLOWANCE_AUTHORITY] = Role.ALLOWANCE_AUTHORITY
+        extra_roles[ALLOWANCE_AUTHORITY] = Role.ALLOWANCE_AUTHORITY
     genesis = simulated_genesis(
         scenario.name,
         scenario.currency,
@@ -77,15 +77,15 @@ def genesis_of(scenario: Scenario, keys: SimulatedKeys, validators: int = VALIDA
         keys,
         validators,
         network=network,
-        more=more,
+        more=extra_roles,
     )
     if scenario.voting != FIXED or scenario.participation_permille:
-        return _decided_by_members(genesis, scenario, keys)
+        return _use_members_as_validators(genesis, scenario, keys)
     return genesis
 
 
 def market_of(scenario: Scenario) -> Market:
-    """Return a scenario's market, as its genesis file has it."""
+    """Return the scenario's market definition for the genesis file."""
     market: Market = load(MARKETS[scenario.mechanism].playing).market(scenario)
     if scenario.carbon is not None:
         market = msgspec.structs.replace(market, carbon=scenario.carbon.rules)
@@ -101,11 +101,13 @@ def market_of(scenario: Scenario) -> Market:
     return msgspec.structs.replace(market, scores=scoring)
 
 
-def _decided_by_members(genesis: Genesis, scenario: Scenario, keys: SimulatedKeys) -> Genesis:
-    """Let the first members decide.
+def _use_members_as_validators(
+    genesis: Genesis, scenario: Scenario, keys: SimulatedKeys
+) -> Genesis:
+    """Replace the validators of the genesis file by the scenario's first members.
 
     Raises:
-        InputError: they are to elect some of them, and there is no choice.
+        InputError: voting is delegated and there are too few candidates for an election.
     """
     names = [member.participant_id for member in scenario.members[: len(genesis.validators)]]
     if scenario.voting == DELEGATED and len(names) <= ELECTED_MIN:
@@ -113,10 +115,12 @@ def _decided_by_members(genesis: Genesis, scenario: Scenario, keys: SimulatedKey
         remedy = f"take {ELECTED_MIN + 1} or more, and as many participants"
         raise InputError([Problem("--validators", f"{text}; {remedy}")])
     others = [party for party in genesis.parties if Role.VALIDATOR not in Role(party.roles)]
-    deciding = [GenesisParty(name, keys.pair(name)[0], int(Role.VALIDATOR)) for name in names]
+    validator_parties = [
+        GenesisParty(name, keys.pair(name)[0], int(Role.VALIDATOR)) for name in names
+    ]
     return msgspec.structs.replace(
         genesis,
-        parties=[*others, *deciding],
+        parties=[*others, *validator_parties],
         validators=[Validator(name, 1) for name in names],
         fallback=FallbackRule(len(names) // 2 + 1, genesis.fallback.delay_s),
         voting=scenario.voting,
@@ -133,16 +137,16 @@ def simulated_genesis(
     network: str = "",
     more: Mapping[str, Role] = MappingProxyType({}),
 ) -> Genesis:
-    """Write the genesis file of a chain whose parties' keys are simulated.
+    """Build the genesis file of a chain whose parties have simulated keys.
 
     Args:
-        chain: its name.
+        chain: name of the chain.
         currency: ISO 4217 code.
-        market: the only one.
-        keys: of its parties.
-        validators: how many decide, with equal weights.
-        network: reference of the network model; empty without one.
-        more: parties besides those of every run, with their roles.
+        market: the chain's only market.
+        keys: source of the parties' keys.
+        validators: number of validators, all with equal weight.
+        network: reference of the network model; empty if there is none.
+        more: roles of additional parties, beyond the standard ones.
     """
     names = [f"validator-{i + 1}" for i in range(validators)]
     roles = ROLES | dict.fromkeys(names, Role.VALIDATOR) | dict(more)
@@ -164,8 +168,8 @@ def simulated_genesis(
 def registrations(
     scenario: Scenario, meters: Sequence[MemberMeter], wallet: Wallet
 ) -> list[Signed]:
-    """Register members with accounts and meters; deposits count from the first barrier."""
-    sent = []
+    """Sign the registrations of members and meters; deposits apply at the first barrier."""
+    transactions = []
     for row, member in enumerate(scenario.members):
         account = member.account
         joining = Joining(
@@ -175,12 +179,12 @@ def registrations(
             deposit_nano=account.deposit_micro * 1000,
             meters=tuple(meter.meter_id for meter in meters if meter.row == row),
         )
-        sent.extend(registration(wallet, joining))
-    return sent
+        transactions.extend(registration(wallet, joining))
+    return transactions
 
 
 def preferences(scenario: Scenario, outbox: Outbox) -> list[Signed]:
-    """Say where members are and from whom they would rather buy."""
+    """Sign the members' areas and seller preferences."""
     return [
         outbox.by_operator(
             Kind.PREFERENCE, StatePreference(member.participant_id, 0), member.preference
@@ -191,16 +195,16 @@ def preferences(scenario: Scenario, outbox: Outbox) -> list[Signed]:
 
 
 def billing_day(scenario: Scenario, day: int) -> str:
-    """Return the name of a traded day, the first of which is 0, as bills have it."""
+    """Return the ISO date under which a trading day is billed; the first day is 0."""
     return (scenario.first_day + timedelta(days=day)).isoformat()
 
 
 def tariffs(
     scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox, day: int
 ) -> list[Signed]:
-    """Write one transaction for each run of a day's slots with the same prices."""
+    """Sign one tariff transaction for each run of a day's slots with equal prices."""
     first, end = profiles.days[day]
-    sent = []
+    transactions = []
     for price, run in groupby(range(first, end), key=prices.__getitem__):
         indices = list(run)
         tariff = SlotTariff(
@@ -212,11 +216,11 @@ def tariffs(
         )
         start_s, last_s = profiles.slots[indices[0]].start_s, profiles.slots[indices[-1]].length_s
         market, slots = scenario.market_id, len(indices)
-        sent.append(
+        transactions.append(
             outbox.by(
                 PRICE_AUTHORITY,
                 Kind.DAY_TARIFF,
                 SetDayTariff(market, start_s, slots, last_s, tariff, 0),
             )
         )
-    return sent
+    return transactions

@@ -1,4 +1,4 @@
-"""The network in a trading day: which trades it can carry, and what flowed in the end."""
+"""The grid operator in a trading day: curtailment of trades and power flow of metered energy."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from gridpact.energy.grid import (
     unsupplied,
     violations,
 )
-from gridpact.simulation.runner.paths import Router, let_through
+from gridpact.simulation.runner.paths import Router, curtail_and_route
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -32,26 +32,26 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.market_agents import Delivered, Trade
 
     Energies = Sequence[Sequence[int]]
-    """Of each member in each of some slots, Wh."""
+    """Energy in Wh, indexed by slot and then by member."""
 
 SECONDS_PER_HOUR = 3600
 PLACE_MAX = 100
-"""Characters of a branch or bus that a transaction may name."""
+"""Maximum length of a branch or bus name in a transaction."""
 WHOLE_NETWORK = "network"
-"""Named where a collapse has no known place."""
+"""Location reported when a voltage collapse cannot be attributed to a branch or bus."""
 
 
 class Carried(NamedTuple):
-    """What the lines make of a slot's trades."""
+    """Curtailment and routing result for the trades of a slot."""
 
     cuts: tuple[TradeCut, ...]
-    """What they cannot carry."""
+    """Curtailments of the trades that the network cannot carry in full."""
     paths: SlotPaths | None
-    """Where the rest goes; None in scenarios without routing."""
+    """Paths of the delivered energy; None in scenarios without routing."""
 
 
 class Lines:
-    """The scenario's network, asked slot by slot."""
+    """The scenario's network model, evaluated slot by slot."""
 
     def __init__(self, policy: NetworkPolicy, members: Sequence[Member]) -> None:
         self.policy = policy
@@ -67,19 +67,19 @@ class Lines:
         if policy.routing is not None:
             self._router = Router(self.network, policy.limits, policy.routing)
         self.spent_s = 0.0
-        """Time spent on power flows."""
+        """Total time spent on power flows, in seconds."""
 
     def routes(self) -> RoutesPayload | None:
         """Return `Router.routes`; None in scenarios without routing."""
         return None if self._router is None else self._router.routes(self._members)
 
     def carry(self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]) -> Carried:
-        """Find out what of a cleared slot's trades the lines cannot carry, and route the rest.
+        """Curtail a cleared slot's trades to the network limits and route the remainder.
 
-        Trades are in the order in which they were made; `expected_wh` is + for export.
+        Trades are in matching order; `expected_wh` is positive for export.
         """
         started = time.perf_counter()
-        asked = [
+        requested = [
             BusTrade(
                 str(trade.number),
                 self._buses[trade.seller],
@@ -96,19 +96,19 @@ class Lines:
             )
             for trade in trades
         }
-        limited = self._limited(slot, expected_wh, trades)
-        undelivered, queue = let_through(asked, limited, self._router, slot.length_s)
+        apply_limits = self._limited(slot, expected_wh, trades)
+        undelivered, queue = curtail_and_route(requested, apply_limits, self._router, slot.length_s)
         paths = None
         if self._router is not None and queue is not None:
-            paths = self._router.paths(asked, ends, queue, slot.length_s)
-        missing = {each.trade: each for each in undelivered}
+            paths = self._router.paths(requested, ends, queue, slot.length_s)
+        missing = {shortfall.trade: shortfall for shortfall in undelivered}
         cuts = tuple(
             TradeCut(
                 trade.number,
                 *ends[trade.number],
                 trade.energy_wh,
                 missing[trade.number].energy_wh,
-                _place(missing[trade.number].bound_by),
+                _sanitize_location(missing[trade.number].bound_by),
             )
             for trade in trades
             if trade.number in missing
@@ -119,24 +119,28 @@ class Lines:
     def _limited(
         self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
     ) -> Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]]:
-        """Return what tells how much of trades the power flow lets through, by the scenario's rule.
+        """Return a function that curtails trades by power flow under the scenario's rule.
 
-        What members expect to exchange beside their trades stays the same, whatever becomes of
-        these.
+        The members' expected exchange outside their trades is a fixed baseline, whatever is
+        curtailed.
         """
-        beside_wh = list(expected_wh)
+        baseline_wh = list(expected_wh)
         for trade in trades:
-            beside_wh[trade.seller] -= trade.energy_wh
-            beside_wh[trade.buyer] += trade.energy_wh
+            baseline_wh[trade.seller] -= trade.energy_wh
+            baseline_wh[trade.buyer] += trade.energy_wh
         w_per_wh = SECONDS_PER_HOUR / slot.length_s
-        expected_w, besides_w = -np.array([expected_wh, beside_wh], dtype=np.float64) * w_per_wh
-        beside_w, q_var = self._at_buses(np.stack([besides_w, self._q_var(expected_w)], axis=1))
+        expected_w, member_baseline_w = (
+            -np.array([expected_wh, baseline_wh], dtype=np.float64) * w_per_wh
+        )
+        baseline_w, q_var = self._at_buses(
+            np.stack([member_baseline_w, self._q_var(expected_w)], axis=1)
+        )
 
         def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
             return curtail(
                 self.model,
                 left,
-                beside_w,
+                baseline_w,
                 self.policy.rule,
                 self.policy.limits,
                 slot_length_s=slot.length_s,
@@ -152,29 +156,33 @@ class Lines:
         delivered: Sequence[Delivered],
         cuts: Sequence[tuple[TradeCut, ...]],
     ) -> tuple[PowerFlow, list[SlotGrid]]:
-        """Solve the power flows of what was metered, and list the limits that they break.
+        """Solve the power flows of the metered energies and list the limit violations.
 
         Args:
-            first: place of the first slot in the run.
-            slots, delivered, cuts: of slots that follow each other.
+            first: index of the first slot in the run.
+            slots, delivered, cuts: one entry for each of the consecutive slots.
         """
         started = time.perf_counter()
-        net_wh, load_wh = zip(*((one.net_wh, one.load_wh) for one in delivered), strict=True)
+        net_wh, load_wh = zip(
+            *((delivery.net_wh, delivery.load_wh) for delivery in delivered), strict=True
+        )
         flow = self.solve(slots, net_wh, load_wh)
         np.fmin(self._vm_min_pu, np.fmin.reduce(flow.vm_pu), out=self._vm_min_pu)
         np.fmax(self._vm_max_pu, np.fmax.reduce(flow.vm_pu), out=self._vm_max_pu)
         np.fmax(self._loading_max, np.fmax.reduce(flow.loading_percent), out=self._loading_max)
-        found: list[list[Violation]] = [[] for _ in slots]
-        for each in violations(flow, self.policy.limits):
-            found[each.snapshot].append(dataclasses.replace(each, snapshot=first + each.snapshot))
-        seen = [
-            self._seen(slot.length_s / SECONDS_PER_HOUR, flow, row, tuple(found[row]), cuts[row])
+        by_slot: list[list[Violation]] = [[] for _ in slots]
+        for violation in violations(flow, self.policy.limits):
+            by_slot[violation.snapshot].append(
+                dataclasses.replace(violation, snapshot=first + violation.snapshot)
+            )
+        summaries = [
+            self._seen(slot.length_s / SECONDS_PER_HOUR, flow, row, tuple(by_slot[row]), cuts[row])
             if flow.converged[row]
             else self._collapsed(first + row, flow, row, cuts[row])
             for row, slot in enumerate(slots)
         ]
         self.spent_s += time.perf_counter() - started
-        return flow, seen
+        return flow, summaries
 
     def solve(self, slots: Sequence[Slot], net_wh: Energies, load_wh: Energies) -> PowerFlow:
         """Solve the power flows of slots, given net export and gross load.
@@ -197,14 +205,14 @@ class Lines:
         voltage, loading = flow.vm_pu[row], flow.loading_percent[row]
         low, high = int(np.nanargmin(voltage)), int(np.nanargmax(voltage))
         rated = bool(np.isfinite(loading).any())
-        most = int(np.nanargmax(loading)) if rated else 0
+        peak = int(np.nanargmax(loading)) if rated else 0
         return SlotGrid(
             vm_min_pu=float(voltage[low]),
             vm_min_bus=flow.bus_ids[low],
             vm_max_pu=float(voltage[high]),
             vm_max_bus=flow.bus_ids[high],
-            loading_max_percent=float(loading[most]) if rated else None,
-            loading_max_branch=flow.branch_ids[most] if rated else "",
+            loading_max_percent=float(loading[peak]) if rated else None,
+            loading_max_branch=flow.branch_ids[peak] if rated else "",
             losses_wh=float(flow.losses_w[row]) * hours,
             from_outside_wh=float(flow.p_external_mw[row].sum()) * 1e6 * hours,
             cuts=cuts,
@@ -214,7 +222,7 @@ class Lines:
     def _collapsed(
         self, index: int, flow: PowerFlow, row: int, cuts: tuple[TradeCut, ...]
     ) -> SlotGrid:
-        """Describe a slot whose load the network cannot carry at all; the day goes on."""
+        """Summarize a slot whose power flow has no solution; the simulation continues."""
         bus = explain_collapse(self.model, flow, row).bus
         nan = float("nan")
         collapse = Violation(LimitKind.COLLAPSE, index, bus, nan, nan, float("inf"))
@@ -227,18 +235,18 @@ class Lines:
         return lagging_q_var(load_w, self.policy.power_factor_permille / 1000)
 
     def result(self) -> GridResult:
-        """Return voltages and loadings over all slots observed."""
+        """Return the voltage ranges and peak loadings over all observed slots."""
         network = self.network
         return GridResult(
             reference=network.reference,
             buses=tuple(
-                BusBand(bus.bus_id, _number(low), _number(high))
+                BusBand(bus.bus_id, _finite_or_none(low), _finite_or_none(high))
                 for bus, low, high in zip(
                     network.buses, self._vm_min_pu, self._vm_max_pu, strict=True
                 )
             ),
             branches=tuple(
-                BranchPeak(branch, _number(loading))
+                BranchPeak(branch, _finite_or_none(loading))
                 for branch, loading in zip(self.model.branch_ids, self._loading_max, strict=True)
             ),
             unsupported=network.unsupported,
@@ -246,11 +254,11 @@ class Lines:
         )
 
 
-def _number(value: float) -> float | None:
+def _finite_or_none(value: float) -> float | None:
     return float(value) if np.isfinite(value) else None
 
 
-def _place(bound_by: str) -> str:
-    """Shorten a place to what a transaction takes: printable ASCII, at most `PLACE_MAX`."""
+def _sanitize_location(bound_by: str) -> str:
+    """Restrict a location name to printable ASCII and `PLACE_MAX` characters."""
     name = bound_by or WHOLE_NETWORK
     return "".join(c if " " <= c <= "~" else "?" for c in name)[:PLACE_MAX]

@@ -1,4 +1,4 @@
-"""Members whose homes forecast and plan: what simulated members of most markets have in common."""
+"""Base class for the simulated households of most markets: forecasting and home planning."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 class HomePlayers:
-    """Part of `Players` that does not depend on how a market trades.
+    """The part of `Players` that is independent of the market mechanism.
 
     Args:
-        scenario, profiles, prices, outbox: as `Players` has them; homes plan on these prices.
+        scenario, profiles, prices, outbox: as for `Players`; homes plan against these prices.
     """
 
     def __init__(
@@ -26,19 +26,21 @@ class HomePlayers:
     ) -> None:
         self._scenario, self._slots, self._prices = scenario, profiles.slots, prices
         self._members, self._outbox = scenario.members, outbox
-        self._rows = {one.participant_id: row for row, one in enumerate(scenario.members)}
+        self._rows = {member.participant_id: row for row, member in enumerate(scenario.members)}
         self._population = Population(scenario, profiles, prices)
-        self.meters = [MemberMeter(row, one.meter_id) for row, one in enumerate(scenario.members)]
+        self.meters = [
+            MemberMeter(row, member.meter_id) for row, member in enumerate(scenario.members)
+        ]
         self.metered_wh = self._population.metered_wh
         self.substitute_wh = self._population.naive_wh
         self._expected_wh: list[int] = []
-        """Net energy by member in the slot that is traded, until its delivery."""
+        """Expected net energy of each member in the slot being traded, kept until delivery."""
         self._today = range(0)
-        """Slots of the day that is traded."""
+        """Slot indices of the day being traded."""
 
     @staticmethod
     def prepare() -> None:
-        """Do nothing: most markets have no solver to load."""
+        """Do nothing; most markets have no solver to load."""
 
     def begin_day(self, first: int, end: int) -> None:
         """Forecast the day and let every home plan it."""
@@ -46,7 +48,7 @@ class HomePlayers:
         self._population.begin_day(first, end)
 
     def _cut_wh(self, cuts: Sequence[TradeCut]) -> list[int]:
-        """Add up what the grid could not carry of each member's trades."""
+        """Return each member's total curtailed energy, as seller or buyer."""
         cut_wh = [0] * len(self._members)
         for cut in cuts:
             for name in (cut.seller, cut.buyer):
@@ -54,7 +56,7 @@ class HomePlayers:
         return cut_wh
 
     def _outcome(self, own: object, remarks: Sequence[str] = ()) -> Outcome:
-        """Add what homes did, and how good forecasts were."""
+        """Combine the mechanism's result with the home results and forecast errors."""
         return Outcome(
             own=own,
             forecast=self._population.forecast_errors(),

@@ -1,7 +1,7 @@
-"""What a mechanism's simulated members do for the trader: the one interface between the two.
+"""Interface between `DayTrader` and the simulated members of a market mechanism.
 
-`mechanisms/NAME/playing` implements it and `mechanisms.MARKETS` names the class. Rows are members
-in the scenario's order, indices are traded slots. Net energy is + for export.
+Each mechanism implements `Players` in the module that its entry in `MARKETS` names. Rows are
+members in scenario order and indices are traded slots. Net energy is positive for export.
 """
 
 from __future__ import annotations
@@ -35,37 +35,37 @@ class Trade:
     """Energy that one member agreed to deliver to another."""
 
     number: int
-    """As the ledger has it."""
+    """Trade number on the ledger."""
     seller: int
-    """Row of the member."""
+    """Row of the selling member."""
     buyer: int
     energy_wh: int
 
 
 class Agreed(NamedTuple):
-    """What a slot came to before delivery, as far as the network has to know it."""
+    """Clearing result of a slot, as needed for the network check before delivery."""
 
     expected_wh: Sequence[int]
-    """Net energy that each member expects its meters to see."""
+    """Net energy that each member expects at its meters."""
     trades: Sequence[Trade]
-    """In the order in which they were made. Empty where the ledger curtails none, as in markets
-    that know who traded with whom only after metering."""
+    """Trades in matching order. Empty if the ledger curtails none, as in markets that pair sellers
+    and buyers only after metering."""
 
 
 @dataclass(frozen=True, slots=True)
 class Delivered:
-    """One slot behind all meters."""
+    """Physical energy flows behind all meters in one slot."""
 
     net_wh: list[int]
-    """What flowed through each member's connection."""
+    """Net energy through each member's connection."""
     load_wh: list[int]
-    """Gross, with loads that wait or bend and vehicles."""
+    """Gross load of each member, including deferrable loads, flexible loads and vehicles."""
     pv_wh: int
     charged_wh: list[int]
-    """Into each member's battery."""
+    """Energy charged into each member's battery."""
     discharged_wh: list[int]
     left_uwh: list[int]
-    """Drawable in each member's battery after the slot, micro-Wh."""
+    """Usable energy in each member's battery after the slot, in micro-Wh."""
     spilled_wh: int
 
 
@@ -77,56 +77,56 @@ class MemberMeter(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """What a run came to beyond what the ledger and the network show."""
+    """Results of a run that cannot be read from the ledger or the network."""
 
     own: object
-    """In the mechanism's own words, for its report."""
+    """Mechanism-specific result, used by the mechanism's report."""
     forecast: ForecastErrors
     homes: tuple[HomeResult, ...] = ()
     remarks: tuple[str, ...] = ()
-    """What the members went on without."""
+    """Warnings about problems that did not stop the run."""
     timings_s: Mapping[str, float] = MappingProxyType({})
-    """Of what took long beside trading, by its name in `run.json`."""
+    """Durations of slow steps other than trading, keyed by their names in `run.json`."""
 
 
 class Players(Protocol):
-    """All members of a run, as one market has them."""
+    """The simulated members of a run under one market mechanism."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
-        """Get ready; nothing is sent yet.
+        """Set up the members without submitting anything.
 
         Args:
-            scenario: with the market's own settings.
-            profiles: what will happen.
+            scenario: includes the settings of the market.
+            profiles: actual load and generation.
             prices: tariffs of every slot.
-            outbox: sends.
+            outbox: signs and submits transactions.
         """
 
     @staticmethod
     def market(scenario: Scenario) -> Market:
-        """Write the market's rules for the genesis file; those of carbon are added to them."""
+        """Return the market's rules for the genesis file; the caller adds the carbon rules."""
 
     @staticmethod
     def prepare() -> None:
-        """Load the solvers that clearing needs, before there is an engine."""
+        """Load the solvers that clearing needs, before the engine starts."""
 
     meters: Sequence[MemberMeter]
-    """By member; each reports its own readings."""
+    """All meters, ordered by member; each reports its own readings."""
     metered_wh: IntArray
-    """Shape (meters, slots): what each meter saw, + = out of the member."""
+    """Measured net energy, shape (meters, slots); positive for export."""
     substitute_wh: IntArray
-    """The same shape: what the metering operator puts in the place of a reading that is late."""
+    """The metering operator's substitute for each late reading, in the same shape."""
 
     def begin_day(self, first: int, end: int) -> None:
-        """Forecast and plan a day whose slots are open, from `first` up to but without `end`."""
+        """Forecast and plan the day that consists of the slots in `range(first, end)`."""
 
     async def trade(self, index: int) -> Agreed:
-        """Send everything from the open gate to phase `cleared`, phases included."""
+        """Submit a slot's transactions and phase changes, from the open gate to `cleared`."""
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
-        """Let the slot happen, less what the network could not carry."""
+        """Simulate the physical delivery of a slot, after curtailment."""
 
     def outcome(self) -> Outcome:
-        """Sum up the run."""
+        """Return the results of the run."""

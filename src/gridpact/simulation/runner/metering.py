@@ -1,6 +1,6 @@
-"""Readings on their way to the ledger: in time, in day batches, or late and substituted first.
+"""Submission of meter readings: on time, in daily batches, or late after a substitute.
 
-What meters saw is the players' to say; this file says who reports it and when.
+The simulated members supply the measured values; this module decides who reports them and when.
 """
 
 from __future__ import annotations
@@ -30,35 +30,35 @@ _TAG = b"gridpact/late/v1"
 _QUALITIES = {int(quality): quality for quality in Quality}
 DRAW_BITS = 64
 EXPIRY_S = 7 * 86_400
-"""How long after its slot a reading may still be on its way."""
+"""Time after the start of its slot at which a reading transaction expires, in seconds."""
 
 
 class Device(IntEnum):
-    """What is known of a meter that does not belong to the simulation when its slot is settled."""
+    """Status of an external meter at the time that a slot is settled."""
 
     REPORTED = 1
-    """it has sent its own reading."""
+    """The meter has submitted its own reading."""
     SILENT = 2
-    """it has not: the metering operator substitutes."""
+    """The meter has not reported, so the metering operator submits a substitute."""
     LEFT = 3
-    """it is gone for good, or never came: the metering operator reads the simulated meter."""
+    """The meter has left or never connected, so the metering operator reads the simulated meter."""
 
 
 NO_DEVICES: Mapping[str, Device] = MappingProxyType({})
 
 
 class Devices(Protocol):
-    """Meters outside the simulation, which sign and send their own readings."""
+    """External meters, which sign and submit their own readings."""
 
     def waits_s(self, start_s: int) -> int:
-        """Return how long after its end a slot waits for them."""
+        """Return how many seconds after a slot's end settlement waits for external meters."""
 
     async def reported(self, start_s: int) -> Mapping[str, Device]:
-        """Return what is known of them now, by owner."""
+        """Return the current status of the external meters for a slot, by owner."""
 
 
 class Metering:
-    """Writes readings for all meters."""
+    """Signs the reading transactions of all meters."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, players: Players, outbox: Outbox
@@ -66,74 +66,78 @@ class Metering:
         self._scenario, self._profiles = scenario, profiles
         self._players, self._outbox = players, outbox
         self.by_day = scenario.metering.reporting is Reporting.METERING_OPERATOR
-        """Whether a day of readings comes in one transaction of each meter, after the day."""
+        """Whether readings are submitted after the day, in one batch per meter."""
         self._late: dict[int, set[int]] = {}
-        """Rows of members whose reading of a slot comes late, as far as drawn for this day."""
+        """Rows of the members with a late reading, by slot index; drawn on demand for the day."""
         self.devices: Devices | None = None
-        """None: all meters are simulated."""
+        """The external meters, or None if all meters are simulated."""
         self._real: set[int] = set()
-        """Rows of members whose meter has become a device, which alone signs with its key."""
+        """Rows of the members with an external meter; only that device may sign with its key."""
 
     def waits_s(self, index: int) -> int:
-        """Return how long after its end a slot waits for readings from outside."""
+        """Return how many seconds after a slot's end settlement waits for external readings."""
         return self.devices.waits_s(self._start_s(index)) if self.devices is not None else 0
 
     async def reported(self, index: int) -> Mapping[str, Device]:
-        """Return what is known of meters outside the simulation, by owner."""
+        """Return the status of the external meters for a slot, by owner."""
         if self.devices is None:
             return NO_DEVICES
         return await self.devices.reported(self._start_s(index))
 
     def of_slot(self, index: int, devices: Mapping[str, Device]) -> Iterator[Signed]:
-        """Write the readings due right after a slot, with substitutes for late ones.
+        """Sign the readings due right after a slot, with substitutes for late ones.
 
-        Nothing is ever taken as zero: what a meter does not send in time, the metering operator
-        substitutes by the member's profile.
+        A missing reading is never treated as zero: the metering operator substitutes a value from
+        the member's profile.
 
         Args:
-            index: of the slot.
-            devices: as `reported` returns them; simulated meters are not in it.
+            index: index of the slot.
+            devices: the result of `reported`, which excludes simulated meters.
         """
         substituted = Quality.SUBSTITUTED
         for number, simulated in enumerate(self._in_time(index)):
-            seen = simulated
+            reading = simulated
             row, meter_id = self._players.meters[number]
-            sender = METERING_OPERATOR if seen.quality is substituted else meter_id
+            sender = METERING_OPERATOR if reading.quality is substituted else meter_id
             if devices:
-                known = devices.get(self._scenario.members[row].participant_id)
-                if known is not None:
+                status = devices.get(self._scenario.members[row].participant_id)
+                if status is not None:
                     self._real.add(row)
-                    self._late[index].discard(row)  # who is late is not drawn for real devices
-                if known is Device.REPORTED:
+                    # Random lateness applies only to simulated meters.
+                    self._late[index].discard(row)
+                if status is Device.REPORTED:
                     continue
-                if known is Device.SILENT:
-                    seen = self._substitute(number, index)
-                sender = METERING_OPERATOR if known is not None else sender
-            yield self._reading(sender, number, index, seen)
+                if status is Device.SILENT:
+                    reading = self._substitute(number, index)
+                sender = METERING_OPERATOR if status is not None else sender
+            yield self._reading(sender, number, index, reading)
 
     def of_day(self, first: int, end: int) -> list[Signed]:
-        """Write the metering operator's batches of a day, one for each meter."""
-        seen = zip(*map(self._in_time, range(first, end)), strict=True)
-        return [self._batch(number, first, list(mine), 1) for number, mine in enumerate(seen)]
+        """Sign the metering operator's batches for a day, one per meter."""
+        by_meter = zip(*map(self._in_time, range(first, end)), strict=True)
+        return [
+            self._batch(number, first, list(readings), 1)
+            for number, readings in enumerate(by_meter)
+        ]
 
     def late_of_day(self, first: int, end: int) -> list[Signed]:
-        """Write readings that missed the settlement and still count, as no slot is final yet."""
-        sent, true = [], cache(self._true)
+        """Sign the readings that missed settlement; they still count, as no slot is final yet."""
+        transactions, measured = [], cache(self._true)
         for number, meter in enumerate(self._players.meters):
             late = [index for index in range(first, end) if self._is_late(meter.row, index)]
             if late and self.by_day:
-                seen = [true(index)[number] for index in range(first, end)]
-                sent.append(self._batch(number, first, seen, 2))
+                readings = [measured(index)[number] for index in range(first, end)]
+                transactions.append(self._batch(number, first, readings, 2))
             elif late:
-                real = meter.row in self._real
+                is_external = meter.row in self._real
                 # The metering operator's first version was the substitute.
-                sender, version = (METERING_OPERATOR, 2) if real else (meter.meter_id, 1)
-                sent.extend(
-                    self._reading(sender, number, index, true(index)[number], version)
+                sender, version = (METERING_OPERATOR, 2) if is_external else (meter.meter_id, 1)
+                transactions.extend(
+                    self._reading(sender, number, index, measured(index)[number], version)
                     for index in late
                 )
         self._late = {}
-        return sent
+        return transactions
 
     def _reading(
         self, sender: str, number: int, index: int, seen: SlotReading, version: int = 1
@@ -157,24 +161,26 @@ class Metering:
         return self._profiles.slots[index].start_s
 
     def _names(self, number: int) -> tuple[str, str]:
-        """Return owner and id of a meter."""
+        """Return the owner and ID of a meter."""
         row, meter_id = self._players.meters[number]
         return self._scenario.members[row].participant_id, meter_id
 
     def _in_time(self, index: int) -> list[SlotReading]:
-        """Return what is known of each meter right after a slot."""
-        seen = self._true(index)
+        """Return each meter's reading right after a slot, with substitutes for late ones."""
+        readings = self._true(index)
         for number, (row, _) in enumerate(self._players.meters):
             if self._is_late(row, index):
-                seen[number] = self._substitute(number, index)
-        return seen
+                readings[number] = self._substitute(number, index)
+        return readings
 
     def _substitute(self, number: int, index: int) -> SlotReading:
-        """Return what stands in for a meter's reading of a slot."""
-        return _net(int(self._players.substitute_wh[number, index]), Quality.SUBSTITUTED)
+        """Return the substitute value for a meter's reading of a slot."""
+        return _reading_from_net(
+            int(self._players.substitute_wh[number, index]), Quality.SUBSTITUTED
+        )
 
     def _true(self, index: int) -> list[SlotReading]:
-        """Return what each meter saw in a slot."""
+        """Return each meter's actual reading for a slot."""
         profiles, members = self._profiles, self._scenario.members
         quality = profiles.quality[:, profiles.history + index].tolist()
         metered_wh = self._players.metered_wh[:, index].tolist()
@@ -192,7 +198,11 @@ class Metering:
         return row in late
 
     def _draw_late(self, index: int) -> set[int]:
-        """Draw by (seed, slot, member); what is a substitute in the data has nothing to follow."""
+        """Draw the late members from (seed, slot, member).
+
+        A reading that is already a substitute in the input data is never late, because no measured
+        value could follow it.
+        """
         permille = self._scenario.metering.late_permille
         if not permille:
             return set()
@@ -214,20 +224,20 @@ def _draw(data: bytes) -> int:
 def registers_wh(
     member: Member, profiles: Profiles, row: int, index: int, net_wh: int
 ) -> tuple[int, int]:
-    """Return what a member's connection took and gave in a traded slot.
+    """Return the import and export of a member's connection in a traded slot.
 
-    `net_wh` flowed through the connection, + = out.
+    `net_wh` is the net energy through the connection, positive for export.
     """
     if not member.registers:
         return max(0, -net_wh), max(0, net_wh)
     column = profiles.history + index
     import_wh, export_wh = int(profiles.load_wh[row, column]), int(profiles.pv_wh[row, column])
-    # A battery takes from what is fed in first, and gives to what is drawn first.
+    # Charging reduces export before it adds import; discharging reduces import first.
     moved_wh = net_wh - (export_wh - import_wh)
     if moved_wh >= 0:
         return max(0, import_wh - moved_wh), export_wh + max(0, moved_wh - import_wh)
     return import_wh + max(0, -moved_wh - export_wh), max(0, export_wh + moved_wh)
 
 
-def _net(net_wh: int, quality: Quality) -> SlotReading:
+def _reading_from_net(net_wh: int, quality: Quality) -> SlotReading:
     return SlotReading(quality, max(0, -net_wh), max(0, net_wh))

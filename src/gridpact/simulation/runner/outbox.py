@@ -1,4 +1,4 @@
-"""Sending: everything that a simulated population says to the ledger goes over this outbox."""
+"""The outbox that signs and submits all transactions of a simulated population."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gridpact.node import EnginePort, Wallet
 from gridpact.node.rpc import RemoteEngine
 
 NEVER_S = 2**40
-"""Expiry of what does not belong to a slot: never, in practice."""
+"""An expiry time far in the future, for transactions that are not tied to a slot."""
 
 Signed = tuple[bytes, bytes]
 """(envelope, salt || payload)"""
@@ -24,17 +24,17 @@ Signed = tuple[bytes, bytes]
 
 @dataclass(slots=True)
 class Outbox:
-    """Signs for the population, sends, and counts what it was told."""
+    """Signs and submits the population's transactions, and counts their verdicts."""
 
     engine: EnginePort
     wallet: Wallet
     market: str
     verdicts: Counter[str] = field(default_factory=Counter)
-    """What became of every transaction sent."""
+    """Number of submitted transactions by verdict name."""
     clearing_s: float = 0.0
-    """Time from closing gates to the receipt of `cleared`, over all slots."""
+    """Total time from gate closure to the receipt of `cleared`, in seconds."""
     moved: int = 0
-    """Number of the last phase."""
+    """Sequence number of the latest phase transaction."""
 
     def by(
         self,
@@ -53,42 +53,43 @@ class Outbox:
         return self.by(OPERATOR, kind, body, payload)
 
     def phase(self, phase: Phase, first_start_s: int, slots: int) -> Signed:
-        """Write what moves a range of slots one phase on; send it in the order written."""
+        """Sign a phase change for a range of slots; submit phase changes in signing order."""
         self.moved += 1
         body = MovePhase(self.market, self.moved, phase, first_start_s, slots, 0)
         return self.by_operator(Kind.PHASE, body)
 
     async def move(self, slots: Sequence[Slot], *phases: Phase) -> None:
-        """Walk slots that follow each other through phases between which nobody sends anything."""
+        """Advance consecutive slots through phases that need no transactions between them."""
         started = time.perf_counter()
         await self.send_sound([self.phase(phase, slots[0].start_s, len(slots)) for phase in phases])
         if Phase.CLEARED in phases:
             self.clearing_s += time.perf_counter() - started
 
     async def send_sound(self, transactions: Iterable[Signed]) -> None:
-        """Send what the rules cannot refuse a careful operator or meter."""
+        """Submit transactions and raise InvariantError if any is rejected."""
         for verdict in await self.send(transactions):
             invariant(verdict == Verdict.ACCEPTED, f"refused in a simulated run: {verdict.name}")
 
     async def send(self, transactions: Iterable[Signed]) -> list[Verdict]:
-        """Submit, wait until all are durable or refused, and count what they were told.
+        """Submit transactions, wait until all are durable or rejected, and count the verdicts.
 
-        What signs as it is asked, such as a generator, signs while others are already checked.
+        If `transactions` is a generator, signing overlaps with the validation of earlier ones.
         """
-        order, taken = [], []
-        if isinstance(self.engine, RemoteEngine):  # sends in one request what is asked together
-            sent = list(transactions)
-            order = [sha256(envelope) for envelope, _ in sent]
-            taken = await asyncio.gather(*(self.engine.submit(*signed) for signed in sent))
+        order, admissions = [], []
+        # A remote engine batches concurrent submissions into one request.
+        if isinstance(self.engine, RemoteEngine):
+            batch = list(transactions)
+            order = [sha256(envelope) for envelope, _ in batch]
+            admissions = await asyncio.gather(*(self.engine.submit(*signed) for signed in batch))
         else:
             for envelope, sealed in transactions:
                 order.append(sha256(envelope))
-                taken.append(await self.engine.submit(envelope, sealed))
-        verdicts = dict(zip(order, taken, strict=True))
-        waiting = [key for key, verdict in verdicts.items() if verdict == Verdict.ACCEPTED]
-        answers = await self.engine.receipts(waiting)
-        for transaction_id, receipt in zip(waiting, answers, strict=True):
+                admissions.append(await self.engine.submit(envelope, sealed))
+        verdicts = dict(zip(order, admissions, strict=True))
+        pending = [key for key, verdict in verdicts.items() if verdict == Verdict.ACCEPTED]
+        receipts = await self.engine.receipts(pending)
+        for transaction_id, receipt in zip(pending, receipts, strict=True):
             verdicts[transaction_id] = Verdict(receipt.verdict)
-        told = [verdicts[transaction_id] for transaction_id in order]
-        self.verdicts.update(verdict.name for verdict in told)
-        return told
+        results = [verdicts[transaction_id] for transaction_id in order]
+        self.verdicts.update(verdict.name for verdict in results)
+        return results

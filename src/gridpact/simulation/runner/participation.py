@@ -1,7 +1,8 @@
-"""Reporting who took part in decisions, at the end of each settlement round.
+"""Reports of consensus participation at the end of each settlement round.
 
-The validators say whom their leader waited for. A simulated run has everybody's keys, so it signs
-for all of them; real validators sign for themselves what `ledger.rules.participation` asks for.
+The validators report which acknowledgements their leader waited for. A simulation holds all keys
+and signs for every validator; real validators each sign the statements that
+`ledger.rules.participation` defines.
 """
 
 from __future__ import annotations
@@ -19,27 +20,29 @@ if TYPE_CHECKING:
 
 
 async def report_participation(validators: RemoteEngine, outbox: Outbox) -> None:
-    """Report who took part in the last decision of the settlement round that has just ended.
+    """Report the validators that took part in the last commit of the round that just ended.
 
-    Nothing is sent where the validators do not say it.
+    Nothing is submitted if the validators provide no acknowledgements.
     """
-    (asked,) = await validators.values([participation_key(outbox.market)])
-    if not isinstance(asked, Participation):
+    (participation,) = await validators.values([participation_key(outbox.market)])
+    if not isinstance(participation, Participation):
         return
-    told = await validators.acknowledged(outbox.market, asked.number)
-    if told is None:
+    quorum = await validators.acknowledged(outbox.market, participation.number)
+    if quorum is None:
         return
 
     def signed(name: str, statement: bytes) -> bytes:
         return countersign(outbox.wallet.genesis_hash, outbox.wallet.keys.pair(name)[1], statement)
 
-    followed = acknowledgement(outbox.market, asked.number, told.name)
+    ack_statement = acknowledgement(outbox.market, participation.number, quorum.name)
     body = ReportParticipation(
         market=outbox.market,
-        number=asked.number,
-        leader=told.name,
-        signature=signed(told.name, waited_for(outbox.market, asked.number, told.validators)),
-        acknowledged=[(name, signed(name, followed)) for name in told.validators],
+        number=participation.number,
+        leader=quorum.name,
+        signature=signed(
+            quorum.name, waited_for(outbox.market, participation.number, quorum.validators)
+        ),
+        acknowledged=[(name, signed(name, ack_statement)) for name in quorum.validators],
         submitted_ms=0,
     )
-    await outbox.send_sound([outbox.by(told.name, Kind.PARTICIPATION, body)])
+    await outbox.send_sound([outbox.by(quorum.name, Kind.PARTICIPATION, body)])

@@ -1,4 +1,4 @@
-"""Paths of a slot's trades: what the power flow lets through is routed over the branches."""
+"""Routing of a slot's trades over network branches, after curtailment by power flow."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ METHODS = {
 }
 SECONDS_PER_HOUR = 3600
 ROUNDS_MAX = 20
-"""Of power flow and routing in turn; two are enough but for rare cases. What is broken after the
-last is among the slot's violations."""
+"""Maximum number of alternations of power flow and routing; two almost always suffice. Limits still
+exceeded after the last round are reported as violations of the slot."""
 
 
 class Router:
-    """Routes one slot after the other over a network.
+    """Routes the trades of successive slots over a network.
 
     Raises:
         InputError: the method needs HiGHS, which is not installed.
@@ -47,25 +47,26 @@ class Router:
     def __init__(self, network: Network, limits: GridLimits, method: RoutingMethod) -> None:
         self.ways = Ways(route_network(network, limits.loading_max_percent))
         if method is RoutingMethod.OPTIMAL and self.ways.has_rings:
-            load_solver()  # before a day is traded, not in its first slot
+            load_solver()  # Fail before trading starts, not in the first slot.
         self._find = METHODS[method]
         self._branches: dict[tuple[str, ...], tuple[str, ...]] = {}
-        """Each way once: most slots have the same ones, and a year has 35,000 slots."""
+        """Interned branch sequences: most slots share the same paths, and a year has 35,000
+        slots."""
 
     def route(self, trades: Sequence[BusTrade], slot_length_s: int) -> Routing:
-        """Find the paths of a slot's trades, whose `made` is their number."""
+        """Find the paths of a slot's trades; each trade's `made` is its number."""
         routing = self._find(self.ways, trades, slot_length_s)
         fault = fault_of(self.ways.network, trades, routing.queue, slot_length_s)
         invariant(fault is None, f"paths with a fault: {fault!r}")
         return routing
 
     def routes(self, members: Iterable[Member]) -> RoutesPayload | None:
-        """Return what replicas need to work out the same paths.
+        """Return the data that replicas need to recompute the same paths.
 
-        None where they could not: the paths are not greedy ones, or a transaction cannot hold it.
+        Returns None if routing is not greedy or the data does not fit in a transaction.
         """
         network = self.ways.network
-        found = RoutesPayload(
+        payload = RoutesPayload(
             Routes(
                 sorted(set(network.busbars.values())),
                 [astuple(branch) for branch in network.branches],
@@ -76,8 +77,8 @@ class Router:
                 if member.bus in network.busbars
             ),
         )
-        is_small = len(encode(found)) + SALT_BYTES <= DEFAULT_LIMITS.payload_bytes
-        return found if is_small and self._find is route_greedily else None
+        is_small = len(encode(payload)) + SALT_BYTES <= DEFAULT_LIMITS.payload_bytes
+        return payload if is_small and self._find is route_greedily else None
 
     def paths(
         self,
@@ -87,75 +88,77 @@ class Router:
         slot_length_s: int,
     ) -> SlotPaths:
         """Return the paths of a slot with the members at their ends."""
-        found = []
+        routed_paths = []
         for routed in queue.trades:
             for part in routed.paths:
-                way = tuple(part.branches)
-                way = self._branches.setdefault(way, way)
-                found.append(TradePath(routed.trade, *members[routed.trade], part.energy_wh, way))
+                branches = tuple(part.branches)
+                branches = self._branches.setdefault(branches, branches)
+                routed_paths.append(
+                    TradePath(routed.trade, *members[routed.trade], part.energy_wh, branches)
+                )
         lost_uwh = losses_uwh(self.ways.network, trades, queue, slot_length_s)
-        return SlotPaths(queue_hash(queue).hex(), lost_uwh, tuple(found))
+        return SlotPaths(queue_hash(queue).hex(), lost_uwh, tuple(routed_paths))
 
 
-class Passed(NamedTuple):
-    """What power flow and routing both let through."""
+class DeliverableFlows(NamedTuple):
+    """Result of curtailing trades by both power flow and routing."""
 
     undelivered: tuple[Undelivered, ...]
-    """By trade in the order given, with the first place that took from it."""
+    """Undelivered energy per trade in input order, with the first element that limited it."""
     queue: PathQueue | None
-    """Paths of what is delivered; None without routing."""
+    """Paths of the delivered energy; None without routing."""
 
 
-def let_through(
+def curtail_and_route(
     trades: Sequence[BusTrade],
     curtailed: Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]],
     router: Router | None,
     slot_length_s: int,
-) -> Passed:
-    """Curtail trades by power flow, and route what is left.
+) -> DeliverableFlows:
+    """Curtail trades by power flow and route the remainder.
 
-    A trade that finds no room may have relieved a branch for others, so the power flow is asked
-    again until routing takes nothing more.
+    A trade that cannot be routed may have relieved a branch for other trades, so the power flow is
+    repeated until routing removes nothing more.
 
     Args:
-        trades: of one slot; `made` is their number.
-        curtailed: what the power flow leaves of trades, in their order.
-        router: None where paths are not asked for.
-        slot_length_s: > 0.
+        trades: trades of one slot; `made` is the trade number.
+        curtailed: returns the deliverable part of each trade, in input order.
+        router: None to skip routing.
+        slot_length_s: slot length in seconds, positive.
     """
-    left, queue = list(trades), None
-    places: dict[int, str] = {}
+    remaining, queue = list(trades), None
+    limited_by: dict[int, str] = {}
     for _ in range(ROUNDS_MAX):
-        kept = curtailed(left)
-        for each, trade in zip(kept, left, strict=True):
-            if each.curtailed_wh:
-                places.setdefault(trade.made, each.bound_by[0] if each.bound_by else "")
-        left = [
-            replace(trade, energy_wh=each.delivered_wh)
-            for trade, each in zip(left, kept, strict=True)
+        deliverable = curtailed(remaining)
+        for result, trade in zip(deliverable, remaining, strict=True):
+            if result.curtailed_wh:
+                limited_by.setdefault(trade.made, result.bound_by[0] if result.bound_by else "")
+        remaining = [
+            replace(trade, energy_wh=result.delivered_wh)
+            for trade, result in zip(remaining, deliverable, strict=True)
         ]
         if router is None:
             break
-        routing = router.route(left, slot_length_s)
+        routing = router.route(remaining, slot_length_s)
         queue = routing.queue
-        missing_wh = {each.trade: each.energy_wh for each in routing.undelivered}
+        missing_wh = {result.trade: result.energy_wh for result in routing.undelivered}
         if not missing_wh:
             break
-        places = {each.trade: each.bound_by for each in routing.undelivered} | places
-        left = [
+        limited_by = {result.trade: result.bound_by for result in routing.undelivered} | limited_by
+        remaining = [
             replace(trade, energy_wh=trade.energy_wh - missing_wh.get(trade.made, 0))
-            for trade in left
+            for trade in remaining
         ]
     undelivered = tuple(
-        Undelivered(trade.made, trade.energy_wh - each.energy_wh, places[trade.made])
-        for trade, each in zip(trades, left, strict=True)
-        if each.energy_wh < trade.energy_wh
+        Undelivered(trade.made, trade.energy_wh - result.energy_wh, limited_by[trade.made])
+        for trade, result in zip(trades, remaining, strict=True)
+        if result.energy_wh < trade.energy_wh
     )
-    return Passed(undelivered, queue)
+    return DeliverableFlows(undelivered, queue)
 
 
 class Peak(NamedTuple):
-    """The branch that is loaded most."""
+    """The most heavily loaded branch."""
 
     branch: str
     loading_percent: float
@@ -163,15 +166,15 @@ class Peak(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RoutedSlot:
-    """One slot of trades on a network without other load."""
+    """Routing result for one slot on a network without other load."""
 
     queue: PathQueue
     queue_hash: bytes
     undelivered: tuple[Undelivered, ...]
     losses_uwh: int
-    """On the paths, each direction of a branch by itself."""
+    """Losses on the paths, computed separately for each direction of a branch."""
     peak: Peak | None
-    """By power flow; None when no rating is known, or there is no solution."""
+    """Peak loading by power flow; None if no rating is known or there is no solution."""
 
 
 def route_slot(
@@ -185,14 +188,14 @@ def route_slot(
         InputError: a trade's bus is not in the network, or HiGHS is needed and not installed.
     """
     model, limits = GridModel(network), GridLimits()
-    nothing_w = np.zeros(len(network.buses))
+    zero_load_w = np.zeros(len(network.buses))
 
     def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
         rule = CurtailmentRule.PRO_RATA
-        return curtail(model, left, nothing_w, rule, limits, slot_length_s=slot_length_s).trades
+        return curtail(model, left, zero_load_w, rule, limits, slot_length_s=slot_length_s).trades
 
     router = Router(network, limits, method)
-    undelivered, queue = let_through(trades, curtailed, router, slot_length_s)
+    undelivered, queue = curtail_and_route(trades, curtailed, router, slot_length_s)
     if queue is None:
         raise InvariantError("no paths")
     return RoutedSlot(
@@ -200,16 +203,18 @@ def route_slot(
         queue_hash(queue),
         undelivered,
         losses_uwh(router.ways.network, trades, queue, slot_length_s),
-        _peak(model.flow(_load_w(network, trades, queue, slot_length_s))),
+        _find_peak(model.flow(_load_w(network, trades, queue, slot_length_s))),
     )
 
 
 def _load_w(
     network: Network, trades: Sequence[BusTrade], queue: PathQueue, slot_length_s: int
 ) -> FloatArray:
-    """Return the load of each bus from what the paths carry, shape (1, B)."""
-    position = {bus.bus_id: place for place, bus in enumerate(network.buses)}
-    sent_wh = {each.trade: sum(part.energy_wh for part in each.paths) for each in queue.trades}
+    """Return the bus loads caused by the routed energy, shape (1, buses)."""
+    position = {bus.bus_id: index for index, bus in enumerate(network.buses)}
+    sent_wh = {
+        routed.trade: sum(part.energy_wh for part in routed.paths) for routed in queue.trades
+    }
     load_wh = np.zeros((1, len(position)))
     for trade in trades:
         load_wh[0, position[trade.seller_bus]] -= sent_wh[trade.made]
@@ -217,9 +222,9 @@ def _load_w(
     return load_wh * (SECONDS_PER_HOUR / slot_length_s)
 
 
-def _peak(flow: PowerFlow) -> Peak | None:
+def _find_peak(flow: PowerFlow) -> Peak | None:
     loading = flow.loading_percent[0]
     if not np.isfinite(loading).any():
         return None
-    most = int(np.nanargmax(loading))
-    return Peak(flow.branch_ids[most], float(loading[most]))
+    peak = int(np.nanargmax(loading))
+    return Peak(flow.branch_ids[peak], float(loading[peak]))

@@ -1,6 +1,6 @@
-"""The homes behind the meters: what each expects, plans, and does with its battery and loads.
+"""Simulated households: their forecasts, plans, and dispatch of batteries and loads.
 
-Rows are members in the scenario's order, columns traded slots. Net energy is + for export.
+Rows are members in scenario order and columns are traded slots. Net energy is positive for export.
 """
 
 from __future__ import annotations
@@ -36,18 +36,18 @@ SECONDS_PER_DAY = 86_400
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """What a member's order came to."""
+    """Ordered, matched and curtailed energy of a member in one slot."""
 
     ordered_wh: int
-    """+ offered, - bid."""
+    """Ordered energy; positive for an offer, negative for a bid."""
     matched_wh: int
-    """The same sign: what found another side, or needs none."""
+    """Energy that was matched or needs no counterparty, with the same sign."""
     curtailed_wh: int
-    """>= 0: part of it that the grid could not carry."""
+    """Part of the matched energy that the grid could not carry; never negative."""
 
     @property
     def undelivered_wh(self) -> int:
-        """What of the order comes to nothing, with the order's sign."""
+        """Unmatched plus curtailed energy, with the sign of the order."""
         cut_wh = self.curtailed_wh if self.ordered_wh > 0 else -self.curtailed_wh
         return self.ordered_wh - self.matched_wh + cut_wh
 
@@ -64,8 +64,8 @@ class Population:
         self._scenario, self._profiles, self._prices = scenario, profiles, prices
         self._per_day = SECONDS_PER_DAY // scenario.slot_length_s
         homes = homes_of(scenario, profiles)
-        programmes = any(home.planning is Planning.OPTIMISED for home in homes.values())
-        solver = LinearSolver() if programmes else None
+        needs_solver = any(home.planning is Planning.OPTIMISED for home in homes.values())
+        solver = LinearSolver() if needs_solver else None
         self._homes: dict[int, _PlannedHome] = {
             row: _PlannedHome(homes[name], HomePlanner(homes[name], profiles.row, solver))
             for row, name in enumerate(member.participant_id for member in scenario.members)
@@ -77,22 +77,23 @@ class Population:
             self._learned = LearnedForecast(profiles, zone, scenario.seed)
         shape = (len(scenario.members), len(profiles.slots))
         self.expected_wh: IntArray = np.zeros(shape, dtype=np.int64)
-        """Forecast of the profiles, without what homes move."""
+        """Forecast net energy of the profiles, before batteries and load shifting."""
         self.naive_wh: IntArray = np.zeros(shape, dtype=np.int64)
         """The seasonal naive forecast."""
         self.metered_wh: IntArray = np.zeros(shape, dtype=np.int64)
-        """What the meters saw."""
+        """Measured net energy."""
         self._ahead_wh: IntArray = np.zeros((0, 0), dtype=np.int64)
-        """Forecast that the plans of the day rest on."""
+        """Forecast over the planning horizon of the current day."""
         self._bands: dict[float, IntArray] = {}
         self.days = len(profiles.days)
         self.unlearned_days = 0
-        """Days that a learned forecast was asked for and the history was too short."""
+        """Number of days on which the history was too short for the learned forecast."""
 
     def begin_day(self, first: int, end: int) -> None:
-        """Forecast a day and let every home plan it and half of the next, on the tariff alone.
+        """Forecast a day and let every home plan it and half of the next, using only the tariff.
 
-        Planned on expected trade prices, homes store and shift for trades that do not come.
+        Planning against expected trade prices would make homes store and shift energy for trades
+        that never happen.
         """
         slots = min(end + self._per_day // 2, len(self._profiles.slots)) - first
         path_wh = self._path_wh(first, slots)
@@ -103,14 +104,14 @@ class Population:
             path_wh = band.middle_wh
             self.unlearned_days += not band.learned
             for share, quantile_wh in band.quantiles().items():
-                held = self._bands.setdefault(share, np.zeros_like(self.expected_wh))
-                held[:, today] = quantile_wh[:, : end - first]
+                band_wh = self._bands.setdefault(share, np.zeros_like(self.expected_wh))
+                band_wh[:, today] = quantile_wh[:, : end - first]
         self.expected_wh[:, today] = path_wh[:, : end - first]
         self._ahead_wh = path_wh
         self.plan_homes(first, end)
 
     def plan_homes(self, first: int, end: int) -> None:
-        """Let every home plan the day that has begun, on the same forecast whenever it is asked."""
+        """Let every home plan the current day; repeated calls use the same forecast."""
         if not self._homes:
             return
         path_wh, slots = self._ahead_wh, self._ahead_wh.shape[1]
@@ -123,7 +124,7 @@ class Population:
             home.planned_wh = plan.net_wh[: end - first]
 
     def movable_runs(self) -> list[tuple[int, Run, Sequence[int]]]:
-        """Return each home's loads as `HomePlanner.movable_runs`, after the row of the home."""
+        """Return `HomePlanner.movable_runs` of all homes, each prefixed by the home's row."""
         return [
             (row, run, planned_wh)
             for row, home in self._homes.items()
@@ -131,7 +132,7 @@ class Population:
         ]
 
     def _path_wh(self, first: int, slots: int) -> IntArray:
-        """Return the net energy of some slots as it repeats, or as it will come."""
+        """Return the seasonal naive forecast of net energy, or the actual values if certain."""
         profiles = self._profiles
         if self._scenario.forecasting is Forecasting.CERTAIN:
             columns = slice(profiles.history + first, profiles.history + first + slots)
@@ -140,9 +141,9 @@ class Population:
         return seasonal_path(profiles, self._per_day, season_days, first, slots)
 
     def planned_wh(self, first: int, end: int) -> IntArray:
-        """Return the net energy that members plan for slots of the day that has begun.
+        """Return the members' planned net energy for the current day.
 
-        Shape (members, slots), from `first` up to but without `end`.
+        The shape is (members, slots), for the slots in `range(first, end)`.
         """
         planned_wh = self.expected_wh[:, first:end].copy()
         for row, home in self._homes.items():
@@ -150,7 +151,7 @@ class Population:
         return planned_wh
 
     def orders_wh(self, index: int) -> list[int]:
-        """Return the net energy that each member expects its meter to see in a slot."""
+        """Return the net energy that each member expects at its meter in a slot."""
         expected: list[int] = self.expected_wh[:, index].tolist()
         start_s = self._profiles.slots[index].start_s
         for row, home in self._homes.items():
@@ -160,10 +161,11 @@ class Population:
     def deliver(
         self, index: int, expected_wh: Sequence[int], positions: Sequence[Position]
     ) -> Delivered:
-        """Let a slot happen.
+        """Simulate the physical delivery of a slot.
 
-        Who sold what the grid cannot carry feeds that much less in than it meant to: a battery
-        takes it, the rest of the sun is spilled. Who bought it draws what it needs all the same.
+        A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
+        as it can and the remaining PV output is spilled. A curtailed buyer still draws its full
+        demand.
         """
         column = self._profiles.history + index
         load_wh: list[int] = self._profiles.load_wh[:, column].tolist()
@@ -185,7 +187,8 @@ class Population:
             left_uwh[row] = slot.stored_uwh
             spilled_wh += slot.spilled_wh
         for row, position in enumerate(positions):
-            fed_in = self._scenario.members[row].registers  # nothing can change it any more
+            # Feed-in given by register readings is historical and cannot be reduced.
+            fed_in = self._scenario.members[row].registers
             if position.curtailed_wh and position.ordered_wh > 0 and not fed_in:
                 allowed_wh = max(0, expected_wh[row] - position.curtailed_wh)
                 over_wh = max(0, min(net_wh[row] - allowed_wh, position.curtailed_wh, pv_wh[row]))
@@ -199,31 +202,31 @@ class Population:
         )
 
     def forecast_errors(self) -> ForecastErrors:
-        """Compare the forecasts with the profiles that came."""
+        """Compare the forecasts with the actual profiles."""
         traded = slice(self._profiles.history, None)
-        came_wh = self._profiles.pv_wh[:, traded] - self._profiles.load_wh[:, traded]
-        return forecast_errors(came_wh, self.expected_wh, self.naive_wh, self._bands)
+        actual_wh = self._profiles.pv_wh[:, traded] - self._profiles.load_wh[:, traded]
+        return forecast_errors(actual_wh, self.expected_wh, self.naive_wh, self._bands)
 
     def homes(self) -> tuple[HomeResult, ...]:
-        """Return what members' batteries, loads and vehicles did, by participant."""
+        """Return the totals of each home's battery, loads and vehicle, sorted by participant."""
         results = [home.result() for home in self._homes.values()]
         return tuple(sorted(results, key=lambda result: result.participant_id))
 
 
 class _PlannedHome:
-    """A home's manager with sums of what it did."""
+    """A home with its planner and running totals."""
 
     def __init__(self, home: Home, planner: HomePlanner) -> None:
         self.home, self.planner = home, planner
         self.fallback_plans = 0
         self.planned_wh: Sequence[int] = ()
-        """Of the day that has begun, slot by slot."""
+        """Planned net energy for each slot of the current day."""
         self.spilled_wh = 0
         self.sums = dict.fromkeys(_SUMMED, 0)
         self.shortfalls: list[Shortfall] = []
 
     def add(self, slot: HomeSlot) -> None:
-        """Count one slot."""
+        """Add one slot to the totals."""
         for name in _SUMMED:
             self.sums[name] += getattr(slot, name)
         self.spilled_wh += slot.spilled_wh
@@ -251,4 +254,4 @@ _SUMMED = (
     "vehicle_charged_wh",
     "vehicle_discharged_wh",
 )
-"""What `HomeResult` adds up of each `HomeSlot`."""
+"""Fields of `HomeSlot` that are summed into `HomeResult`."""

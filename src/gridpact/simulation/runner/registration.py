@@ -1,4 +1,4 @@
-"""How somebody joins a simulated ledger: keys, account, roles, meters, first payment."""
+"""Registration on a simulated ledger: keys, account, role, meters and first deposit."""
 
 from __future__ import annotations
 
@@ -24,23 +24,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Joining:
-    """A participant as the operator registers it."""
+    """The data with which the operator registers a participant."""
 
     participant_id: str
     mode: AccountMode = AccountMode.PREPAID
     limit_nano: int = 0
     """Credit limit; 0 unless the mode has one."""
     deposit_nano: int = 0
-    """Paid in at once."""
+    """Initial deposit."""
     role: Role | None = None
-    """Beyond that of a member."""
+    """Role granted in addition to membership."""
     meters: tuple[str, ...] = ()
     reporter: str = METERING_OPERATOR
-    """Who may report for the meters beside themselves."""
+    """Party that may report readings on behalf of the meters."""
 
 
 def registration(wallet: Wallet, joining: Joining, submitted_ms: int = 0) -> list[Signed]:
-    """Write what registers one participant; in force from the first barrier."""
+    """Sign the transactions that register a participant, effective at the first barrier."""
     return [
         wallet.write(OPERATOR, kind, body, payload, expiry_s=NEVER_S)
         for kind, body, payload in registering(wallet.keys, joining, submitted_ms)
@@ -50,19 +50,21 @@ def registration(wallet: Wallet, joining: Joining, submitted_ms: int = 0) -> lis
 def registering(
     keys: SimulatedKeys, joining: Joining, submitted_ms: int = 0
 ) -> list[tuple[Kind, Wire, Wire | None]]:
-    """Return what the operator signs: kind, body and payload of each transaction."""
+    """Return the kind, body and payload of each registration transaction, unsigned."""
     name = joining.participant_id
-    joined = RegisterParticipant(name, keys.pair(name)[0], submitted_ms)
-    agreed = ParticipantPayload(keys.secret(name), joining.mode, joining.limit_nano)
-    written: list[tuple[Kind, Wire, Wire | None]] = [(Kind.REGISTER_PARTICIPANT, joined, agreed)]
+    participant = RegisterParticipant(name, keys.pair(name)[0], submitted_ms)
+    terms = ParticipantPayload(keys.secret(name), joining.mode, joining.limit_nano)
+    transactions: list[tuple[Kind, Wire, Wire | None]] = [
+        (Kind.REGISTER_PARTICIPANT, participant, terms)
+    ]
     if joining.role is not None:
-        granted = GrantRole(name, int(joining.role), 1, submitted_ms)  # type: ignore[arg-type]
-        written.append((Kind.GRANT_ROLE, granted, None))
+        grant = GrantRole(name, int(joining.role), 1, submitted_ms)  # type: ignore[arg-type]
+        transactions.append((Kind.GRANT_ROLE, grant, None))
     for meter in joining.meters:
         key = keys.pair(meter)[0]
-        metered = RegisterMeter(meter, key, name, joining.reporter, submitted_ms)
-        written.append((Kind.REGISTER_METER, metered, None))
+        meter_body = RegisterMeter(meter, key, name, joining.reporter, submitted_ms)
+        transactions.append((Kind.REGISTER_METER, meter_body, None))
     if joining.deposit_nano:
-        paid = MoneyPayload(joining.deposit_nano, "first payment")
-        written.append((Kind.DEPOSIT, Deposit(name, submitted_ms), paid))
-    return written
+        payment = MoneyPayload(joining.deposit_nano, "first payment")
+        transactions.append((Kind.DEPOSIT, Deposit(name, submitted_ms), payment))
+    return transactions

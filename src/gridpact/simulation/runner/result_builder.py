@@ -1,4 +1,4 @@
-"""Reading a finished run's ledger and adding it up."""
+"""Builds the result of a finished run from its ledger."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ from gridpact.ledger.kernel import Account, owner_of
 from gridpact.ledger.rules.keys import slot_carbon_key
 from gridpact.ledger.rules.preferences import green_members
 from gridpact.ledger.settlement.carbon import with_certificates
-from gridpact.simulation.runner.allowances import allowances_of
-from gridpact.simulation.runner.certificate_results import certificates_of
+from gridpact.simulation.runner.allowances import read_allowance_results
+from gridpact.simulation.runner.certificate_results import summarize_certificates
 from gridpact.simulation.runner.estimates import Estimates
 from gridpact.simulation.runner.metering import registers_wh
 from gridpact.simulation.runner.origins import Origins
@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class ResultBuilder:
-    """A run that is over, and the ledger it left."""
+    """Aggregates a finished run and its ledger into a `RunResult`."""
 
     scenario: Scenario
     profiles: Profiles
@@ -64,10 +64,10 @@ class ResultBuilder:
     engine: str
     store: RunLedger
     premiums_nano: int = 0
-    """Paid for certified energy, by the lines that were read."""
+    """Total premiums paid for certified energy in the lines read so far."""
 
     def result(self) -> RunResult:
-        """Return everything that reports and other tools read."""
+        """Return the complete result, as used by reports and other tools."""
         income: dict[bool, int] = {True: 0, False: 0}
         bills = self._bills(income)
         notes = self._credits(income)
@@ -75,7 +75,7 @@ class ResultBuilder:
         base = {True: sum(sold for _, sold in outside), False: sum(paid for paid, _ in outside)}
         system, money_residual = self._accounts()
         trader, outcome = self.trader, self.trader.players.outcome()
-        cycles, statements = allowances_of(self.store) if trader.allowances else ((), ())
+        cycles, statements = read_allowance_results(self.store) if trader.allowances else ((), ())
         return RunResult(
             scenario=self.scenario,
             engine=self.engine,
@@ -114,24 +114,24 @@ class ResultBuilder:
         if policy is None or run is None:
             return None
         values = ((key, entry.value) for key, entry in self.store.entries())
-        return certificates_of(values, policy, self.premiums_nano, run.paid_nano)
+        return summarize_certificates(values, policy, self.premiums_nano, run.paid_nano)
 
     def _origins_of_members(self) -> tuple[Origin, ...]:
         if self._origins is None:
             return ()
         values = {key: entry.value for key, entry in self.store.entries()}
         green = green_members(
-            (owner_of(key), one) for key, one in values.items() if isinstance(one, Device)
+            (owner_of(key), value) for key, value in values.items() if isinstance(value, Device)
         )
         return self._origins.result(
             {
-                one.participant_id: SellerChoice(one.preference, one.participant_id in green)
-                for one in self.scenario.members
+                value.participant_id: SellerChoice(value.preference, value.participant_id in green)
+                for value in self.scenario.members
             }
         )
 
     def _left_out(self) -> list[str]:
-        """List in words what the day went on without."""
+        """Return warnings about the parts that the run had to skip."""
         collapsed = [
             slot.slot.start_s
             for slot in self.slots
@@ -164,7 +164,7 @@ class ResultBuilder:
         return system, total
 
     def _bills(self, income: dict[bool, int]) -> list[BillResult]:
-        """Return bills by day and participant, with the cost of the same readings without a market.
+        """Return bills by day and participant, each with its baseline cost without a market.
 
         Adds their lines to `income`, by whether the participant injected in the slot.
         """
@@ -188,7 +188,7 @@ class ResultBuilder:
         return sorted(notes, key=lambda note: (note.day, note.participant_id))
 
     def _carbon(self) -> CarbonResult | None:
-        """Return slots, statements and storages, and whether they agree."""
+        """Return the carbon results of slots, statements and storages, and their residual."""
         run = self.trader.carbon
         if run is None:
             return None
@@ -196,10 +196,12 @@ class ResultBuilder:
             return self._carbon_beside(run)
         entries = dict(self.store.entries())
         market = self.scenario.market_id
-        found = [entries.get(slot_carbon_key(market, each.slot.start_s)) for each in self.slots]
+        slot_entries = [
+            entries.get(slot_carbon_key(market, each.slot.start_s)) for each in self.slots
+        ]
         slots = [
             entry.value if entry is not None and isinstance(entry.value, SlotCarbon) else None
-            for entry in found
+            for entry in slot_entries
         ]
         statements, held_ug = [], {}
         for key, entry in entries.items():
@@ -215,12 +217,12 @@ class ResultBuilder:
                 held_ug[owner_of(key)] = entry.value.held_ug
         statements.sort(key=lambda each: (each.day, each.participant_id))
         traced = [slot for slot in slots if slot is not None]
-        stated = [each.statement for each in statements]
+        totals = [each.statement for each in statements]
         stored_ug = sum(slot.charged_ug - slot.discharged_ug for slot in traced)
         residual_ug = (
             sum(abs(slot.residual_ug) for slot in traced)
-            + abs(sum(slot.load_ug for slot in traced) - sum(one.load_ug for one in stated))
-            + abs(stored_ug - sum(one.charged_ug - one.discharged_ug for one in stated))
+            + abs(sum(slot.load_ug for slot in traced) - sum(item.load_ug for item in totals))
+            + abs(stored_ug - sum(item.charged_ug - item.discharged_ug for item in totals))
             + abs(stored_ug - sum(held_ug.values()))
         )
         return CarbonResult(
@@ -233,7 +235,7 @@ class ResultBuilder:
         )
 
     def _carbon_beside(self, run: CarbonRun) -> CarbonResult:
-        """Return slots and storages as traced, for a market whose ledger takes no carbon."""
+        """Return the traced carbon of a market whose ledger does not record carbon."""
         names = (member.participant_id for member in self.scenario.members)
         held_ug = dict(zip(names, run.held_ug, strict=True))
         traced = [slot for slot in run.slots if slot is not None]
@@ -251,7 +253,7 @@ class ResultBuilder:
     def _lines(
         self, series: str, participant: str, day: str, income: dict[bool, int]
     ) -> Sequence[BillLine]:
-        """Add the lines of a bill or credit note to income and estimates; they stay stored."""
+        """Add a bill's or credit note's lines to the totals and return them as a lazy view."""
         lines = self.store.read(series, BillLine)
         row = self._row[participant]
         for line in lines:
@@ -265,16 +267,16 @@ class ResultBuilder:
         return self.store.lines(series, len(lines), BillLine)
 
     def _sells(self, row: int, index: int, kind: LineKind) -> bool:
-        """Tell whether a line counts as a seller's; registers may show both directions at once."""
+        """Return whether a line counts as seller income; registers can show both directions."""
         if self.scenario.members[row].registers:
             return kind in {LineKind.SALE, LineKind.GRID_EXPORT}
         return bool(self._net[row, index] > 0)
 
     @cached_property
     def _outside(self) -> dict[tuple[str, str], tuple[int, int]]:
-        """What the readings of each participant and day come to with feed-in and retail alone.
+        """Baseline amounts without a market, by participant and day.
 
-        For import, below zero, and for export.
+        Each value is (retail cost of import, which is negative; feed-in revenue of export).
         """
         sums: dict[tuple[str, str], tuple[int, int]] = defaultdict(lambda: (0, 0))
         for row, member in enumerate(self.scenario.members):
@@ -282,22 +284,24 @@ class ResultBuilder:
                 import_wh, export_wh = registers_wh(member, self.profiles, row, index, net_wh)
                 tariff = self.slots[index].state.tariff
                 key = member.participant_id, tariff.billing_day
-                paid_nano, got_nano = sums[key]
+                paid_nano, received_nano = sums[key]
                 paid_nano -= money_nano(tariff.retail_micro_per_kwh, import_wh)
-                got_nano += money_nano(tariff.feed_in_micro_per_kwh, export_wh)
-                sums[key] = paid_nano, got_nano
+                received_nano += money_nano(tariff.feed_in_micro_per_kwh, export_wh)
+                sums[key] = paid_nano, received_nano
         return sums
 
     @property
     def _net(self) -> IntArray:
-        """What flowed through each connection, shape (members, slots)."""
+        """Net energy through each connection, shape (members, slots)."""
         return self.trader.net_wh
 
     @cached_property
     def _origins(self) -> Origins | None:
-        """Kept where somebody has an area or a preference, as it needs the lines of all members."""
-        stated = any(one.preference != NO_PREFERENCE for one in self.scenario.members)
-        return Origins() if stated else None
+        """Origin tracker, which holds all members' lines; None unless a preference is set."""
+        has_preferences = any(
+            member.preference != NO_PREFERENCE for member in self.scenario.members
+        )
+        return Origins() if has_preferences else None
 
     @cached_property
     def _estimates(self) -> Estimates:
@@ -305,8 +309,8 @@ class ResultBuilder:
 
     @cached_property
     def _place(self) -> dict[int, int]:
-        """Place of each slot in the run, by its start."""
-        return {slot.slot.start_s: place for place, slot in enumerate(self.slots)}
+        """Index of each slot in the run, by its start time."""
+        return {slot.slot.start_s: index for index, slot in enumerate(self.slots)}
 
     @cached_property
     def _row(self) -> dict[str, int]:

@@ -1,4 +1,4 @@
-"""A whole run: inputs, engine, pipeline, and what it came to."""
+"""Entry point of a batch run: load the inputs, start the engine, trade and build the result."""
 
 from __future__ import annotations
 
@@ -42,14 +42,15 @@ def run_scenario(
     """Trade all days of a scenario on a new ledger.
 
     Args:
-        scenario: what to run.
-        folder: where the ledger goes; empty or absent.
-        engine: see `hosted`.
-        validators: how many decide on a network, `VALIDATORS` when None.
-        progress: told (slots done, slots in all, the slot that was just done).
+        scenario: the scenario to run.
+        folder: folder for the ledger; it must be empty or absent.
+        engine: name of the engine, as for `hosted`.
+        validators: number of validators on a networked engine; `VALIDATORS` if None.
+        progress: called with (completed slots, total slots, result of the latest slot).
+
     Raises:
-        InputError: the scenario's data are wrong, or there is a ledger in the folder.
-        StoreError: the disk refused.
+        InputError: the scenario's data are invalid, or the folder already holds a ledger.
+        StoreError: the ledger could not be written to disk.
     """
     started = time.perf_counter()
     profiles = load_profiles(scenario)
@@ -58,12 +59,12 @@ def run_scenario(
     prepared = time.perf_counter()
     host = partial(hosted, engine, folder)
     if validators is None or not ENGINES[engine].network:
-        # one genesis on every engine, and so one market root
+        # Every engine gets the same genesis file, so that all reach the same market root.
         validators = VALIDATORS if scenario.voting != DELEGATED else ELECTED_MIN + 1
     trader, slots, execution_s = asyncio.run(_trade(scenario, profiles, host, progress, validators))
     traded = time.perf_counter()
-    with _left_by(trader.outbox.engine, folder) as left:
-        result = ResultBuilder(scenario, profiles, slots, trader, engine, left).result()
+    with _open_run_ledger(trader.outbox.engine, folder) as ledger:
+        result = ResultBuilder(scenario, profiles, slots, trader, engine, ledger).result()
     ended = time.perf_counter()
     result.timings_s.update(
         inputs=loaded - started,
@@ -86,22 +87,22 @@ async def _trade(
     progress: Progress | None,
     validators: int,
 ) -> tuple[DayTrader, list[SlotResult], float | None]:
-    """Return the trader, its slots, and the seconds of execution if this process executed."""
+    """Return the trader, the slot results, and the execution time of an embedded engine."""
     keys = SimulatedKeys(scenario.seed)
     async with host(genesis_of(scenario, keys, validators)) as engine:
         if isinstance(engine, EmbeddedEngine):
             engine.store.sync_late()
-        write = UnsignedWallet if isinstance(engine, MemoryEngine) else Wallet
-        wallet = write(keys, engine.genesis_hash)
+        wallet_type = UnsignedWallet if isinstance(engine, MemoryEngine) else Wallet
+        wallet = wallet_type(keys, engine.genesis_hash)
         trader = DayTrader(engine, scenario, profiles, wallet)
         slots = await trader.trade(progress)
-        spent = engine.execution_s if isinstance(engine, EmbeddedEngine) else None
-        return trader, slots, spent
+        execution_s = engine.execution_s if isinstance(engine, EmbeddedEngine) else None
+        return trader, slots, execution_s
 
 
 @contextmanager
-def _left_by(engine: EnginePort, folder: Path) -> Iterator[RunLedger]:
-    """Open what a run left: the engine itself where that keeps everything in memory."""
+def _open_run_ledger(engine: EnginePort, folder: Path) -> Iterator[RunLedger]:
+    """Open the ledger of a finished run; an in-memory engine serves as its own ledger."""
     if isinstance(engine, MemoryEngine):
         yield engine
         return

@@ -1,8 +1,8 @@
-"""One delivered slot from energies and a power flow to whole micrograms.
+"""Carbon of one delivered slot in integer micrograms, from its energies and power flow.
 
-Energies are those that meters and homes report in whole Wh; what a source emits is factor times
-energy, exact; tracing says in floats in which proportions it is used, and largest remainders make
-whole micrograms of them. The same energies give the same micrograms, whoever traces them again.
+Meters and homes report integer Wh, so a source's emissions (factor times energy) are exact. Tracing
+yields floating-point shares, which the largest remainder method rounds to integer micrograms.
+Retracing the same energies therefore gives the same micrograms.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ MW_PER_W = 1e-6
 
 
 class _Connections(Wire, frozen=True):
-    """What tracing needs besides the parts on the ledger."""
+    """Inputs of tracing that are not in the member payloads on the ledger."""
 
     network: str
     power_factor_permille: int
@@ -44,7 +44,7 @@ class _Connections(Wire, frozen=True):
 
 
 def connections_hash(scenario: Scenario) -> bytes:
-    """Hash the network and who is connected where, as allotments name it."""
+    """Return the hash of the network and member connections that allotments carry."""
     network = scenario.network
     invariant(network is not None, "carbon is traced on a network")
     connections = _Connections(
@@ -57,7 +57,7 @@ def connections_hash(scenario: Scenario) -> bytes:
 
 
 class Mix(NamedTuple):
-    """Where what each member used was from, shape (members,)."""
+    """Supply mix of each member's consumption; each array has shape (members,)."""
 
     import_share: FloatArray
     storage_share: FloatArray
@@ -66,7 +66,7 @@ class Mix(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class TracedSlot:
-    """A slot's carbon, and the trace that it was made of."""
+    """A slot's carbon, with the trace from which it was derived."""
 
     slot: SlotCarbon
     members: list[MemberCarbon]
@@ -76,12 +76,12 @@ class TracedSlot:
 
 
 class SlotTracer:
-    """Members on a network, slot after slot.
+    """Traces the carbon of successive slots to the members on a network.
 
     Args:
-        scenario: members and their buses.
-        network: that they are connected to.
-        rules: what their plants emit.
+        scenario: provides the members and their buses.
+        network: the network to which the members are connected.
+        rules: provides the emission factor of the members' plants.
     """
 
     def __init__(self, scenario: Scenario, network: Network, rules: CarbonRules) -> None:
@@ -96,18 +96,18 @@ class SlotTracer:
     ) -> TracedSlot:
         """Trace one slot.
 
-        Of `members` the energies are read, and the carbon that storages give back.
+        Only the energies and the discharged carbon of `members` are read.
 
         Raises:
-            TracingError: power goes in a ring that no source feeds, or carbon is missing.
+            TracingError: power circulates in a loop without a source, or carbon is missing.
         """
         hours = length_s / SECONDS_PER_HOUR
         if self._homes is None:
             self._homes = HomeNetwork(self._network, flow, self._members, self._buses)
-        homes = self._homes.attach(flow, _power(hours, members))
+        homes = self._homes.attach(flow, _to_home_power(hours, members))
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         traced = tracer.trace(homes.flow, self._t_per_mwh(homes, mg_per_kwh, members))
-        sums = _energies(hours, homes, traced, members)
+        sums = _balance_energies(hours, homes, traced, members)
         emitted_ug = (
             mg_per_kwh * sums["imported_wh"],
             self._rules.generation_mg_per_kwh * sums["generated_wh"],
@@ -140,14 +140,14 @@ class SlotTracer:
             lost_ug=lost_ug,
             exported_ug=exported_ug,
         )
-        found = [
+        member_carbon = [
             msgspec.structs.replace(part, load_ug=load, charged_ug=charged)
             for part, load, charged in zip(members, load_ug, charged_ug, strict=True)
         ]
-        return TracedSlot(slot, found, traced, homes)
+        return TracedSlot(slot, member_carbon, traced, homes)
 
     def mix(self, found: TracedSlot) -> Mix:
-        """Trace the origin of each member's use, with an intensity of 1 for one kind of source."""
+        """Trace each member's supply shares by giving one source type an intensity of 1."""
         homes = found.homes
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         at_homes = homes.flow.network.load_bus[homes.load]
@@ -171,7 +171,7 @@ class SlotTracer:
         return emitted * T_PER_MWH_PER_MG_PER_KWH
 
 
-def _power(hours: float, members: Sequence[MemberCarbon]) -> HomePower:
+def _to_home_power(hours: float, members: Sequence[MemberCarbon]) -> HomePower:
     mw_per_wh = MW_PER_W / hours
     return HomePower(
         *(
@@ -181,10 +181,10 @@ def _power(hours: float, members: Sequence[MemberCarbon]) -> HomePower:
     )
 
 
-def _energies(
+def _balance_energies(
     hours: float, homes: HomeFlow, traced: Trace, members: Sequence[MemberCarbon]
 ) -> dict[str, int]:
-    """Return whole Wh that balance: losses and exports are rounded, imports are the rest."""
+    """Return balanced integer Wh: losses and exports are rounded; imports are the residual."""
     sums = {name: sum(getattr(part, name) for part in members) for name in ENERGIES}
     wh_per_mw = hours / MW_PER_W
     flow = traced.flow

@@ -1,4 +1,4 @@
-"""Standing limits: prices at which a member wants to trade, in place of what its agent quotes."""
+"""Standing limits: a member's own limit prices, which override the quotes of its agent."""
 
 from __future__ import annotations
 
@@ -16,30 +16,30 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StandingLimits:
-    """A member's own; a side without a price leaves its energy to the grid."""
+    """A member's limit prices. A side without a price trades only with the grid."""
 
     sell_above_micro_per_kwh: int | None
-    """Lowest price that it sells at; None: it sells nothing."""
+    """Lowest selling price; None means that the member does not sell."""
     buy_below_micro_per_kwh: int | None
-    """Highest price that it buys at; None: it buys nothing."""
+    """Highest buying price; None means that the member does not buy."""
 
 
 class Standing(Protocol):
-    """All limits of a market over time."""
+    """The standing limits of all members over time."""
 
     def at(self, start_s: int) -> Mapping[str, StandingLimits]:
-        """Return the limits by member that count for a slot whose gate is open.
+        """Return the limits that apply to a slot with an open gate, by member.
 
-        Changes after the first call for a slot count for later slots.
+        The first call for a slot fixes its limits; later changes apply to later slots.
         """
 
 
 @runtime_checkable
 class TakesLimits(Protocol):
-    """Players of a market in which members can have standing limits."""
+    """Simulated members of a market that supports standing limits."""
 
     standing: Standing | None
-    """None: all members quote what their agents do."""
+    """Source of the limits; None if all members use their agents' quotes."""
 
 
 def quoted_by_limits(
@@ -48,23 +48,27 @@ def quoted_by_limits(
     prices: SlotPrices,
     payer: FeePayer,
 ) -> list[PlacedOrder]:
-    """Put members' own limits in the place of their agents' prices.
+    """Replace the agents' quoted prices by the members' own limits.
 
-    A limit that is better than the band of allowed prices is quoted as the band's end. One that no
-    price in the band meets makes no order.
+    A limit that every allowed price satisfies is clamped to the price band. A limit that no allowed
+    price satisfies produces no order.
     """
     lowest, highest = price_limits(payer, prices)
     lowest = max(0, lowest)
-    made = []
+    orders = []
     for quote in quotes:
-        own = limits.get(quote.participant_id)
-        if own is None:
-            made.append(quote)
+        member_limits = limits.get(quote.participant_id)
+        if member_limits is None:
+            orders.append(quote)
             continue
         selling = quote.side == Side.OFFER
-        limit = own.sell_above_micro_per_kwh if selling else own.buy_below_micro_per_kwh
+        limit = (
+            member_limits.sell_above_micro_per_kwh
+            if selling
+            else member_limits.buy_below_micro_per_kwh
+        )
         if limit is None or (limit > highest if selling else limit < lowest):
             continue
         price = max(limit, lowest) if selling else min(limit, highest)
-        made.append(replace(quote, price_micro_per_kwh=price, limit_micro_per_kwh=price))
-    return made
+        orders.append(replace(quote, price_micro_per_kwh=price, limit_micro_per_kwh=price))
+    return orders

@@ -1,6 +1,6 @@
-"""What a finished run is read from: its ledger, or the engine that kept everything in memory.
+"""Read access to a finished run, in its ledger on disk or in an in-memory engine.
 
-Lines of bills and statements stay in the ledger until somebody reads them: a year has millions.
+Lines of bills and statements are loaded on demand, because a year has millions of them.
 """
 
 from __future__ import annotations
@@ -35,26 +35,26 @@ def keep_ledgers_open() -> Iterator[None]:
 
 
 class RunLedger(Protocol):
-    """Everything that a run left."""
+    """Read-only view of the ledger of a finished run."""
 
     def entries(self) -> Iterable[tuple[str, Entry]]:
-        """Return the state."""
+        """Return all state entries."""
 
     def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
         """Read all lines, in order."""
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return the same lines for results, which outlive this object."""
+        """Return the lines as a sequence that stays usable after this object is closed."""
 
     def summary(self) -> LedgerResult:
-        """Return where the ledger is, its size and its roots."""
+        """Return the ledger's path, size and roots."""
 
     def sizes(self) -> dict[str, int]:
         """Return the bytes of envelopes, of payloads, and of the folder."""
 
 
 class StoredRun:
-    """See `RunLedger`: a run that is on the disk."""
+    """A `RunLedger` backed by a ledger store on disk."""
 
     def __init__(self, store: LedgerStore) -> None:
         self._store = store
@@ -65,11 +65,11 @@ class StoredRun:
         return [decode(line_type, document.data) for document in self._store.documents(series)]
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return lines that are read when somebody asks for them."""
+        """Return a sequence that loads the lines on demand."""
         return StoredLines(self._store.folder, series, length, line_type)
 
     def summary(self) -> LedgerResult:
-        """Describe the ledger as its last block with transactions left it."""
+        """Describe the ledger as of its last non-empty block."""
         last = self._store.last_filled()
         invariant(last is not None, "a finished run has blocks")
         height, last_hash = last if last is not None else (0, b"")
@@ -86,14 +86,14 @@ class StoredRun:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class StoredLines(Sequence[WireType], Generic[WireType]):
-    """The lines of one bill, credit note or carbon statement, read anew each time.
+    """Lines of one bill, credit note or carbon statement, loaded on every access.
 
     Raises on reading:
-        InputError: the ledger is not there any more.
+        InputError: the ledger no longer exists.
     """
 
     folder: Path
-    """Of the ledger."""
+    """Folder of the ledger."""
     series: str
     """State key of the bill, note or statement."""
     length: int
@@ -136,7 +136,8 @@ def moved_to(result: RunResult, folder: Path) -> RunResult:
     carbon = result.carbon
     if carbon is not None:
         statements = tuple(
-            dataclasses.replace(each, lines=at(each.lines)) for each in carbon.statements
+            dataclasses.replace(statement, lines=at(statement.lines))
+            for statement in carbon.statements
         )
         carbon = dataclasses.replace(carbon, statements=statements)
     return dataclasses.replace(

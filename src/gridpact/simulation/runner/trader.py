@@ -1,10 +1,10 @@
-"""One trading day, top to bottom, in any market. The file to read first.
+"""The sequence of a trading day in any market. Start reading the runner here.
 
-Per slot: orders or bids -> clearing -> what the lines can carry -> delivery -> readings ->
-settlement; after the day late readings, then the closing date. Everything that counts happens on
-the ledger behind the engine port; this file only plays the parts of meters, price authority,
-metering operator and operator, in the order in which a day happens. The members play theirs by the
-rules of the scenario's market: see `players.py`.
+Each slot goes through orders or bids, clearing, curtailment, delivery, readings and settlement.
+Late readings follow after the day, and then its slots become final. All market rules run on the
+ledger behind the engine port. This module only acts for the meters, price authority, metering
+operator and market operator, in chronological order. The members act according to the scenario's
+market; see `market_agents.py`.
 """
 
 from __future__ import annotations
@@ -58,27 +58,27 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 Progress = Callable[[int, int, SlotResult], None]
-"""Told (slots done, slots in all, the slot that was just done); its `grid` comes after the day."""
+"""Callback of (completed slots, total slots, latest slot result), whose `grid` is still None."""
 
 CUTS_PER_TRANSACTION = 400
-"""Curtailed trades that fit one payload, whatever their branches are called."""
+"""Number of curtailed trades that fit in one payload, even with the longest branch names."""
 
 
-class _Came(NamedTuple):
-    """What a slot came to before its meters are read."""
+class _ClearedSlot(NamedTuple):
+    """Clearing and delivery results of a slot, before metering."""
 
     place: int
-    """Which slot of the run."""
+    """Index of the slot in the run."""
     delivered: Delivered
     cuts: tuple[TradeCut, ...]
     paths: SlotPaths | None
 
 
 class DayTrader:
-    """Plays a scenario's days against an engine.
+    """Simulates the days of a scenario against an engine.
 
     Args:
-        clock: says when gates close, slots end and days end.
+        clock: paces gate closures and the ends of slots and days.
     """
 
     def __init__(
@@ -98,13 +98,13 @@ class DayTrader:
         network = scenario.network
         self.lines = Lines(network, scenario.members) if network is not None else None
         self._routes = self.lines.routes() if self.lines is not None else None
-        """What the ledger checks paths with; None where they are not stated there."""
+        """Data with which the ledger verifies paths; None if paths are not recorded there."""
         self.carbon: CarbonRun | None = None
         if self.lines is not None and scenario.carbon is not None:
-            told = market_of(scenario).carbon is not None
+            on_ledger = market_of(scenario).carbon is not None
             lines = self.lines.network
             self.carbon = CarbonRun(
-                scenario, profiles, lines, self.outbox, scenario.carbon, told=told
+                scenario, profiles, lines, self.outbox, scenario.carbon, told=on_ledger
             )
         self.certificates: CertificateRun | None = None
         if scenario.certificates is not None:
@@ -121,18 +121,18 @@ class DayTrader:
             self.allowances = AllowanceRun(scenario, scenario.allowances, self.outbox)
         shape = (len(scenario.members), len(profiles.slots))
         self.net_wh: IntArray = np.zeros(shape, dtype=np.int64)
-        """What flowed through each member's connection, + = export."""
+        """Net energy through each member's connection; positive for export."""
         self.delivered = 0
-        """Slots for which `net_wh` is known: homes do at once what they do in a slot."""
+        """Number of slots for which `net_wh` is known; a slot is simulated when it starts."""
         self.scores: list[RoundScores] = []
-        """Of each day that is over, where members have scores."""
+        """Member scores after each completed day, if the market has scores."""
         self._scoring = market_of(scenario).scores
 
     async def trade(self, progress: Progress | None = None) -> list[SlotResult]:
         """Run all days of the scenario.
 
         Returns:
-            What each slot came to, in time order.
+            The result of each slot, in time order.
         """
         await self.outbox.send_sound(
             registrations(self.scenario, self.players.meters, self.outbox.wallet)
@@ -152,31 +152,33 @@ class DayTrader:
         return results
 
     async def _day(self, number: int, progress: Progress | None) -> list[SlotResult]:
-        """Run one day from its tariffs to its closing date."""
+        """Run one day, from publishing its tariffs to finalizing its slots."""
         first, end = self.profiles.days[number]
         slots = self.profiles.slots[first:end]
-        priced = tariffs(self.scenario, self.profiles, self.prices, self.outbox, number)
-        await self.outbox.send_sound(priced)
+        day_tariffs = tariffs(self.scenario, self.profiles, self.prices, self.outbox, number)
+        await self.outbox.send_sound(day_tariffs)
         self.players.begin_day(first, end)
         await self.outbox.move(slots, Phase.OPEN)
-        if self.certificates is not None and number == 0:  # their zone is open from here on
+        # The certificate zone is open from this point on.
+        if self.certificates is not None and number == 0:
             premiums = self.certificates.premiums(billing_day(self.scenario, number))
             await self.outbox.send_sound(premiums)
         if self.allowances is not None:
             await self.allowances.begin_day(number)
-        came: list[_Came] = []
+        cleared: list[_ClearedSlot] = []
         day: list[SlotResult] = []
         for index in range(first, end):
-            came.append(await self._agree(index))
-            if len(day) < index - first:  # its meters were waited for
-                day.append(await self._settle(came[-2], progress))
-            await self._deliver(came[-1])
+            cleared.append(await self._agree(index))
+            if len(day) < index - first:  # The previous slot was waiting for external meters.
+                day.append(await self._settle(cleared[-2], progress))
+            await self._deliver(cleared[-1])
             if not self.metering.waits_s(index):
-                day.append(await self._settle(came[-1], progress))
-        if len(day) < len(came):
-            day.append(await self._settle(came[-1], progress))
-        await self.clock.until(slots[-1].end_s)  # also who follows the day has seen its last slot
-        grids = self._observe(slots, came)
+                day.append(await self._settle(cleared[-1], progress))
+        if len(day) < len(cleared):
+            day.append(await self._settle(cleared[-1], progress))
+        # This call also lets a clock that observes the day see its last slot.
+        await self.clock.until(slots[-1].end_s)
+        grids = self._observe(slots, cleared)
         if self.metering.by_day:
             await self.outbox.send_sound(self.metering.of_day(first, end))
             await self.outbox.move(slots, Phase.METERED, Phase.SETTLED)
@@ -203,17 +205,17 @@ class DayTrader:
             for slot, (state, shared), grid in zip(day, final, grids, strict=True)
         ]
 
-    async def _agree(self, index: int) -> _Came:
-        """Close a slot's gate, clear it, and let homes do what they do in it."""
+    async def _agree(self, index: int) -> _ClearedSlot:
+        """Close a slot's gate, clear it, and simulate the homes during the slot."""
         await self.clock.until(self.profiles.slots[index].start_s)
         agreed = await self.players.trade(index)
         cuts, paths = await self._carry(index, agreed)
         delivered = self.players.deliver(index, cuts)
         self.net_wh[:, index], self.delivered = delivered.net_wh, index + 1
-        return _Came(index, delivered, cuts, paths)
+        return _ClearedSlot(index, delivered, cuts, paths)
 
-    async def _deliver(self, came: _Came) -> None:
-        """Tell the ledger that a slot is over."""
+    async def _deliver(self, came: _ClearedSlot) -> None:
+        """Wait for the end of a slot and record its delivery on the ledger."""
         index, paths = came.place, came.paths
         slot = self.profiles.slots[index]
         await self.clock.until(slot.end_s)
@@ -225,8 +227,8 @@ class DayTrader:
         if self.certificates is not None:
             self.certificates.observe(index, came.delivered)
 
-    async def _settle(self, came: _Came, progress: Progress | None) -> SlotResult:
-        """Send a slot's readings and settle it, unless readings come by the day."""
+    async def _settle(self, came: _ClearedSlot, progress: Progress | None) -> SlotResult:
+        """Submit a slot's readings and settle it, unless readings are submitted daily."""
         index = came.place
         if not self.metering.by_day:
             await self.clock.until(self.profiles.slots[index].end_s + self.metering.waits_s(index))
@@ -239,19 +241,24 @@ class DayTrader:
             progress(index + 1, len(self.profiles.slots), result)
         return result
 
-    def _observe(self, slots: Sequence[Slot], came: Sequence[_Came]) -> Sequence[SlotGrid | None]:
+    def _observe(
+        self, slots: Sequence[Slot], came: Sequence[_ClearedSlot]
+    ) -> Sequence[SlotGrid | None]:
         """Solve the power flows of a day that was delivered, and trace its carbon."""
         if self.lines is None:
             return [None] * len(slots)
-        delivered, cuts = [one.delivered for one in came], [one.cuts for one in came]
+        delivered, cuts = (
+            [cleared.delivered for cleared in came],
+            [cleared.cuts for cleared in came],
+        )
         flow, grids = self.lines.observe(came[0].place, slots, delivered, cuts)
         if self.carbon is not None:
-            for row, one in enumerate(came):
-                self.carbon.trace(one.place, flow.snapshot(row), one.delivered)
+            for row, cleared in enumerate(came):
+                self.carbon.trace(cleared.place, flow.snapshot(row), cleared.delivered)
         return grids
 
     async def _carry(self, index: int, agreed: Agreed) -> Carried:
-        """Tell the ledger which trades the lines cannot carry; in force with the delivery."""
+        """Submit the curtailments of a slot, which take effect on delivery."""
         if self.lines is None or not agreed.trades:
             return Carried((), None)
         slot = self.profiles.slots[index]
@@ -269,39 +276,42 @@ class DayTrader:
         return carried
 
     async def _move(self, index: int, *phases: Phase) -> None:
-        """Walk one slot through phases."""
+        """Advance one slot through the given phases."""
         await self.outbox.move(self.profiles.slots[index : index + 1], *phases)
 
     async def _states(self, first: int, end: int) -> list[tuple[SlotState, SharedEnergy | None]]:
-        """Read the states of a range of slots, and what their members shared by meter."""
+        """Read the state and the metered shared energy of each slot in a range."""
         market, slots = self.scenario.market_id, self.profiles.slots[first:end]
         keys = [slot_key(market, slot.start_s) for slot in slots]
         shared_keys = [shared_key(market, slot.start_s) for slot in slots]
         values = await self.outbox.engine.values([*keys, *shared_keys])
-        found = []
+        states = []
         for key, state, shared in zip(keys, values[: len(keys)], values[len(keys) :], strict=True):
             if not isinstance(state, SlotState):
                 raise InvariantError(f"{key} is not on the ledger")
-            found.append((state, shared if isinstance(shared, SharedEnergy) else None))
-        return found
+            states.append((state, shared if isinstance(shared, SharedEnergy) else None))
+        return states
 
     async def _scores(self, day: int, participation_permille: int) -> RoundScores:
-        """Read the scores that a day left, in which taking part in decisions counts so much."""
+        """Read the members' scores after a day, with the given weight for participation."""
         names = [member.participant_id for member in self.scenario.members]
         keys = [score_key(name, self.scenario.market_id) for name in names]
         *values, voting = await self.outbox.engine.values([*keys, VOTING])
-        found = zip(names, values, strict=True)
-        parts = {name: one for name, one in found if isinstance(one, ScoreParts)}
+        entries = zip(names, values, strict=True)
+        parts = {name: score for name, score in entries if isinstance(score, ScoreParts)}
         return RoundScores(
             day=(self.scenario.first_day + timedelta(days=day)).isoformat(),
-            credit_micro={name: one.credit_micro for name, one in parts.items()},
+            credit_micro={name: score.credit_micro for name, score in parts.items()},
             score_micro={
-                name: member_score_micro(one, participation_permille) for name, one in parts.items()
+                name: member_score_micro(score, participation_permille)
+                for name, score in parts.items()
             },
             weights=dict(voting.weights) if isinstance(voting, VotingWeights) else {},
         )
 
-    def _result(self, came: _Came, state: SlotState, shared: SharedEnergy | None) -> SlotResult:
+    def _result(
+        self, came: _ClearedSlot, state: SlotState, shared: SharedEnergy | None
+    ) -> SlotResult:
         delivered = came.delivered
         cut_wh = sum(cut.curtailed_wh for cut in came.cuts)
         invariant(state.curtailed_wh == cut_wh, f"{state.curtailed_wh} of {cut_wh} Wh curtailed")

@@ -1,4 +1,4 @@
-"""Orders and bids that were refused because their sender's account could not pay them."""
+"""Tracking of orders and bids that were rejected for insufficient funds."""
 
 from __future__ import annotations
 
@@ -13,28 +13,28 @@ if TYPE_CHECKING:
 
 
 class DryAccounts:
-    """Counts them by member, for the remarks of a run."""
+    """Counts unfunded orders by member, for the warnings of a run."""
 
     def __init__(self) -> None:
         self._refused: Counter[str] = Counter()
 
     def count(self, senders: Iterable[str], verdicts: Iterable[Verdict]) -> None:
-        """Take what some members' transactions were told, in the same order."""
+        """Count the rejections among `verdicts`, which are in the same order as `senders`."""
         for sender, verdict in zip(senders, verdicts, strict=True):
             if verdict == Verdict.INSUFFICIENT_FUNDS:
                 self._refused[sender] += 1
 
     def remarks(self, members: Sequence[Member], placed: str) -> tuple[str, ...]:
-        """Name each member that was refused, those with most first, with the remedy."""
+        """Return a warning with a remedy for each affected member, most rejections first."""
         accounts = {member.participant_id: member.account for member in members}
-        found = []
+        warnings = []
         for name, count in sorted(self._refused.items(), key=lambda item: (-item[1], item[0])):
             prepaid = accounts[name].mode is AccountMode.PREPAID
-            dry = "its prepaid account ran dry" if prepaid else "its credit was used up"
+            cause = "its prepaid account ran dry" if prepaid else "its credit was used up"
             key = "deposit" if prepaid else "limit"
             refused = number_of(count, f"{placed} was refused", f"{placed}s were refused")
-            found.append(
-                f"{name}: {refused} because {dry}; raise {key} in [accounts], or in its "
+            warnings.append(
+                f"{name}: {refused} because {cause}; raise {key} in [accounts], or in its "
                 '[[participant]], or set mode = "postpaid" there'
             )
-        return tuple(found)
+        return tuple(warnings)

@@ -11,12 +11,12 @@ from gridpact.core.model import Slot, SlotRow
 from gridpact.core.model.assets import FlexibleLoad, Window
 from gridpact.simulation.agents.loads import (
     SlotMarket,
-    bent_wh,
     best_run,
+    choose_flexible_wh,
     disutility_pico,
     fill_cheapest,
+    repair_rounding,
     slot_limits_wh,
-    whole_parts,
 )
 
 PRICES = st.tuples(st.integers(0, 9), st.integers(0, 9)).map(sorted)
@@ -134,7 +134,7 @@ def test_a_flexible_load_bends_to_the_cheapest_energy(data: st.DataObject) -> No
         pico = disutility_pico(load, 900, energy - nominal)
         return pico + 1000 * market.exchange_nano(net - energy)
 
-    energy, pico = bent_wh(load, 900, net, market)
+    energy, pico = choose_flexible_wh(load, 900, net, market)
     assert low <= energy <= high
     assert cost(energy) == min(cost(one) for one in range(low, high + 1))
     assert pico == disutility_pico(load, 900, energy - nominal)
@@ -153,7 +153,7 @@ def test_rounded_energies_are_brought_back_between_their_limits(data: st.DataObj
     low = data.draw(st.integers(0, sum(limits)))
     high = data.draw(st.integers(low, sum(limits)))
     kept = list(values)
-    whole_parts(values, limits, low, high)
+    repair_rounding(values, limits, low, high)
     assert low <= sum(values) <= high
     assert all(0 <= value <= limit for value, limit in zip(values, limits, strict=True))
     fits = all(0 <= one <= limit for one, limit in zip(kept, limits, strict=True))

@@ -45,7 +45,7 @@ def test_a_fork_is_reported_with_what_validators_signed(tmp_path: Path) -> None:
     create_master(top, 1)
     anchor_ledger(top_of_another(tmp_path), top, SUBSTATION, None)
     known = [ChainValidator(name, 1, bytes(KEYS[name].verify_key)) for name in DELEGATES]
-    state = parent_chain._state(top)
+    state = parent_chain._read_state(top)
     author, operator = (simulated_author(state, name, 1) for name in ("substation", "operator"))
     body = RegisterChain(chain, "village", "sdbft", known, 0, 0)
     told = send(top, [Written(author, Kind.REGISTER_CHAIN, body, None), barrier(state, operator)])
@@ -56,7 +56,7 @@ def test_a_fork_is_reported_with_what_validators_signed(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="no fork to report"):
         report_fork(honest, top, Anchorer("operator", 1))
     assert report_fork(write(other, "ann", "joe", "eve"), top, Anchorer("operator", 1)) == 2
-    held = parent_chain._state(top)[chain_key(chain)].value
+    held = parent_chain._read_state(top)[chain_key(chain)].value
     assert isinstance(held, SlaveChain)
     assert held.fork_height == 2
 

@@ -19,8 +19,8 @@ from gridpact.energy.grid import load_network
 from gridpact.node import SimulatedKeys
 from gridpact.simulation.outsourcing.packages import (
     GridPart,
-    decrypted,
-    encrypted,
+    decrypt_part,
+    encrypt_part,
     joined,
     part_of_flow,
     split,
@@ -66,8 +66,8 @@ def test_the_grid_company_solves_the_power_flow_of_encrypted_packages() -> None:
     """Packages hold P and Q, resistance and reactance; none of them can be solved alone."""
     whole = built_in()
     parts = split(whole, 3)
-    boxes = [encrypted(part, KEYS.pair("dso")[0]) for part in parts]
-    opened = [decrypted(box, *KEYS.pair("dso")) for box in boxes]
+    boxes = [encrypt_part(part, KEYS.pair("dso")[0]) for part in parts]
+    opened = [decrypt_part(box, *KEYS.pair("dso")) for box in boxes]
     assert opened == parts
     for part in opened:
         assert isinstance(part, GridPart)
@@ -105,10 +105,10 @@ def test_as_many_parts_as_buses_at_most(count: int) -> None:
 def test_a_box_opens_for_its_owner_only() -> None:
     flow = random_flow(3, 6, 4, acyclic=True)
     package = part_of_flow(flow, [0.5] * len(flow.network.source_ids))
-    box = encrypted(package, KEYS.pair("dso")[0])
-    assert decrypted(box, *KEYS.pair("dso")) == package
+    box = encrypt_part(package, KEYS.pair("dso")[0])
+    assert decrypt_part(box, *KEYS.pair("dso")) == package
     assert msgspec.msgpack.encode(package) not in box
     with pytest.raises(Exception, match="decrypt"):
-        decrypted(box, *KEYS.pair("eve"))
+        decrypt_part(box, *KEYS.pair("eve"))
     with pytest.raises(Exception, match="decrypt"):
-        decrypted(box[:-1] + bytes([box[-1] ^ 1]), *KEYS.pair("dso"))
+        decrypt_part(box[:-1] + bytes([box[-1] ^ 1]), *KEYS.pair("dso"))

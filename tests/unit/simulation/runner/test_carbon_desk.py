@@ -22,7 +22,7 @@ from gridpact.simulation.runner.carbon import (
     MG_PER_KWH_MAX,
     SLOTS_PER_ALLOTMENT,
     CarbonRun,
-    _runs,
+    _group_consecutive,
 )
 from gridpact.simulation.runner.market_agents import Delivered
 
@@ -42,7 +42,7 @@ from gridpact.simulation.runner.market_agents import Delivered
 def test_consecutive_slots_go_together_as_many_as_fit(
     indices: list[int], runs: list[tuple[int, int]]
 ) -> None:
-    found = _runs(list(indices))
+    found = _group_consecutive(list(indices))
     assert [(each[0], each[-1]) for each in found] == runs
     assert [index for each in found for index in each] == list(indices)
 

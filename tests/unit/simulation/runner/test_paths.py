@@ -12,7 +12,7 @@ from gridpact.core.model.grid import BusTrade, CurtailmentRule, DeliverableTrade
 from gridpact.core.model.routes import RoutingMethod
 from gridpact.energy.grid import GridModel, curtail, violations
 from gridpact.simulation.runner import paths
-from gridpact.simulation.runner.paths import Passed, Router, let_through
+from gridpact.simulation.runner.paths import DeliverableFlows, Router, curtail_and_route
 
 HOUR_S = 3600
 STREET = network(
@@ -28,7 +28,7 @@ TRADES = [
 ]
 
 
-def passed() -> tuple[Passed, float]:
+def passed() -> tuple[DeliverableFlows, float]:
     """What gets through, and the highest loading with it in percent."""
     model, limits = GridModel(STREET), GridLimits()
 
@@ -36,7 +36,9 @@ def passed() -> tuple[Passed, float]:
         rule = CurtailmentRule.PRO_RATA
         return curtail(model, left, BESIDE_W, rule, limits, slot_length_s=HOUR_S).trades
 
-    found = let_through(TRADES, curtailed, Router(STREET, limits, RoutingMethod.GREEDY), HOUR_S)
+    found = curtail_and_route(
+        TRADES, curtailed, Router(STREET, limits, RoutingMethod.GREEDY), HOUR_S
+    )
     missing = {each.trade: each.energy_wh for each in found.undelivered}
     load_w = BESIDE_W.copy()
     for trade in TRADES:
