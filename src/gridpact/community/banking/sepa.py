@@ -1,4 +1,8 @@
-"""SEPA files for a program that keeps its own lists of documents, payments and batches."""
+"""SEPA export: direct debit and credit transfer files from documents, payments and batches.
+
+This is the entry point for other programs. The office plans its orders in
+`community/payments/orders.py`; both apply `sepa_rules.py` and write with `sepa_xml.py`.
+"""
 
 from __future__ import annotations
 
