@@ -64,7 +64,8 @@ def test_a_contract_over_several_slots_has_each_slot_settled_on_its_own() -> Non
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", 1_000, 0, 2_000)))
     bench.walk(Phase.CLEARED, slots=3)
     result = [
-        [one.energy_wh for one in bench.contracts("sol", SLOT + i * LENGTH_S)] for i in range(3)
+        [contract.energy_wh for contract in bench.contracts("sol", SLOT + i * LENGTH_S)]
+        for i in range(3)
     ]
     assert result == [[1_000], [], [2_000]]
     for number, wh in enumerate((1_000, 0, 2_000)):
@@ -130,7 +131,7 @@ def test_line_faults_and_curtailment_are_not_defaults() -> None:
     bench = DealBench("sol", "bea", "cem")
     bench.accept(deal(bench, "sol", CONTRACT), deal(bench, "sol", terms_of("sol", "cem", 4_000)))
     bench.walk(Phase.CLEARED)
-    trades = {one.counterparty: one.trade for one in bench.contracts("sol")}
+    trades = {contract.counterparty: contract.trade for contract in bench.contracts("sol")}
     bench.accept(bench.curtailment((trades["cem"], 4_000, "line-3")))
     bench.walk(Phase.DELIVERED)
     bench.accept(fault(bench, trades["bea"], 2_000))

@@ -19,7 +19,7 @@ KEY = f"contract-offers/sol/{MARKET}/{SLOT}"
 
 
 def listed(bench: DealBench) -> list[OfferRow]:
-    return open_offers((key, one.value) for key, one in bench.application.state.entries.items())
+    return open_offers((key, entry.value) for key, entry in bench.application.state.entries.items())
 
 
 def take_back(bench: DealBench, sender: str, nonce: int, slot_s: int = SLOT) -> Signed:
@@ -45,7 +45,7 @@ def test_offers_end_with_the_gate_of_their_first_slot() -> None:
         contract_offer(bench, "sol", slots=2), contract_offer(bench, "sol", first_s=later_s)
     )
     bench.walk(Phase.CLOSED)
-    assert [one.first_start_s for one in listed(bench)] == [later_s]
+    assert [row.first_start_s for row in listed(bench)] == [later_s]
     bench.refuse(contract_offer(bench, "sol"), Verdict.GATE_CLOSED)
     bench.walk(Phase.CLOSED, first_s=later_s)
     assert listed(bench) == []

@@ -57,7 +57,9 @@ def paid(bench: DealBench, kind: LineKind) -> dict[str, int]:
 
 def credit(bench: DealBench) -> dict[str, int]:
     scores = {name: bench.score(name) for name in MEMBERS}
-    return {name: one.credit_micro // 10**6 for name, one in scores.items() if one is not None}
+    return {
+        name: score.credit_micro // 10**6 for name, score in scores.items() if score is not None
+    }
 
 
 def test_a_fine_grows_with_the_credit_lost_and_goes_to_compliant_members() -> None:

@@ -33,12 +33,12 @@ def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
     path, out = written(tmp_path, DAY), tmp_path / "traded.csv"
     result = CliRunner().invoke(app, ["clear", "blocks", str(path), "-o", str(out), "--json"])
     assert result.exit_code == 0, result.output
-    found = json.loads(result.stdout)
-    assert [block["begins"] for block in found["blocks"]] == ["2", "1"]
-    assert [slot["traded_wh"] for slot in found["slots"]] == [1_300, 3_000, 2_800]
-    prices = [slot["price_micro_per_kwh"] for slot in found["slots"]]
+    file_day = json.loads(result.stdout)
+    assert [block["begins"] for block in file_day["blocks"]] == ["2", "1"]
+    assert [slot["traded_wh"] for slot in file_day["slots"]] == [1_300, 3_000, 2_800]
+    prices = [slot["price_micro_per_kwh"] for slot in file_day["slots"]]
     assert prices == [80_000, 280_000, 80_000]
-    assert found["gap_nano"] == 0
+    assert file_day["gap_nano"] == 0
     with out.open(encoding="utf-8") as stream:
         rows = list(csv.DictReader(stream))
     for slot in "123":

@@ -78,7 +78,9 @@ def free(bench: Bench) -> bool:
 def transfers(bench: Bench, *names: str) -> dict[str, int]:
     """Return the agreed transfer of each microgrid."""
     agreed = {name: bench.agreement(name) for name in names or bids_of()}
-    return {name: each.transfer_nano for name, each in agreed.items() if each is not None}
+    return {
+        name: agreement.transfer_nano for name, agreement in agreed.items() if agreement is not None
+    }
 
 
 # What comes of a clearing

@@ -111,14 +111,14 @@ def test_money_in_another_unit_scales_everything() -> None:
         for bid in bids
     ]
     result = []
-    for factor, one, own in ((1, case.terms, bids), (3, terms, dear)):
+    for factor, case_terms, own in ((1, case.terms, bids), (3, terms, dear)):
         solutions = []
         for solution in (case.together, case.alone):
             plan = solution.plan.copy()
             plan[Column.BUY] += plan[Column.TURBINE]
             plan[Column.TURBINE] = 0
             solutions.append(Solution(plan, factor * solution.duals, factor * solution.balance))
-        result.append(certificate_of(window_of(one, own), *solutions, [1, 1]))
+        result.append(certificate_of(window_of(case_terms, own), *solutions, [1, 1]))
     small, large = result
     assert verify(terms, dear, [1, 1], large, 0) is ClearingVerdict.ACCEPTED
     for name in ("cost_nano", "alone_cost_nano", "transfer_nano", "first_transfer_nano"):
@@ -129,8 +129,8 @@ def test_microgrids_in_another_order_get_the_same() -> None:
     case = two_hours()
     first = certificate_of(case.window, case.together, case.alone, [2, 1])
     turned = [
-        Solution(one.plan[:, ::-1], one.duals[:, ::-1], one.balance)
-        for one in (case.together, case.alone)
+        Solution(part.plan[:, ::-1], part.duals[:, ::-1], part.balance)
+        for part in (case.together, case.alone)
     ]
     window = window_of(case.terms, case.bids[::-1])
     second = certificate_of(window, *turned, [1, 2])
@@ -146,8 +146,8 @@ def test_an_empty_microgrid_changes_no_cost_and_does_not_trade() -> None:
     bids = [*case.bids, nobody]
     room = ((0, 0), (0, 1), (0, 0))
     wider = [
-        Solution(np.pad(one.plan, room), np.pad(one.duals, room), one.balance)
-        for one in (case.together, case.alone)
+        Solution(np.pad(part.plan, room), np.pad(part.duals, room), part.balance)
+        for part in (case.together, case.alone)
     ]
     result = certificate_of(window_of(case.terms, bids), *wider, [1, 1, 0])
     assert result.cost_nano == [10_000, 904_000, 0]

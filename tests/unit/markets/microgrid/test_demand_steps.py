@@ -127,7 +127,7 @@ def test_two_steps_of_nearly_one_loss_are_nearly_one_step() -> None:
         )
         for bid in bids
     ]
-    costs = [clear_microgrids(terms, each).net_costs for each in (bids, same)]
+    costs = [clear_microgrids(terms, variant).net_costs for variant in (bids, same)]
     assert costs[1] == pytest.approx(costs[0], abs=0.2)
 
 

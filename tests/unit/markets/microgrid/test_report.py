@@ -71,8 +71,10 @@ SLOTS = (TRADED, IDLE)
 
 def run_of(*slots: MicrogridSlot, names: tuple[str, ...] = ("east", "west")) -> RunResult:
     """Build a run result from these slots, one of which has trade."""
-    alone = tuple(ALONE if each is not IDLE else each.cost_nano for each in slots)
-    energies = [0 if each.refused else 4000 for each in slots]
+    alone = tuple(
+        ALONE if slot_result is not IDLE else slot_result.cost_nano for slot_result in slots
+    )
+    energies = [0 if slot_result.refused else 4000 for slot_result in slots]
     whole = tuple(slot(place, traded_wh=wh) for place, wh in enumerate(energies))
     return replace(
         run_result(whole, ()),
@@ -101,7 +103,7 @@ def rows(text: str) -> list[dict[str, str]]:
 
 def test_positions_are_sold_less_bought() -> None:
     figure = position_figure(drawing_of(run_of(*SLOTS)))
-    assert [each["name"] for each in figure.data] == ["east", "west"]
+    assert [trace["name"] for trace in figure.data] == ["east", "west"]
     # One more step beyond each end keeps the first and the last from being halves.
     assert figure.data[0]["y"] == [4.0, 4.0, 0.0, 0.0]
     assert figure.data[1]["y"] == [-4.0, -4.0, 0.0, 0.0]
@@ -111,8 +113,8 @@ def test_positions_are_sold_less_bought() -> None:
 
 def test_storages_are_stacked_in_kwh_at_their_output() -> None:
     figure = storage_figure(drawing_of(run_of(*SLOTS)))
-    assert [each["y"][1:3] for each in figure.data] == [[2.0, 1.0], [3.0, 1.0]]
-    assert {each["stackgroup"] for each in figure.data} == {"all"}
+    assert [trace["y"][1:3] for trace in figure.data] == [[2.0, 1.0], [3.0, 1.0]]
+    assert {trace["stackgroup"] for trace in figure.data} == {"all"}
     assert rows(figure.csv)[0] == {
         "slot_start": "2016-06-08T22:00:00Z",
         "microgrid": "east",
@@ -129,7 +131,7 @@ def test_costs_are_those_of_two_days() -> None:
 def test_penalties_stack_by_slot() -> None:
     figure = penalty_figure(drawing_of(run_of(*SLOTS)))
     assert figure.layout["barmode"] == "stack"
-    assert [each["y"] for each in figure.data] == [[0.3, 0.0], [0.0, 0.0]]
+    assert [trace["y"] for trace in figure.data] == [[0.3, 0.0], [0.0, 0.0]]
 
 
 def test_a_long_run_is_drawn_by_day() -> None:
@@ -168,13 +170,13 @@ def test_plots_of_many_show_the_largest_and_stack_the_rest() -> None:
     result = run_of_many(gains_nano=(0,) * count, penalties_nano=penalties)
     drawing = drawing_of(result)
     traded = position_figure(drawing)
-    assert [each["name"] for each in traded.data] == ["m0", "m2", "m4", "m5", "m6", "m7"]
+    assert [trace["name"] for trace in traded.data] == ["m0", "m2", "m4", "m5", "m6", "m7"]
     paid = penalty_figure(drawing)
-    assert [each["name"] for each in paid.data] == ["m1", "m2", "m3", "m4", "m5", "3 others"]
+    assert [trace["name"] for trace in paid.data] == ["m1", "m2", "m3", "m4", "m5", "3 others"]
     assert paid.data[-1]["y"] == [pytest.approx(4e-6)]
     assert len(rows(paid.csv)) == count
     held = storage_figure(drawing)
-    assert [each["name"] for each in held.data] == ["m1", "m2", "m3"], "others have no storage"
+    assert [trace["name"] for trace in held.data] == ["m1", "m2", "m3"], "others have no storage"
     page = parsed(result)
     assert "Drawn are the 6 that trade most; the CSV has all." in words(page, "trade")
     assert "Drawn are" not in words(page_of(), "trade")

@@ -200,7 +200,7 @@ def test_money_and_energy_are_conserved(
         sums(lines, kind)[0] for kind in (LineKind.GRID_EXPORT, LineKind.GRID_IMPORT)
     )
     assert made - used == exported - imported
-    agreed_wh = sum(flow.energy_wh for each in agreements.values() for flow in each.sales)
+    agreed_wh = sum(flow.energy_wh for entry in agreements.values() for flow in entry.sales)
     assert sums(lines, LineKind.COMPENSATION)[0] == 2 * (agreed_wh - sold_wh)
 
 

@@ -130,7 +130,7 @@ def test_one_step_leaves_the_state_of_a_bid_with_one_loss(last: Phase) -> None:
     for bid in (ANN, one_step):
         bids = BIDS | {"ann": bid}
         bench = bargain_bench(*bids)
-        bench.accept(*(bench.microgrid(name, each) for name, each in bids.items()))
+        bench.accept(*(bench.microgrid(name, own_bid) for name, own_bid in bids.items()))
         if last > Phase.OPEN:
             bench.move(Phase.CLOSED)
             bench.accept(bench.clearing(certified(bids)))

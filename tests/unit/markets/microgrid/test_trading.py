@@ -60,28 +60,28 @@ def test_with_perfect_forecasts_the_day_costs_the_same_as_one_plan(tmp_path: Pat
     assert gained / NANO_PER_CURRENCY == pytest.approx(9102.126, abs=0.02)
     assert sum(slot.first_surplus_nano < 0 for slot in result.slots) == 2
     for slot in result.slots:
-        assert sum(one.transfer_nano for one in slot.agreements) == 0
+        assert sum(agreement.transfer_nano for agreement in slot.agreements) == 0
 
 
 def test_a_short_seller_pays_and_the_totals_balance(tmp_path: Path) -> None:
-    result, found = run(cut(microgrid_scenario(None), 8, 16), tmp_path / "ledger")
-    missing = [sum(slot.missing_wh[i] for slot in found.slots) for i in range(4)]
+    result, outcome = run(cut(microgrid_scenario(None), 8, 16), tmp_path / "ledger")
+    missing = [sum(slot.missing_wh[i] for slot in outcome.slots) for i in range(4)]
     assert missing[0] == missing[3] == 0, "MG1 and MG4 only buy"
     assert min(missing[1:3]) > 0
     assert all(
         (slot.penalty_nano[i] > 0) == (slot.missing_wh[i] > 0)
-        for slot in found.slots
+        for slot in outcome.slots
         for i in range(4)
     )
-    for slot, one in zip(result.slots, found.slots, strict=True):
-        assert sum(one.sent_wh) == sum(one.received_wh)
-        assert sum(one.sent_wh) + sum(one.missing_wh) == slot.state.traded_wh
+    for slot, slot_result in zip(result.slots, outcome.slots, strict=True):
+        assert sum(slot_result.sent_wh) == sum(slot_result.received_wh)
+        assert sum(slot_result.sent_wh) + sum(slot_result.missing_wh) == slot.state.traded_wh
 
 
 def test_small_microgrids_clear_in_whole_wh(tmp_path: Path) -> None:
     day = cut(microgrid_scenario(Path("rural-quarters")), 9, 15)
-    result, found = run(day, tmp_path / "ledger")
-    assert [slot.refused for slot in found.slots] == [""] * 6
+    result, outcome = run(day, tmp_path / "ledger")
+    assert [slot.refused for slot in outcome.slots] == [""] * 6
     assert sum(slot.state.traded_wh for slot in result.slots) > 10_000
 
 
@@ -96,11 +96,11 @@ def test_without_a_solution_nobody_trades_and_the_day_goes_on(
         return sound(*arguments)
 
     monkeypatch.setattr(proposal, "propose", fails_once)
-    result, found = run(cut(microgrid_scenario(None), 10, 14), tmp_path / "ledger")
-    assert [slot.refused for slot in found.slots] == ["", "no plan in whole Wh", "", ""]
-    without, state = found.slots[1], result.slots[1].state
+    result, outcome = run(cut(microgrid_scenario(None), 10, 14), tmp_path / "ledger")
+    assert [slot.refused for slot in outcome.slots] == ["", "no plan in whole Wh", "", ""]
+    without, state = outcome.slots[1], result.slots[1].state
     assert (without.agreements, state.trades, state.traded_wh) == ((), 0, 0)
-    assert without.content_uwh == found.slots[0].content_uwh, "storages rest"
+    assert without.content_uwh == outcome.slots[0].content_uwh, "storages rest"
     traded = [slot.state.traded_wh > 0 for slot in result.slots]
     assert traded == [True, False, True, True]
     start_s = result.slots[1].slot.start_s
@@ -114,13 +114,13 @@ def test_storages_go_on_from_one_day_to_the_next(tmp_path: Path) -> None:
     day = cut(microgrid_scenario(None), 9, 17)
     assert isinstance(day.profiles, Profiles)
     halves = replace(day.profiles, days=((0, 4), (4, 8)))
-    result, found = run(replace(day, profiles=halves, days=2), tmp_path / "ledger")
+    result, outcome = run(replace(day, profiles=halves, days=2), tmp_path / "ledger")
     assert {bill.day for bill in result.bills} == {"2024-06-01", "2024-06-02"}
-    assert found.slots[3].content_uwh != tuple(
+    assert outcome.slots[3].content_uwh != tuple(
         site_of(member).storage.content_start_uwh  # type: ignore[union-attr]
         for member in day.members
     )
-    for before, after in zip(found.slots, found.slots[1:], strict=False):
+    for before, after in zip(outcome.slots, outcome.slots[1:], strict=False):
         for number, member in enumerate(day.members):
             store = site_of(member).storage
             agreed = after.agreements[number]
@@ -134,11 +134,11 @@ def test_a_microgrid_without_funds_does_not_bid_and_the_others_clear(tmp_path: P
     day = cut(microgrid_scenario(None), 10, 12)
     poor = replace(day.members[1], account=replace(day.members[1].account, deposit_micro=0))
     members = (day.members[0], poor, *day.members[2:])
-    result, found = run(replace(day, members=members), tmp_path / "ledger")
+    result, outcome = run(replace(day, members=members), tmp_path / "ledger")
     assert result.receipts["INSUFFICIENT_FUNDS"] == 2
     (remark,) = result.remarks
     assert remark.startswith(f"{poor.participant_id}: 2 bids were refused because its ")
-    assert [slot.refused for slot in found.slots] == ["", ""]
-    for slot in found.slots:
+    assert [slot.refused for slot in outcome.slots] == ["", ""]
+    for slot in outcome.slots:
         assert (slot.sent_wh[1], slot.received_wh[1]) == (0, 0)
         assert sum(slot.sent_wh) > 0

@@ -41,6 +41,6 @@ def test_a_slot_is_cleared_by_lots_of_its_members() -> None:
     bought_wh = np.bincount(trades.bid, trades.energy_wh, 5).tolist()
     for name, energy_wh in zip(BUYERS, bought_wh, strict=True):
         contracts = bench.contracts(name) if energy_wh else []
-        assert sum(one.energy_wh for one in contracts) == energy_wh
-        assert all(one.side == Side.BID for one in contracts)
+        assert sum(contract.energy_wh for contract in contracts) == energy_wh
+        assert all(contract.side == Side.BID for contract in contracts)
     assert bench.slot().turnover_nano == trades.payment_nano.sum()

@@ -31,9 +31,9 @@ class Part(NamedTuple):
 
 def side(book: str, parts: list[Part]) -> Orders:
     return Orders.of(
-        price_micro_per_kwh=[one.price for one in parts],
-        energy_wh=[one.energy_wh for one in parts],
-        senders=Senders(book, [one.sender for one in parts]),
+        price_micro_per_kwh=[part.price for part in parts],
+        energy_wh=[part.energy_wh for part in parts],
+        senders=Senders(book, [part.sender for part in parts]),
     )
 
 
@@ -53,7 +53,7 @@ def gain(
     mine = rows >= len(others[buys])
     energy = int(trades.energy_wh[mine].sum())
     money = int(np.dot(trades.energy_wh[mine], trades.price_sum_micro_per_kwh[mine]))
-    units = [one.price for one in worth for _ in range(one.energy_wh)]
+    units = [part.price for part in worth for _ in range(part.energy_wh)]
     units = sorted(units, reverse=buys) + [0 if buys else HIGH] * energy
     value = 2 * sum(units[:energy])
     return value - money if buys else money - value

@@ -75,7 +75,7 @@ def test_orders_rest_until_they_are_filled() -> None:
     slot = bench.slot()
     assert (slot.orders, slot.trades, slot.traded_wh) == (3, 2, 5 * KWH)
     assert slot.turnover_nano == 5 * KWH * 150_000
-    assert [(one.trade, one.order_nonce) for one in bench.contracts("bob")] == [
+    assert [(contract.trade, contract.order_nonce) for contract in bench.contracts("bob")] == [
         (0, nonce),
         (1, nonce),
     ]
@@ -224,7 +224,7 @@ def test_ordering_too_much_and_cancelling_the_rest_does_not_pay() -> None:
             another_gate(bench)
             bench.accept(bench.cancel("bob", nonce))
         bench.walk(Phase.CLEARED)
-        assert [one.energy_wh for one in bench.contracts("bob")] == [KWH]
+        assert [contract.energy_wh for contract in bench.contracts("bob")] == [KWH]
         finish(bench, ann=2 * KWH, bob=-KWH, cem=-10 * KWH)
         energies.append(bench.bill("bob").bought_wh)
     assert energies[0] == energies[1] < KWH // 2
@@ -237,7 +237,7 @@ def test_sealed_orders_at_later_gates() -> None:
     bench.accept(*(bench.seal("bob", order) for order in orders[:2]))
     nonces = [seal.nonce for seal in bench.seals("bob")]
     bench.move(Phase.CLOSED)
-    bench.accept(*(bench.reveal("bob", *each) for each in zip(nonces, orders, strict=False)))
+    bench.accept(*(bench.reveal("bob", *pair) for pair in zip(nonces, orders, strict=False)))
     bench.move(Phase.REVEALED)
     bench.move(Phase.CLEARED)
     bench.move(Phase.OPEN)

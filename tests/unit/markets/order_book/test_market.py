@@ -49,7 +49,7 @@ def test_trades_have_the_market_s_own_prices_up_to_the_bill(name: str) -> None:
         assert contract.price_sum_micro_per_kwh == 2 * price
     assert bench.slot().turnover_nano == sum(paid)
     bench.walk(Phase.DELIVERED)
-    needs = [bench.reading(*each) for each in zip(("ann", "bob"), energies, strict=True)]
+    needs = [bench.reading(*pair) for pair in zip(("ann", "bob"), energies, strict=True)]
     bench.accept(*needs, bench.reading("cem", 0, 700))
     bench.walk(Phase.FINAL)
     assert bench.bill("cem").total_nano == sum(paid)

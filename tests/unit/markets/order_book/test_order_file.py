@@ -197,13 +197,13 @@ def test_reading_twice_gives_the_same(tmp_path: Path) -> None:
     rows = [f"x{k},ann,{k % 3},{('bid', 'offer')[k % 2]},{50 + k},{1 + k}" for k in range(20)]
     first = read(tmp_path, "\n".join([HEADER, *rows]))
     again = read(tmp_path, "\n".join([HEADER, *reversed(rows)]))
-    for one, other in zip(first.books, again.books, strict=True):
-        assert (one.slot, one.bid_ids, one.offer_ids) == (
+    for book, other in zip(first.books, again.books, strict=True):
+        assert (book.slot, book.bid_ids, book.offer_ids) == (
             other.slot,
             other.bid_ids,
             other.offer_ids,
         )
-        assert values(one.bids) == values(other.bids)
+        assert values(book.bids) == values(other.bids)
 
 
 # Refusals

@@ -53,7 +53,11 @@ def test_the_book_shows_the_trade_prices(mechanism: str) -> None:
     assert paid["y"] == PRICES[mechanism]
     assert (paid["x"][0], paid["x"][-1]) == (0, 2)
     assert trace(book, "Clearing point")["y"] == paid["y"][-1:]
-    (note,) = (each["text"] for each in book["layout"]["annotations"] if "traded" in each["text"])
+    (note,) = (
+        annotation["text"]
+        for annotation in book["layout"]["annotations"]
+        if "traded" in annotation["text"]
+    )
     assert ("at 0.1600" if mechanism == "uniform" else "mean 0.") in plain(note)
 
 

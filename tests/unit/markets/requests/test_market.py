@@ -22,7 +22,7 @@ SUNS = [f"sun-{number}" for number in range(10)]
 
 
 def traded_wh(bench: RequestBench, name: str, side: Side) -> list[int]:
-    return [one.energy_wh for one in bench.contracts(name) if one.side == side]
+    return [contract.energy_wh for contract in bench.contracts(name) if contract.side == side]
 
 
 def test_equal_offers_share_a_request_to_the_watt_hour() -> None:
@@ -77,9 +77,13 @@ def test_a_turnover_overflow_does_not_stall_the_slot() -> None:
     dear = msgspec.structs.replace(TARIFF, retail_micro_per_kwh=QUANTITY_MAX)
     slot_s, most = SLOT + LENGTH_S, QUANTITY_MAX - dear.network_fee_micro_per_kwh
     bench.open(first_s=slot_s, prices=dear)
-    bench.accept(*(request(bench, one, QUANTITY_MAX, most, slot_s=slot_s) for one in names[:4]))
+    bench.accept(
+        *(request(bench, member, QUANTITY_MAX, most, slot_s=slot_s) for member in names[:4])
+    )
     bench.move(Phase.CLOSED, first_s=slot_s)
-    bench.accept(*(supply(bench, one, QUANTITY_MAX, most, slot_s=slot_s) for one in names[4:]))
+    bench.accept(
+        *(supply(bench, member, QUANTITY_MAX, most, slot_s=slot_s) for member in names[4:])
+    )
     bench.move(Phase.CLEARED, first_s=slot_s)
     assert (bench.slot(slot_s).trades, bench.slot(slot_s).orders) == (0, 8)
 
@@ -115,7 +119,7 @@ def test_a_slot_has_as_many_gates_as_the_operator_gives_it() -> None:
     bench = RequestBench("ann", "ben", "sol")
     bench.gate({"ann": (300, MOST)}, {"sol": (500, 100_000)})
     bench.gate({"ben": (300, MOST)}, {"sol": (200, 120_000)})
-    assert [one.trade for one in bench.contracts("sol")] == [0, 1]
+    assert [contract.trade for contract in bench.contracts("sol")] == [0, 1]
     assert (bench.slot().trades, bench.slot().traded_wh, bench.slot().orders) == (2, 500, 4)
     bench.settle({"ann": -300, "ben": -300, "sol": 500})
     assert bench.bill("sol").total_nano == 300 * 100_000 + 200 * 120_000
@@ -259,7 +263,7 @@ def test_curtailment_does_not_reduce_the_remaining_volume() -> None:
     """Sol feeds in 100 Wh less, as the line asks; the other 200 Wh count."""
     bench = RequestBench("ann", "ben", "sol")
     bench.gate({"ann": (200, MOST), "ben": (100, MOST)}, {"sol": (300, 100_000)})
-    cut = next(one.trade for one in bench.contracts("ben"))
+    cut = next(contract.trade for contract in bench.contracts("ben"))
     bench.accept(bench.curtailment((cut, 100, "line-7")))
     bench.settle({"ann": -200, "ben": -100, "sol": 200})
     assert (bench.bill("ann").bought_wh, bench.bill("ben").bought_wh) == (200, 0)

@@ -99,7 +99,9 @@ yesterday,a,1,0
     with pytest.raises(InputError) as error:
         read_metered(written(tmp_path, text), UTC)
     result = complaints(error)
-    assert [each.partition(": ")[0] for each in result] == [f"meters.csv:{n}" for n in range(2, 7)]
+    assert [message.partition(": ")[0] for message in result] == [
+        f"meters.csv:{n}" for n in range(2, 7)
+    ]
     for words, complaint in zip(
         ("'yesterday' is no time", "has no meter", "'-1'", "'much'", "'99999999999'"),
         result,

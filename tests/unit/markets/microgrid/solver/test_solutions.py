@@ -56,11 +56,11 @@ def test_both_solvers_find_one_cost(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
     near = 1e-6 * price * energy * programme.constants[..., 0].size
-    solution = [solve(programme) for solve in (by_piqp, by_clarabel)]
-    for one in solution:
-        if is_good(programme, one):
-            assert one.cost == pytest.approx(solve_together(programme).cost, abs=near)
-    assert any(is_good(programme, one, GAP_LAST) for one in solution)
+    solutions = [solve(programme) for solve in (by_piqp, by_clarabel)]
+    for attempt in solutions:
+        if is_good(programme, attempt):
+            assert attempt.cost == pytest.approx(solve_together(programme).cost, abs=near)
+    assert any(is_good(programme, attempt, GAP_LAST) for attempt in solutions)
 
 
 def rounded_bounds(solved: Programme, found: Solution) -> np.ndarray:
@@ -177,7 +177,9 @@ def test_a_scaled_window_has_a_scaled_plan_and_cost() -> None:
         )
         for bid in bids
     ]
-    once, thrice = (solve_together(programme_of(*one)) for one in ((terms, bids), (tripled, dear)))
+    once, thrice = (
+        solve_together(programme_of(*inputs)) for inputs in ((terms, bids), (tripled, dear))
+    )
     assert thrice.cost == pytest.approx(3 * once.cost, rel=1e-9)
 
 
@@ -198,7 +200,7 @@ def test_a_failed_solver_is_followed_by_the_next(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(solving, "clarabel_point", broken)
     with pytest.raises(SolveError, match=r"PIQP: BROKEN after 7.*Clarabel") as failure:
         solve_together(programme)
-    assert [one.solver for one in failure.value.attempts] == ["PIQP", "Clarabel"]
+    assert [attempt.solver for attempt in failure.value.attempts] == ["PIQP", "Clarabel"]
 
 
 def test_order_of_microgrids_permutes_plan_and_duals() -> None:

@@ -265,8 +265,8 @@ def test_totals_beyond_64_bits_are_a_named_refusal(pairs: int) -> None:
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys)
     markets = [
-        replace(one, rules=replace(one.rules, fee_payer=FeePayer.EACH_BUYER))
-        for one in genesis.markets
+        replace(entry, rules=replace(entry.rules, fee_payer=FeePayer.EACH_BUYER))
+        for entry in genesis.markets
     ]
     bench = Bench(replace(genesis, markets=markets), keys)
     buyers, sellers = [f"b{i}" for i in range(pairs)], [f"s{i}" for i in range(pairs)]

@@ -586,7 +586,7 @@ def test_sealed_or_open_the_same_orders_clear_in_the_same_way(seed: int, tie: Ti
                 )
         bench.walk(Phase.CLOSED)
         if deposit_nano:
-            bench.accept(*(bench.reveal(*one) for one in reversed(shown)))
+            bench.accept(*(bench.reveal(*arguments) for arguments in reversed(shown)))
         ends.append([bench.orders(member) for member in members])
         bench.walk(Phase.CLEARED)
         ends[-1] += [bench.contracts(member) for member in members]
