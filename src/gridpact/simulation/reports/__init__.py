@@ -1,1 +1,1 @@
-"""What a run came to, for people and for other tools: pages, terminal, JSON, CSV, Parquet."""
+"""Reports of a simulation run: HTML pages, terminal output, JSON, CSV and Parquet."""

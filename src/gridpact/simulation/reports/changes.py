@@ -1,4 +1,4 @@
-"""What changed bills after they had been issued: readings, contracts not kept, premiums."""
+"""Changes to issued bills: corrected readings, contract penalties and premiums."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import BillLine
 
 PENALTIES = frozenset({LineKind.DAMAGES, LineKind.FINE, LineKind.FINE_SHARE})
-"""Lines for contracts between two members that were not kept."""
+"""Bill line kinds that result from unfulfilled bilateral contracts."""
 
 
 def penalties_nano(lines: Iterable[BillLine]) -> int:

@@ -1,4 +1,4 @@
-"""What a reader can type to check a run: the same commands on the page and on the terminal."""
+"""Shell commands that verify a run, as shown in the HTML report and in the terminal."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ NO_LEDGER = (
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """One line for a shell."""
+    """Shell command with a description."""
 
     purpose: str
-    """What it does, as a heading."""
+    """Description of the command, used as a heading."""
     words: tuple[str, ...]
-    """Program, options and values; an option stands in one word with its value."""
+    """Program, options and values; an option and its value form one item."""
 
     @property
     def line(self) -> str:
@@ -30,7 +30,7 @@ class Command:
         return " ".join(self.words)
 
     def broken(self, width: int) -> str:
-        """Break the command between words, into as many lines as the width needs."""
+        """Wrap the command to `width` with backslash continuations, breaking only between items."""
         lines = [self.words[0]]
         for word in self.words[1:]:
             if len(lines[-1]) + len(word) + len("  \\") > width:
@@ -42,9 +42,9 @@ class Command:
 
 
 def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command]:
-    """Return commands that audit everything, prove one bill, and verify the proof.
+    """Return commands that audit the ledger, prove one bill and verify the proof.
 
-    Like all commands here, none for a run without a ledger.
+    Like the other functions here, it returns no commands for a run without a ledger.
     """
     if result.ledger.path is None:
         return []
@@ -54,33 +54,35 @@ def checking_commands(result: RunResult, program: str = PROGRAM) -> list[Command
         participant = result.bills[0].participant_id
         day = max(bill.day for bill in result.bills if bill.participant_id == participant)
         claim = f"--bill {participant}"
-        if any((each.participant_id, each.day) == (participant, day) for each in result.credits):
-            # The bill as issued is not what is due any more.
+        if any(
+            (credit.participant_id, credit.day) == (participant, day) for credit in result.credits
+        ):
+            # The bill was corrected, so the credit note holds the amount that is due.
             claim = f"--state {shlex.quote(credit_key(participant, day))}"
         purposes = "Prove one member's bill", "Verify the proof, without the ledger"
-        commands += _proof_commands(result, claim, f"{participant}.proof", program, purposes)
+        commands += _build_proof_commands(result, claim, f"{participant}.proof", program, purposes)
     return commands
 
 
 def bill_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
-    """Prove the bill of a day, then verify the proof without the ledger."""
+    """Return commands that prove a day's bill and verify the proof without the ledger."""
     claim = f"--bill {shlex.quote(participant)} --day {day}"
-    return _proof_commands(result, claim, f"{participant}-{day}.proof")
+    return _build_proof_commands(result, claim, f"{participant}-{day}.proof")
 
 
 def credit_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
-    """Prove what corrections made of a day's bill; otherwise as `bill_commands`."""
+    """Return commands that prove and verify the credit note for a day's bill."""
     claim = f"--state {shlex.quote(credit_key(participant, day))}"
-    return _proof_commands(result, claim, f"{participant}-{day}-corrected.proof")
+    return _build_proof_commands(result, claim, f"{participant}-{day}-corrected.proof")
 
 
 def use_commands(result: RunResult, participant: str, day: str) -> tuple[Command, ...]:
-    """Prove what a member used on a day and which certificates cover it; as `bill_commands`."""
+    """Return commands that prove and verify a member's daily consumption and its certificates."""
     claim = f"--use {shlex.quote(participant)} --day {day}"
-    return _proof_commands(result, claim, f"{participant}-{day}-use.proof")
+    return _build_proof_commands(result, claim, f"{participant}-{day}-use.proof")
 
 
-def _proof_commands(
+def _build_proof_commands(
     result: RunResult,
     claim: str,
     file: str,

@@ -1,4 +1,4 @@
-"""Files of a run written again without one participant, whose data must go."""
+"""Erasure of one participant's data from the output files of a run."""
 
 from __future__ import annotations
 
@@ -15,39 +15,43 @@ from gridpact.core.text.markup import tag
 from gridpact.simulation.reports.member.page import FOLDER, page_name
 
 COLUMN = "participant"
-"""Of a CSV file, the only column that names members."""
+"""The only CSV column that identifies members."""
 _PARTS = (
     r"<details><summary>[^<]+</summary>.*?</details>",
     r"<tr\b.*?</tr>",
     r"<li\b.*?</li>",
     r'%0A(?:(?!%0A)[^"])*',
 )
-"""Of a page, what belongs to one member: its bill's lines, rows of tables, of lists, and of files
-inside links. A section's summary is a heading, so the first leaves sections alone."""
+"""Patterns of page elements that belong to one member: its bill lines, table rows, list items and
+rows of files embedded in links. A section's summary contains a heading element, so the first
+pattern does not match sections."""
 _DATA = re.compile(r'(<script type="application/json" id="page-data">)(.*?)(</script>)', re.DOTALL)
 
 
 def names(text: str, participant: str) -> bool:
-    """Tell whether a text names a participant, or one of its meters, by its id as a word.
+    """Return whether a text contains the id of a participant, or of its meters, as a word.
 
-    Links hold files in which a line's end is written %0A.
+    In files that are embedded in links, a line break is encoded as %0A.
 
     >>> names("ann-2 pays", "ann"), names("to ann.", "ann"), names("%0Aann.meter,7", "ann")
     (False, True, True)
     """
-    return participant in text and _word(participant).search(text) is not None
+    return participant in text and _compile_id_pattern(participant).search(text) is not None
 
 
-def _word(participant: str) -> re.Pattern[str]:
+def _compile_id_pattern(participant: str) -> re.Pattern[str]:
     return re.compile(rf"(?:(?<![\w.-])|(?<=%0A)){re.escape(participant)}(?![\w-])")
 
 
 def file_names(path: Path, participant: str) -> bool:
-    """Tell whether a file names a participant; one that cannot be read here counts as doing so."""
+    """Return whether a file mentions a participant."""
     if path.parent.name == FOLDER:
         if path.name == page_name(participant):
             return True
-        return _deal_with(participant).search(path.read_text("utf-8", "replace")) is not None
+        return (
+            _compile_contract_row_pattern(participant).search(path.read_text("utf-8", "replace"))
+            is not None
+        )
     if path.suffix == ".parquet":
         import polars as pl
 
@@ -63,20 +67,21 @@ def file_names(path: Path, participant: str) -> bool:
             return any(names(book.read(name).decode(), participant) for name in book.namelist())
     text = path.read_bytes().decode(errors="replace")
     if path.suffix == ".csv":
-        return _rows_without(text, participant) != text
+        return _erase_csv_rows(text, participant) != text
     return names(text, participant)
 
 
 def write_without(path: Path, participant: str) -> bool:
-    """Write a table or page again without what is about a participant.
+    """Rewrite a table or page without the data of a participant.
 
-    Sums over all members stay as they are.
+    Totals over all members are unchanged.
 
     Returns:
-        False when the file cannot be kept: it is about nobody else, of another kind, or the id is
-        a number or word that also stands where no member is meant.
+        False if the file cannot be kept: it is only about this participant, its type is not
+        supported, or the id is a number or word that also occurs with another meaning.
+
     Raises:
-        StoreError: the disk refused; the file is as it was.
+        StoreError: the write failed; the file is unchanged.
     """
     if path.suffix == ".parquet":
         import polars as pl
@@ -92,70 +97,70 @@ def write_without(path: Path, participant: str) -> bool:
         return False
     text = path.read_bytes().decode(errors="replace")
     if path.parent.name == FOLDER:
-        write_atomically(path, _deal_with(participant).sub("", text).encode())
+        write_atomically(path, _compile_contract_row_pattern(participant).sub("", text).encode())
         return True
     if path.suffix == ".csv":
-        shorter = _rows_without(text, participant)
+        redacted = _erase_csv_rows(text, participant)
     elif path.suffix == ".md":
-        shorter = _lines_without(text, participant)
+        redacted = _erase_markdown_rows(text, participant)
     else:
-        shorter = _page_without(text, participant)
-    others_lost = _pages_linked(text) - _pages_linked(shorter) - {page_name(participant)}
-    if others_lost or (path.suffix != ".csv" and names(shorter, participant)):
+        redacted = _erase_from_page(text, participant)
+    others_lost = _find_linked_pages(text) - _find_linked_pages(redacted) - {page_name(participant)}
+    if others_lost or (path.suffix != ".csv" and names(redacted, participant)):
         return False
-    write_atomically(path, shorter.encode())
+    write_atomically(path, redacted.encode())
     return True
 
 
-def _deal_with(participant: str) -> re.Pattern[str]:
-    """Match rows of another member's page that are about contracts with a participant.
+def _compile_contract_row_pattern(participant: str) -> re.Pattern[str]:
+    """Return a pattern for the rows about contracts with a participant on another member's page.
 
-    Nothing else there names others, and a number that is also an id must stay.
+    Nothing else on such a page names other members, and a number that equals an id must be kept.
     """
     row = tag("tr", data_with=participant).removesuffix("></tr>")
     return re.compile(rf"{re.escape(row)}>.*?</tr>", re.DOTALL)
 
 
-def _pages_linked(page: str) -> set[str]:
+def _find_linked_pages(page: str) -> set[str]:
     return set(re.findall(rf'href="{FOLDER}/([^"]+)"', page))
 
 
-def _rows_without(table: str, participant: str) -> str:
+def _erase_csv_rows(table: str, participant: str) -> str:
     """Drop the rows of a CSV file about a participant."""
     header, *rows = table.splitlines(keepends=True) or [""]
     columns = next(csv.reader([header]), [])
     if COLUMN not in columns:
         return table
-    place, shown = columns.index(COLUMN), cell_text(participant)
-    return "".join([header, *(row for row in rows if next(csv.reader([row]))[place] != shown)])
+    index, cell = columns.index(COLUMN), cell_text(participant)
+    return "".join([header, *(row for row in rows if next(csv.reader([row]))[index] != cell)])
 
 
-def _lines_without(report: str, participant: str) -> str:
-    """Drop the rows of a report's tables that begin with a participant."""
+def _erase_markdown_rows(report: str, participant: str) -> str:
+    """Drop the rows of Markdown tables that begin with a participant's id."""
     lines = re.sub(rf"^\| {re.escape(participant)} \|.*\n", "", report, flags=re.MULTILINE)
-    return re.sub(r"^    .*$", _without_example(participant), lines, flags=re.MULTILINE)
+    return re.sub(r"^    .*$", _make_id_replacer(participant), lines, flags=re.MULTILINE)
 
 
-def _without_example(participant: str) -> Callable[[re.Match[str]], str]:
-    """Return what puts MEMBER into a command that names the participant as an example."""
-    return lambda command: _word(participant).sub("MEMBER", command[0])
+def _make_id_replacer(participant: str) -> Callable[[re.Match[str]], str]:
+    """Return a replacement function that substitutes MEMBER for the id in an example command."""
+    return lambda command: _compile_id_pattern(participant).sub("MEMBER", command[0])
 
 
-def _page_without(page: str, participant: str) -> str:
+def _erase_from_page(page: str, participant: str) -> str:
     """Drop rows about a participant, and plots that show it."""
     for part in _PARTS:
         page = re.sub(
             part, lambda m: "" if names(m[0], participant) else m[0], page, flags=re.DOTALL
         )
-    page = re.sub(r"<pre>.*?</pre>", _without_example(participant), page, flags=re.DOTALL)
-    found = _DATA.search(page)
-    if found is None:
+    page = re.sub(r"<pre>.*?</pre>", _make_id_replacer(participant), page, flags=re.DOTALL)
+    data_match = _DATA.search(page)
+    if data_match is None:
         return page
-    data = json.loads(found[2])
-    shown = data["figures"]
-    gone = [name for name, plot in shown.items() if names(json.dumps(plot), participant)]
-    for name in gone:
-        del shown[name]
+    data = json.loads(data_match[2])
+    figures = data["figures"]
+    erased = [name for name, plot in figures.items() if names(json.dumps(plot), participant)]
+    for name in erased:
+        del figures[name]
         page = re.sub(
             rf'<figure><div id="plot-{re.escape(name)}".*?</figure>',
             "<p>The plot here named a member who was forgotten.</p>",

@@ -1,4 +1,4 @@
-"""The few lines that say what a run came to: the same at the terminal and in `report.md`."""
+"""Key figures of a run, as shown both in the terminal and in `report.md`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ DOT = "\N{MIDDLE DOT}"
 
 
 def heading_of(result: RunResult) -> str:
-    """Name scenario, days, members, slots, engine."""
+    """Return a heading with the scenario, days, member count, slot count and engine."""
     scenario = result.scenario
     return f" {DOT} ".join(
         (
@@ -44,20 +44,20 @@ def heading_of(result: RunResult) -> str:
 
 
 def facts_of(result: RunResult) -> dict[str, str]:
-    """Return volumes, price, grid, homes, corrections, ledger, residuals, time, if any."""
+    """Return the run's key figures by label, omitting those that do not apply."""
     totals = totals_of(result)
     market = market_report(result)
-    used = {
+    energy_facts = {
         market.consumption.capitalize(): f"{kwh_text(totals.load_wh)} kWh; "
         f"{market.generation} {kwh_text(totals.pv_wh)} kWh; "
         f"from grid {kwh_text(totals.grid_import_wh)} kWh, "
         f"to grid {kwh_text(totals.grid_export_wh)} kWh",
     }
-    whole = {"Rules": market.rules} | market.facts() | used
-    return whole | _physical_facts(result) | _recorded_facts(result)
+    market_facts = {"Rules": market.rules} | market.facts() | energy_facts
+    return market_facts | _collect_physical_facts(result) | _collect_ledger_facts(result)
 
 
-def _physical_facts(result: RunResult) -> dict[str, str]:
+def _collect_physical_facts(result: RunResult) -> dict[str, str]:
     facts = {}
     grid = grid_totals(result)
     if grid is not None:
@@ -71,12 +71,12 @@ def _physical_facts(result: RunResult) -> dict[str, str]:
             f"loading up to {real_text(grid.loading_max_percent, 1)}{NO_BREAK}%, "
             f"losses {energy_text(grid.losses_wh)}{solved}"
         )
-        cut = "nothing"
+        curtailed = "nothing"
         if grid.cuts or grid.curtailed_wh:
             at = f", most at {grid.most_cut_at}" if grid.most_cut_at else ""
-            cut = f"{energy_text(grid.curtailed_wh)} of {counted(grid.cuts, 'trade')}{at}"
-        broken = counted(grid.violations, "limit") + " broken all the same"
-        facts["Curtailed"] = f"{cut}; {broken}" if grid.violations else cut
+            curtailed = f"{energy_text(grid.curtailed_wh)} of {counted(grid.cuts, 'trade')}{at}"
+        violations = counted(grid.violations, "limit") + " broken all the same"
+        facts["Curtailed"] = f"{curtailed}; {violations}" if grid.violations else curtailed
     if result.homes:
         into_wh = sum(home.charged_wh for home in result.homes)
         out_wh = sum(home.discharged_wh for home in result.homes)
@@ -105,7 +105,7 @@ def _physical_facts(result: RunResult) -> dict[str, str]:
             f"{real_text(errors.naive_mae_wh, 1)} Wh naive; skill {skill}{NO_BREAK}%"
         )
     if result.credits:
-        change = sum(each.note.change.total_nano for each in result.credits)
+        change = sum(credit.note.change.total_nano for credit in result.credits)
         facts["Corrections"] = (
             f"{credits_sentence(result)}, by "
             f"{money_with_code(change, result.scenario.currency, signed=True)} together"
@@ -114,38 +114,38 @@ def _physical_facts(result: RunResult) -> dict[str, str]:
 
 
 def origins_sentence(result: RunResult) -> str:
-    """Say how much of what members bought from each other was near, and how much green."""
-    bought_wh = sum(one.bought_wh for one in result.origins)
-    near = percent_text(sum(one.near_wh for one in result.origins), bought_wh)
-    words = f"{near} of what members bought came from their own area"
+    """Describe the local and the certified share of the energy bought from members."""
+    bought_wh = sum(origin.bought_wh for origin in result.origins)
+    near = percent_text(sum(origin.near_wh for origin in result.origins), bought_wh)
+    sentence = f"{near} of what members bought came from their own area"
     if result.certificates is None:
-        return words
-    green = percent_text(sum(one.green_wh for one in result.origins), bought_wh)
-    return f"{words}, {green} from certified plants"
+        return sentence
+    green = percent_text(sum(origin.green_wh for origin in result.origins), bought_wh)
+    return f"{sentence}, {green} from certified plants"
 
 
 def certificates_sentence(found: CertificateResult) -> str:
-    """Say what was issued and retired, and how much of the use that matches."""
+    """Describe the certificates issued and retired, and the share of consumption they match."""
     unit = (
         "Wh"
         if found.certificate_wh == 1
         else f"certificates of {kwh_text(found.certificate_wh)} kWh"
     )
     issued, retired = found.total("issued"), found.total("retired")
-    words = f"{count_text(issued)} {unit} issued, {count_text(retired)} retired"
+    sentence = f"{count_text(issued)} {unit} issued, {count_text(retired)} retired"
     if found.matched_permille is None:
-        return words
+        return sentence
     share = real_text(found.matched_permille / 10, 1)
-    return f"{words}; {share}{NO_BREAK}% of consumption matched in the same slot"
+    return f"{sentence}; {share}{NO_BREAK}% of consumption matched in the same slot"
 
 
-def _carbon_residual(result: RunResult) -> str:
+def _format_carbon_residual(result: RunResult) -> str:
     if result.carbon is None:
         return ""
     return f", carbon {count_text(result.carbon.residual_ug)} \N{MICRO SIGN}g"
 
 
-def _recorded_facts(result: RunResult) -> dict[str, str]:
+def _collect_ledger_facts(result: RunResult) -> dict[str, str]:
     timings = result.timings_s
     currency = result.scenario.currency
     grid = f", power flow {seconds_text(timings['grid'])}" if timings.get("grid") else ""
@@ -157,7 +157,7 @@ def _recorded_facts(result: RunResult) -> dict[str, str]:
         **({"Market root": ledger.market_state_root} if ledger.path is not None else {}),
         "Residuals": f"energy {count_text(result.energy_residual_wh)} Wh, "
         f"money {count_text(result.money_residual_nano)} nano-{currency}"
-        f"{_carbon_residual(result)}",
+        f"{_format_carbon_residual(result)}",
         "Time": f"{seconds_text(elapsed_s(result))}, of which clearing "
         f"{seconds_text(timings.get('clearing', 0.0))}{grid}",
     }

@@ -1,4 +1,4 @@
-"""`report.md`: what the terminal says and the top of the tables, readable on a forge."""
+"""Markdown report (`report.md`): the terminal summary and the first rows of the main tables."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from gridpact.simulation.reports.physics import (
 from gridpact.simulation.reports.totals import accounts_of, as_shown, bill_digits
 
 ROWS_SHOWN = 10
-"""Of each table; the whole ones are in files of their own."""
+"""Rows shown per table; the complete tables are in separate files."""
 _ELSEWHERE = (
     "Plots and everything else are in `report.html`, all rows in `tables/*.parquet`, "
     "`bills.csv` and `slots.csv`."
@@ -39,7 +39,7 @@ def write_markdown(result: RunResult, path: Path) -> None:
     """Write `report.md` of a run.
 
     Raises:
-        StoreError: the disk refused; what was at `path` before is still there.
+        StoreError: the write failed; the previous content of `path` is intact.
     """
     write_atomically(path, report_markdown(result).encode(errors="replace"))
 
@@ -58,15 +58,15 @@ def report_markdown(result: RunResult) -> str:
     parts = [
         f"# {escaped(heading_of(result))}",
         *(escaped(sentence) for sentence in sentences if sentence),
-        _table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
-        _table([Heading("What", holds="words"), Heading("How much", holds="words")], facts),
-        *_grid(result),
-        *_bills(result),
-        *_top("Corrections", *corrected_bills(result, {})),
-        *_remarks(result),
+        _format_table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
+        _format_table([Heading("What", holds="words"), Heading("How much", holds="words")], facts),
+        *_format_grid(result),
+        *_format_bills(result),
+        *_format_top_rows("Corrections", *corrected_bills(result, {})),
+        *_format_warnings(result),
         "## Check it",
         *(
-            [f"{each.purpose}:\n\n    {each.line}" for each in checking_commands(result)]
+            [f"{command.purpose}:\n\n    {command.line}" for command in checking_commands(result)]
             or [NO_LEDGER]
         ),
         _ELSEWHERE,
@@ -83,23 +83,30 @@ def escaped(text: str) -> str:
     return _SPECIAL.sub(r"\\\1", " ".join(text.split()))
 
 
-def _table(headings: Sequence[Heading], rows: Iterable[Sequence[str]]) -> str:
-    titles = (f"{each.title}, {each.unit}" if each.unit else each.title for each in headings)
+def _format_table(headings: Sequence[Heading], rows: Iterable[Sequence[str]]) -> str:
+    titles = (
+        f"{heading.title}, {heading.unit}" if heading.unit else heading.title
+        for heading in headings
+    )
     lines = [titles, *rows]
-    shown = ["| " + " | ".join(escaped(cell) for cell in line) + " |" for line in lines]
-    shown.insert(1, "|" + "|".join("---" if each.holds else "---:" for each in headings) + "|")
-    return "\n".join(shown)
+    formatted = ["| " + " | ".join(escaped(cell) for cell in line) + " |" for line in lines]
+    formatted.insert(
+        1, "|" + "|".join("---" if heading.holds else "---:" for heading in headings) + "|"
+    )
+    return "\n".join(formatted)
 
 
-def _top(title: str, headings: Sequence[Heading], rows: Sequence[Sequence[str]]) -> list[str]:
-    """Write a titled table with its first rows and their number; nothing without rows."""
+def _format_top_rows(
+    title: str, headings: Sequence[Heading], rows: Sequence[Sequence[str]]
+) -> list[str]:
+    """Format a titled table with its first rows and the row count; empty if there are no rows."""
     if not rows:
         return []
-    named = title if len(rows) <= ROWS_SHOWN else f"{title}: {ROWS_SHOWN} of {len(rows):,}"
-    return [f"## {named}", _table(headings, rows[:ROWS_SHOWN])]
+    heading = title if len(rows) <= ROWS_SHOWN else f"{title}: {ROWS_SHOWN} of {len(rows):,}"
+    return [f"## {heading}", _format_table(headings, rows[:ROWS_SHOWN])]
 
 
-def _grid(result: RunResult) -> list[str]:
+def _format_grid(result: RunResult) -> list[str]:
     branches: list[Sequence[str]] = [
         (branch, real_text(loading, 1)) for branch, loading in fullest_branches(result, ROWS_SHOWN)
     ]
@@ -108,23 +115,23 @@ def _grid(result: RunResult) -> list[str]:
         for bus, lowest, highest in farthest_buses(result, ROWS_SHOWN)
     ]
     return [
-        *_top(
+        *_format_top_rows(
             "Branches loaded most",
             [Heading("Branch", holds="words"), Heading("Highest loading", "%")],
             branches,
         ),
-        *_top(
+        *_format_top_rows(
             "Buses furthest from 1 pu",
             [Heading("Bus", holds="words"), Heading("Lowest", "pu"), Heading("Highest", "pu")],
             buses,
         ),
-        *_top("Curtailed trades", CUT_HEADINGS, largest_cuts(result)),
+        *_format_top_rows("Curtailed trades", CUT_HEADINGS, largest_cuts(result)),
     ]
 
 
-def _bills(result: RunResult) -> list[str]:
-    """List the members with the best and the worst difference."""
-    accounts = sorted(accounts_of(result), key=lambda each: -each.difference_nano)
+def _format_bills(result: RunResult) -> list[str]:
+    """List the members with the largest and smallest gains."""
+    accounts = sorted(accounts_of(result), key=lambda rounded: -rounded.difference_nano)
     digits = bill_digits(result)
     title = "Bills, best difference first"
     if len(accounts) > ROWS_SHOWN:
@@ -134,21 +141,22 @@ def _bills(result: RunResult) -> list[str]:
     currency, estimated = result.scenario.currency, estimates_by_member(result)
     rows: list[Sequence[str]] = [
         (
-            each.participant_id,
+            rounded.participant_id,
             marked(
-                money_fixed(each.total_nano, digits), estimated=each.participant_id in estimated
+                money_fixed(rounded.total_nano, digits),
+                estimated=rounded.participant_id in estimated,
             ),
-            money_fixed(each.baseline_nano, digits),
-            money_fixed(each.difference_nano, digits, signed=True),
+            money_fixed(rounded.baseline_nano, digits),
+            money_fixed(rounded.difference_nano, digits, signed=True),
         )
-        for each in (as_shown(account, digits) for account in accounts)
+        for rounded in (as_shown(account, digits) for account in accounts)
     ]
     headings = [Heading("Member", holds="words"), Heading("Bill", currency)]
     headings += [Heading("Without market", currency), Heading("Difference", currency)]
-    return [*_top(title, headings, rows), *([MARK_EXPLAINED] if estimated else [])]
+    return [*_format_top_rows(title, headings, rows), *([MARK_EXPLAINED] if estimated else [])]
 
 
-def _remarks(result: RunResult) -> list[str]:
+def _format_warnings(result: RunResult) -> list[str]:
     if not result.remarks:
         return []
     listed = "\n".join(f"- {escaped(remark)}" for remark in result.remarks)

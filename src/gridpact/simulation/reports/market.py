@@ -1,6 +1,6 @@
-"""What a report says of the market itself. Each mechanism extends it in its own folder.
+"""Market-specific part of a report, which each market design can extend in its own folder.
 
-As it stands it fits every market in which some sell and some buy energy slot by slot.
+The base class fits every market in which members buy and sell energy slot by slot.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 
 QUARTER_S = 900
-"""In a quarter of an hour few homes both feed in and take much."""
+"""Slot length up to which few households both import and export much energy in one slot."""
 
 _FEE_PAYERS = {
     FeePayer.BUYER: "the buyer pays it",
@@ -59,26 +59,26 @@ _CHARGED = {
 
 
 def market_report(result: RunResult) -> MarketReport:
-    """Return the part of a run's report that its market writes."""
+    """Return the `MarketReport` of a run's market design."""
     report: MarketReport = load(MARKETS[result.scenario.mechanism].report)(result)
     return report
 
 
 class MarketReport:
-    """Sellers, buyers, prices."""
+    """Default report of a market: sellers, buyers and prices."""
 
     placed = "order"
-    """What members sign to take part."""
+    """Noun for the transaction by which members take part."""
     consumption, generation = "consumption", "PV"
-    """What members use, and what they generate with."""
+    """Labels for members' consumption and generation."""
     member = "member"
-    """What one who takes part is called."""
+    """Noun for a participant."""
     bought, sold = "From members", "To members"
-    """What bills say of energy that members trade."""
+    """Labels on bills for energy traded between members."""
     lost = "Lost deposits"
-    """What bills say of the sum `lost_deposits_nano`."""
+    """Label on bills for `lost_deposits_nano`."""
     corrected = "later readings took the place of those that were used"
-    """Why there are credit notes."""
+    """Explanation of why credit notes were issued."""
 
     def __init__(self, result: RunResult) -> None:
         self.result, self.totals = result, totals_of(result)
@@ -88,7 +88,7 @@ class MarketReport:
 
     @property
     def why_worse(self) -> str:
-        """How a bill can be worse than without the market."""
+        """Explanation of how a bill can be worse than without the market."""
         if self.result.scenario.settlement is Settlement.METERED:
             return "readings came later than the day was settled, or a deposit was lost"
         return (
@@ -98,25 +98,27 @@ class MarketReport:
 
     @property
     def fee_payer(self) -> str:
-        """Say who pays the network fee of energy that members trade."""
+        """Phrase that says which side pays the network fee on traded energy."""
         return _FEE_PAYERS[self.result.scenario.fee_payer]
 
     @property
     def charged(self) -> frozenset[LineKind]:
-        """Name the bill lines whose energy a member pays network fees for."""
+        """Kinds of bill lines whose energy incurs the network fee."""
         return _CHARGED[self.result.scenario.fee_payer]
 
     @property
     def rules(self) -> str:
-        """Say by what rule it clears."""
+        """One-line description of the clearing rule."""
         return MARKETS[self.result.scenario.mechanism].summary
 
     def gains_nano(self) -> dict[str, int]:
-        """Give what the market brought each member, by name; below zero who lost."""
-        return {each.participant_id: each.difference_nano for each in accounts_of(self.result)}
+        """Return each member's gain from the market, by id; losses are negative."""
+        return {
+            account.participant_id: account.difference_nano for account in accounts_of(self.result)
+        }
 
     def winners(self) -> Html:
-        """Say who gained and who lost, and why nobody did; nothing where there are no bills."""
+        """Return a headline on members' gains and losses; empty if there are no bills."""
         gains_nano = self.gains_nano()
         if not gains_nano:
             return Html()
@@ -125,7 +127,7 @@ class MarketReport:
         return winners_headline(gains_nano, self.member, self.currency, why)
 
     def bills_text(self) -> str:
-        """Say how many bills are better and worse than without the market, and why."""
+        """Describe how many bills are better and worse than without the market, and why."""
         gains_nano = self.gains_nano().values()
         gained, lost, _ = sides_of(gains_nano)
         words = (
@@ -142,7 +144,7 @@ class MarketReport:
         )
 
     def comparison(self, account: Account, digits: int) -> str:
-        """Tell one member what the same readings would have come to without the market."""
+        """Compare a member's bill with the bill for the same readings without the market."""
         shown = as_shown(account, digits)
         verb = "cost" if shown.baseline_nano < 0 else "brought"
 
@@ -165,7 +167,7 @@ class MarketReport:
         )
 
     def own_energy(self, account: Account) -> str:
-        """Tell a member that both fed in and took why energy from members may be its own."""
+        """Explain why a member that imported and exported may have bought its own energy."""
         metered = self.result.scenario.settlement is Settlement.METERED
         if not (metered and account.bought_wh and account.sold_wh):
             return ""
@@ -177,15 +179,15 @@ class MarketReport:
         )
 
     def own_contracts(self, participant: str, digits: int) -> Html:
-        """Show a member what it agreed with others; nothing where the market makes the trades."""
+        """Render a member's bilateral contracts; empty in markets that match trades centrally."""
         return Html()
 
     def headline(self) -> Html:
-        """Say in one sentence what the market brought."""
+        """Summarize the market's benefit in one sentence."""
         return headline(self.result, self.totals, self.consumption)
 
     def lead(self) -> str:
-        """Say what the headline compares, and how large the run was."""
+        """Describe the headline's baseline and the size of the run."""
         result, totals = self.result, self.totals
         return (
             "Compared with the feed-in and retail tariffs alone, for the same meter readings. "
@@ -195,7 +197,7 @@ class MarketReport:
         )
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
-        """Give four amounts: name, value, what it is to be compared with."""
+        """Return four key amounts, each as (name, value, comparison)."""
         gains, totals, currency = self.result.gains, self.totals, self.currency
         everybody = all_accounts(self.result)
         fees = money_with_code(-everybody.fees_nano, currency)
@@ -227,7 +229,7 @@ class MarketReport:
         )
 
     def table(self) -> list[tuple[str, ...]]:
-        """Give the short table of terminal and `report.md`: headings, then rows."""
+        """Return the summary table for the terminal and `report.md`: headings, then rows."""
         gains = self.result.gains
         rows = (
             ("Sellers received", gains.seller_income_nano, gains.seller_baseline_nano),
@@ -249,14 +251,14 @@ class MarketReport:
         ]
 
     def facts(self) -> dict[str, str]:
-        """Give lines for terminal and `report.md`, by their label: how much, and at what price."""
+        """Return traded volume and prices by label, for the terminal and `report.md`."""
         totals = self.totals
         price = mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency)
         trades = counted(totals.trades, "trade")
         share = f"{percent_text(totals.traded_wh, totals.load_wh)} of {self.consumption}"
         traded = f"{kwh_text(totals.traded_wh)} kWh in {trades}, {share}"
         shared = [slot.shared for slot in self.result.slots if slot.shared is not None]
-        agreed_wh = sum(each.contracted_wh for each in shared)
+        agreed_wh = sum(sharing.contracted_wh for sharing in shared)
         if shared and agreed_wh < totals.traded_wh:
             parts = f"{kwh_text(agreed_wh)} kWh in {trades}, the rest shared by meters"
             traded = f"{kwh_text(totals.traded_wh)} kWh, {share}: {parts}"
@@ -267,11 +269,11 @@ class MarketReport:
         return facts
 
     def sections(self, timeline: Timeline) -> list[Section]:
-        """Write what the page says of the market after the bills, prices first."""
+        """Return the market's sections that follow the bills, prices first."""
         return [self.prices(timeline)]
 
     def details(self, timeline: Timeline) -> list[Section]:
-        """Write what is folded away until somebody asks for it."""
+        """Return the market's sections that are collapsed by default."""
         return []
 
     def prices(self, timeline: Timeline) -> Section:
@@ -290,7 +292,7 @@ class MarketReport:
         return plotted("prices", "Prices and volumes", words, figure, self.result.scenario.name)
 
     def _room(self) -> str:
-        """Say up to where, and who pays the network fee."""
+        """Describe the upper end of the price band and which side pays the network fee."""
         _, highest = self.totals.network_fee_micro_per_kwh
         if not highest:
             return " and below the retail tariff"
@@ -305,7 +307,7 @@ class MarketReport:
                 return f" and, with {fee} that the buyer adds, below the retail tariff"
 
     def words(self) -> dict[str, str]:
-        """Explain the words that its parts use."""
+        """Return glossary entries for the terms in this market's sections."""
         return {
             "Seller, buyer": "A member is a seller in the slots in which its meter fed energy in, "
             "a buyer in all others.",
@@ -315,5 +317,5 @@ class MarketReport:
         }
 
     def summary(self) -> dict[str, object]:
-        """Give keys of its own for `run.json`."""
+        """Return market-specific keys for `run.json`."""
         return {}

@@ -1,4 +1,4 @@
-"""Members by the names that people know, beside the ids that the ledger knows."""
+"""Display names of members, which are shown in place of their ledger ids."""
 
 from __future__ import annotations
 
@@ -9,14 +9,16 @@ from gridpact.core.text.markup import tag
 
 
 def labels_of(result: RunResult) -> dict[str, str]:
-    """Return the labels of the members who have one, by id."""
-    return {each.participant_id: each.label for each in result.scenario.members if each.label}
+    """Return the labels of the members that have one, by id."""
+    return {
+        member.participant_id: member.label for member in result.scenario.members if member.label
+    }
 
 
 def member_name(participant: str, labels: Mapping[str, str]) -> str:
-    """Write a member's label, or its id.
+    """Return a member's label, or its id if it has none.
 
-    The id stays in the markup: by it `forget` finds all that is about a member.
+    The id stays in the markup so that `forget` can find everything about a member.
     """
     if participant not in labels:
         return participant

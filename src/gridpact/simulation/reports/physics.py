@@ -1,4 +1,4 @@
-"""What network, homes, forecasts and carbon came to over a run, in numbers and sentences."""
+"""Totals and summary sentences for the network, households, forecasts and carbon of a run."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ NOMINAL_PU = 1.0
 
 @dataclass(frozen=True, slots=True)
 class GridTotals:
-    """The network over all slots; numbers are None when nothing is known about them."""
+    """Network totals and extremes over all slots; numbers are None if unknown."""
 
     slots: int
     converged_slots: int
@@ -35,14 +35,14 @@ class GridTotals:
     loading_max_branch: str
     losses_wh: float | None
     from_outside_wh: float | None
-    """+ = into the network."""
+    """Energy exchanged with the external grids, + = into the network."""
     curtailed_wh: int
     cuts: int
     most_cut_at: str
-    """Branch or bus that took most; empty without a cut."""
+    """Branch or bus that caused the most curtailment; empty if there was none."""
     violations: int
     violated_slots: int
-    """Slots with one of them, those without a solution left out."""
+    """Number of slots with a violation, excluding slots without a power flow solution."""
 
 
 def grid_totals(result: RunResult) -> GridTotals | None:
@@ -50,31 +50,33 @@ def grid_totals(result: RunResult) -> GridTotals | None:
     if result.grid is None:
         return None
     slots, cuts = frame_of(result, GRID_SLOTS), frame_of(result, CUTS)
-    taken = cuts.group_by("bound_by").agg(pl.col("curtailed_wh").sum())
-    most_cut = taken.sort("curtailed_wh", "bound_by", descending=[True, False])["bound_by"]
-    fullest = slots.drop_nulls(LOADING).sort(LOADING, descending=True, maintain_order=True)
-    broken = frame_of(result, VIOLATIONS).filter(pl.col("kind") != "collapse")
-    known = slots.select(
+    curtailed_by_element = cuts.group_by("bound_by").agg(pl.col("curtailed_wh").sum())
+    most_curtailed = curtailed_by_element.sort(
+        "curtailed_wh", "bound_by", descending=[True, False]
+    )["bound_by"]
+    by_loading = slots.drop_nulls(LOADING).sort(LOADING, descending=True, maintain_order=True)
+    violations = frame_of(result, VIOLATIONS).filter(pl.col("kind") != "collapse")
+    totals = slots.select(
         pl.col("vm_min_pu").count().alias("converged_slots"),
         pl.col("vm_min_pu").min(),
         pl.col("vm_max_pu").max(),
         pl.col("curtailed_wh", "violations").sum(),
     )
     return GridTotals(
-        **known.row(0, named=True),
+        **totals.row(0, named=True),
         slots=len(slots),
-        loading_max_percent=next(iter(fullest[LOADING]), None),
-        loading_max_branch=next(iter(fullest["loading_max_branch"]), ""),
+        loading_max_percent=next(iter(by_loading[LOADING]), None),
+        loading_max_branch=next(iter(by_loading["loading_max_branch"]), ""),
         losses_wh=_sum(slots["losses_wh"]),
         from_outside_wh=_sum(slots["from_outside_wh"]),
         cuts=len(cuts),
-        most_cut_at=next(iter(most_cut), ""),
-        violated_slots=broken[START].n_unique(),
+        most_cut_at=next(iter(most_curtailed), ""),
+        violated_slots=violations[START].n_unique(),
     )
 
 
 def _sum(values: pl.Series) -> float | None:
-    """Add up in the order of time, so that the last digit is the same on every machine."""
+    """Sum in chronological order, so that the last digit is the same on every machine."""
     return sum(values.drop_nulls().to_list()) if values.count() else None
 
 
@@ -85,11 +87,15 @@ def grid_sentence(result: RunResult) -> str:
         return ""
     if not totals.converged_slots:
         return "The power flow found no solution in any slot, so nothing is known about the lines."
-    words = [_carried(result, totals), _unsolved(totals), _broken(totals)]
+    words = [
+        _describe_curtailment(result, totals),
+        _describe_unsolved_slots(totals),
+        _describe_violations(totals),
+    ]
     return " ".join(word for word in words if word)
 
 
-def _carried(result: RunResult, totals: GridTotals) -> str:
+def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
     loading = (
         f"the highest loading was {real_text(totals.loading_max_percent, 1)}{NO_BREAK}%, "
         f"at {totals.loading_max_branch}"
@@ -107,14 +113,14 @@ def _carried(result: RunResult, totals: GridTotals) -> str:
     return f"{loading[0].upper()}{loading[1:]}."
 
 
-def _unsolved(totals: GridTotals) -> str:
+def _describe_unsolved_slots(totals: GridTotals) -> str:
     missing = totals.slots - totals.converged_slots
     if not missing:
         return ""
     return f"In {counted(missing, 'slot')} the power flow found no solution."
 
 
-def _broken(totals: GridTotals) -> str:
+def _describe_violations(totals: GridTotals) -> str:
     if not totals.violated_slots:
         return ""
     slots = counted(totals.violated_slots, "slot")
@@ -122,7 +128,7 @@ def _broken(totals: GridTotals) -> str:
 
 
 def violation_text(violation: Violation) -> str:
-    """Write a broken limit in words, without its slot."""
+    """Describe a limit violation, without its slot."""
     if violation.kind == LimitKind.COLLAPSE:
         at = f" near {violation.element}" if violation.element else ""
         return f"no solution: the grid cannot carry the load{at}"
@@ -139,13 +145,13 @@ def violation_text(violation: Violation) -> str:
 
 
 def fullest_branches(result: RunResult, count: int) -> list[tuple[str, float]]:
-    """Return those loaded most, of those whose rating is known, with their highest loading."""
+    """Return the most heavily loaded branches with a known rating, and their peak loading."""
     rated = frame_of(result, BRANCHES).drop_nulls()
     return rated.sort(LOADING, "branch", descending=[True, False]).head(count).rows()
 
 
 def farthest_buses(result: RunResult, count: int) -> list[tuple[str, float, float]]:
-    """Return those whose voltage went furthest from nominal, with its lowest and highest value."""
+    """Return the buses with the largest voltage deviation, and their minimum and maximum."""
     ends = (pl.col("vm_min_pu", "vm_max_pu") - NOMINAL_PU).abs()
     live = frame_of(result, BUSES).drop_nulls()
     return live.sort(-pl.max_horizontal(ends), "bus").head(count).rows()
@@ -178,7 +184,7 @@ def credits_sentence(result: RunResult) -> str:
     """Say how many bills were corrected after they were issued; empty when none was."""
     if not result.credits:
         return ""
-    members = {each.participant_id for each in result.credits}
+    members = {credit.participant_id for credit in result.credits}
     return (
         f"{counted(len(result.credits), 'bill')} of {counted(len(members), 'member')} "
         f"{'was' if len(result.credits) == 1 else 'were'} corrected after "
@@ -187,7 +193,7 @@ def credits_sentence(result: RunResult) -> str:
 
 
 def shortfalls_text(result: RunResult) -> str:
-    """Say how often energy that was due in a home was missing."""
+    """Describe the number of household shortfalls."""
     count = sum(len(home.shortfalls) for home in result.homes)
     return counted(count, "shortfall") if count else "nothing was short"
 
@@ -197,48 +203,48 @@ class CarbonTotals:
     """Sums over all slots with carbon, in whole Wh and micrograms."""
 
     slots: int
-    """With carbon."""
+    """Number of slots that were traced."""
     imported_wh: int
     generated_wh: int
     load_wh: int
     lost_wh: int
     exported_wh: int
     imported_ug: int
-    """Emitted beyond the external grids."""
+    """Carbon emitted upstream of the external grids."""
     generated_ug: int
-    """Emitted by members' plants."""
+    """Carbon emitted by members' plants."""
     load_ug: int
-    """Physical: of what members used."""
+    """Location-based carbon of members' consumption."""
     lost_ug: int
     stored_ug: int
-    """Charged less discharged."""
+    """Carbon charged minus carbon discharged."""
     exported_ug: int
     residual_ug: int
-    """Of slots, statements and storages: 0."""
+    """Imbalance over slots, statements and storage, which must be 0."""
     contractual_bought_wh: int
     contractual_bought_ug: int
-    """Of energy bought of members, by contract."""
+    """Market-based carbon of the energy bought from members."""
     contractual_supplied_wh: int
     contractual_supplied_ug: int
-    """Of energy bought outside, as its supplier states it."""
+    """Market-based carbon of the energy from the supplier, at its declared factor."""
 
 
 def carbon_sentence(totals: CarbonTotals) -> str:
-    """Say what members' use emitted, by power flow and by contract."""
-    gone = f"losses {mass_text(totals.lost_ug)}, exported {mass_text(totals.exported_ug)}"
+    """Describe the location-based and market-based emissions of members' consumption."""
+    other_flows = f"losses {mass_text(totals.lost_ug)}, exported {mass_text(totals.exported_ug)}"
     if totals.stored_ug:
-        gone += f", stored {mass_text(totals.stored_ug)}"
+        other_flows += f", stored {mass_text(totals.stored_ug)}"
     contractual_ug = totals.contractual_bought_ug + totals.contractual_supplied_ug
-    stated = totals.contractual_bought_wh + totals.contractual_supplied_wh > 0
-    by_contract = f"; by contract {mass_text(contractual_ug)}" if stated else ""
+    has_statements = totals.contractual_bought_wh + totals.contractual_supplied_wh > 0
+    by_contract = f"; by contract {mass_text(contractual_ug)}" if has_statements else ""
     return (
         f"by power flow {mass_text(totals.load_ug)} in what members used "
-        f"({intensity_text(totals.load_ug, totals.load_wh)}), {gone}{by_contract}"
+        f"({intensity_text(totals.load_ug, totals.load_wh)}), {other_flows}{by_contract}"
     )
 
 
 def mass_text(carbon_ug: int) -> str:
-    """Write a mass of carbon.
+    """Format a carbon mass in g or kg.
 
     >>> mass_text(170_234_576_449).split(), mass_text(5_400_000).split()
     (['170.23', 'kg'], ['5.40', 'g'])
@@ -248,7 +254,7 @@ def mass_text(carbon_ug: int) -> str:
 
 
 def intensity_text(carbon_ug: int, energy_wh: int) -> str:
-    """Divide carbon by energy, in g/kWh; a dash without energy.
+    """Format a carbon intensity in g/kWh, or a dash if the energy is zero.
 
     >>> intensity_text(527_000_000, 1_000)
     '527 g/kWh'
@@ -259,7 +265,7 @@ def intensity_text(carbon_ug: int, energy_wh: int) -> str:
 
 
 def carbon_totals(result: RunResult) -> CarbonTotals | None:
-    """Add up all slots; None when no carbon was asked for."""
+    """Sum carbon over all slots; None if the scenario has no carbon tracing."""
     if result.carbon is None:
         return None
     slots = frame_of(result, CARBON_SLOTS)

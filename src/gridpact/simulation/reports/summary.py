@@ -1,4 +1,4 @@
-"""The one JSON object of a run, for other tools."""
+"""Machine-readable summary of a run, as one JSON object."""
 
 from __future__ import annotations
 
@@ -43,15 +43,15 @@ def run_json(result: RunResult, report_path: Path | None) -> dict[str, object]:
         "buyer_saving_pct": result.gains.buyer_saving_pct,
         "energy_residual_wh": result.energy_residual_wh,
         "money_residual_nano": result.money_residual_nano,
-        "grid": _grid(result),
-        "homes": _homes(result),
-        "forecast": _forecast(result),
+        "grid": _summarize_grid(result),
+        "homes": _summarize_households(result),
+        "forecast": _summarize_forecast(result),
         "credit_notes": {
             "count": len(result.credits),
-            "change_nano": sum(each.note.change.total_nano for each in result.credits),
+            "change_nano": sum(credit.note.change.total_nano for credit in result.credits),
         },
-        "certificates": _certificates(result),
-        "origins": _origins(result),
+        "certificates": _summarize_certificates(result),
+        "origins": _summarize_origins(result),
         "carbon": carbon and asdict(carbon),
         "allowances": [asdict(cycle) for cycle in result.allowances] or None,
         "market_state_root": ledger.market_state_root or None,
@@ -71,41 +71,41 @@ def run_json(result: RunResult, report_path: Path | None) -> dict[str, object]:
     } | market_report(result).summary()
 
 
-def _grid(result: RunResult) -> dict[str, object] | None:
+def _summarize_grid(result: RunResult) -> dict[str, object] | None:
     totals = grid_totals(result)
     if totals is None or result.grid is None:
         return None
     return {"network": result.grid.reference, **{name: getattr(totals, name) for name in OF_GRID}}
 
 
-def _origins(result: RunResult) -> dict[str, int] | None:
+def _summarize_origins(result: RunResult) -> dict[str, int] | None:
     if not result.origins:
         return None
     sums = ("bought_wh", "near_wh", "green_wh")
-    return {name: sum(getattr(one, name) for one in result.origins) for name in sums}
+    return {name: sum(getattr(origin, name) for origin in result.origins) for name in sums}
 
 
-def _certificates(result: RunResult) -> dict[str, object] | None:
-    found = result.certificates
-    if found is None:
+def _summarize_certificates(result: RunResult) -> dict[str, object] | None:
+    certificates = result.certificates
+    if certificates is None:
         return None
     sums = ("generated_wh", "issued", "retired", "expired", "withdrawn")
     return {
-        "scheme": found.scheme,
-        "certificate_wh": found.certificate_wh,
-        **{name: found.total(name) for name in sums},
-        "used_wh": found.used_wh,
-        "matched_permille": found.matched_permille,
-        "premiums_nano": found.premiums_nano,
-        "turnover_nano": found.turnover_nano,
+        "scheme": certificates.scheme,
+        "certificate_wh": certificates.certificate_wh,
+        **{name: certificates.total(name) for name in sums},
+        "used_wh": certificates.used_wh,
+        "matched_permille": certificates.matched_permille,
+        "premiums_nano": certificates.premiums_nano,
+        "turnover_nano": certificates.turnover_nano,
         "by_technology": {
             technology: {name: getattr(source, name) for name in sums}
-            for technology, source in found.sources.items()
+            for technology, source in certificates.sources.items()
         },
     }
 
 
-def _homes(result: RunResult) -> dict[str, object] | None:
+def _summarize_households(result: RunResult) -> dict[str, object] | None:
     if not result.homes:
         return None
     return {
@@ -116,7 +116,7 @@ def _homes(result: RunResult) -> dict[str, object] | None:
     }
 
 
-def _forecast(result: RunResult) -> dict[str, object] | None:
+def _summarize_forecast(result: RunResult) -> dict[str, object] | None:
     errors = result.forecast
     if not errors.values:
         return None

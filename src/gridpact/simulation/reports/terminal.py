@@ -1,4 +1,4 @@
-"""What `gridpact run` prints at its end: who gained, the facts, what to know, what to do next."""
+"""Final terminal output of `gridpact run`: gains, key figures, warnings and next commands."""
 
 from __future__ import annotations
 
@@ -27,22 +27,22 @@ if TYPE_CHECKING:
 
 
 GAP = 2
-"""Between two columns."""
+"""Spaces between two columns."""
 NARROWEST = 10
-"""Columns that words beside a label have at least."""
+"""Minimum width of the text beside a label."""
 REMARKS_SHOWN = 5
-"""The page has all."""
+"""Maximum number of warnings printed; the HTML report has all of them."""
 _ASCII = str.maketrans({MINUS: "-", NO_BREAK: " ", DOT: "-"})
-"""For terminals that know nothing else."""
+"""Replacements for terminals without Unicode support."""
 _UNICODE = str.maketrans({NO_BREAK: " "})
 
 
 @dataclass(frozen=True, slots=True)
 class RunTable:
-    """The summary of a run, which rich prints at any width.
+    """Summary of a run that rich can print at any width.
 
-    Commands stay copyable: they break between words only, never inside a hash; where one is wider
-    than the terminal, print with `crop=False`.
+    Commands stay copyable because they are wrapped only between words, never inside a hash. Print
+    with `crop=False` in case one is wider than the terminal.
     """
 
     result: RunResult
@@ -50,7 +50,7 @@ class RunTable:
     program: str = PROGRAM
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        """Print everything."""
+        """Yield the whole summary."""
         result, paper = self.result, Paper(console, options.max_width, options.encoding)
         market = market_report(result)
         gains_nano = market.gains_nano()
@@ -62,7 +62,7 @@ class RunTable:
             yield paper.text(market.bills_text())
         yield paper.text(heading_of(result), "dim")
         yield Text()
-        yield from _market(result, paper)
+        yield from _render_market_table(result, paper)
         yield Text()
         facts = facts_of(result)
         indent = max(map(len, facts)) + GAP
@@ -70,7 +70,7 @@ class RunTable:
             yield from paper.hanging(Text(label, "dim"), fact, indent)
         yield Text()
         if result.remarks:
-            yield from _remarks(result.remarks, self.report_path, paper)
+            yield from _render_warnings(result.remarks, self.report_path, paper)
             yield Text()
         for command in checking_commands(result, self.program):
             yield Text(command.purpose, style="dim")
@@ -82,49 +82,49 @@ class RunTable:
 
 @dataclass(frozen=True, slots=True)
 class Paper:
-    """What reports are printed on."""
+    """Output terminal of a report, with its width and encoding."""
 
     console: Console
     width: int
     encoding: str
-    """Of the characters that it knows."""
+    """Character encoding of the terminal."""
 
     def text(self, words: str, style: str = "") -> Text:
-        """Write words; characters that are not known become question marks."""
+        """Return styled text; characters that cannot be encoded become question marks."""
         if self.encoding.startswith("utf"):
             return Text(words.translate(_UNICODE), style=style)
-        known = words.translate(_ASCII).encode(self.encoding, "replace")
-        return Text(known.decode(self.encoding), style=style)
+        encoded = words.translate(_ASCII).encode(self.encoding, "replace")
+        return Text(encoded.decode(self.encoding), style=style)
 
     def copied(self, words: str) -> Text:
-        """Write what people copy; a line that is too long is the terminal's to wrap."""
+        """Return text that is meant to be copied, and so is left for the terminal to wrap."""
         text = self.text(words, "cyan")
         text.no_wrap, text.overflow = True, "ignore"
         return text
 
     def hanging(self, label: Text, words: str, indent: int) -> Iterator[Text]:
-        """Write words beside a label, on as many lines as they need."""
-        room = max(self.width - indent, NARROWEST)
-        for line in self.text(words).wrap(self.console, room, overflow="fold"):
+        """Yield text beside a label, wrapped with a hanging indent."""
+        width = max(self.width - indent, NARROWEST)
+        for line in self.text(words).wrap(self.console, width, overflow="fold"):
             line.rstrip()
             yield Text.assemble(label, " " * (indent - len(label)), line)
             label = Text()
 
 
-def _market(result: RunResult, paper: Paper) -> Iterator[RenderableType]:
-    """Write the market's own table, such as sellers and buyers with it and without.
+def _render_market_table(result: RunResult, paper: Paper) -> Iterator[RenderableType]:
+    """Yield the market's summary table.
 
-    Where there is little room headings break; where there is less, each amount has its own line.
+    On a narrow terminal the headings are wrapped. If that is not enough, each amount gets a line.
     """
     heading, *rows = market_report(result).table()
     columns = list(zip(heading, *rows, strict=True))
-    whole = [max(map(len, column)) for column in columns]
-    broken = [max(map(len, [*title.split(), *cells])) for title, *cells in columns]
-    broken[0] = whole[0]
+    unwrapped = [max(map(len, column)) for column in columns]
+    wrapped = [max(map(len, [*title.split(), *cells])) for title, *cells in columns]
+    wrapped[0] = unwrapped[0]
     room = paper.width - GAP * (len(columns) - 1)
-    widths = next((each for each in (whole, broken) if sum(each) <= room), None)
+    widths = next((candidate for candidate in (unwrapped, wrapped) if sum(candidate) <= room), None)
     if widths is None:
-        yield from _stacked(heading, rows, paper)
+        yield from _render_stacked_rows(heading, rows, paper)
         return
     table = Table.grid(padding=(0, GAP), pad_edge=False)
     table.add_column(no_wrap=True)
@@ -138,8 +138,10 @@ def _market(result: RunResult, paper: Paper) -> Iterator[RenderableType]:
     yield table
 
 
-def _stacked(heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Paper) -> Iterator[Text]:
-    """Write each row as a list of its amounts."""
+def _render_stacked_rows(
+    heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Paper
+) -> Iterator[Text]:
+    """Yield each row as a list of its amounts."""
     unit, *titles = heading
     indent = max(map(len, titles)) + 2 * GAP
     for name, *cells in rows:
@@ -148,8 +150,10 @@ def _stacked(heading: Sequence[str], rows: Sequence[Sequence[str]], paper: Paper
             yield from paper.hanging(Text(f"{'':{GAP}}{title}", "dim"), cell, indent)
 
 
-def _remarks(remarks: Sequence[str], report_path: Path | None, paper: Paper) -> Iterator[Text]:
-    """Write the first of what was mended or left out, and where the others are."""
+def _render_warnings(
+    remarks: Sequence[str], report_path: Path | None, paper: Paper
+) -> Iterator[Text]:
+    """Yield the first warnings and a pointer to the remaining ones."""
     for remark in remarks[:REMARKS_SHOWN]:
         yield from paper.hanging(Text("!", "bold yellow"), remark, GAP)
     more = len(remarks) - REMARKS_SHOWN
@@ -159,7 +163,7 @@ def _remarks(remarks: Sequence[str], report_path: Path | None, paper: Paper) -> 
 
 
 def slot_line(slot: SlotResult, time_zone: str, currency: str) -> str:
-    """Write time, mean trade price, traded and curtailed energy of a settled slot."""
+    """Format the time, mean trade price, traded and curtailed energy of a settled slot."""
     state = slot.state
     parts = [start_text(slot.slot.start_s, zone_of(time_zone))]
     if slot.traded_wh:

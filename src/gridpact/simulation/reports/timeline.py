@@ -1,4 +1,4 @@
-"""Slots on the local time axis; a long run is drawn day by day."""
+"""Time axis of a run's plots, in local time; a long run is aggregated by day."""
 
 from __future__ import annotations
 
@@ -27,19 +27,19 @@ class Timeline:
     """A run as steps on the time axis: slots, or whole days of a long run."""
 
     steps: pl.DataFrame
-    """A row each: its start `at`, in local time as the axis takes it, `length_s` on the axis, where
-    every day has 24 hours, and what is drawn: sums, extremes, and prices as means over time."""
+    """One row per step: its local start `at` in axis format, its `length_s` on the axis (where
+    every day has 24 hours), and the plotted sums, extremes and time-weighted mean prices."""
     by_day: bool
     """Whether a step is a day."""
     axis_title: str
     note: str = ""
-    """What a reader has to know about the axis; often nothing."""
+    """Note to the reader about the axis; often empty."""
     slots: pl.DataFrame = field(default_factory=pl.DataFrame)
     """`start_utc` of each slot, and `at` of its step."""
 
     @property
     def starts(self) -> list[str]:
-        """Start of each step, as the axis takes it."""
+        """Start of each step, in axis format."""
         return self.steps["at"].to_list()
 
     @property
@@ -49,13 +49,13 @@ class Timeline:
 
     @property
     def bounds(self) -> tuple[str, str]:
-        """Start of the first step and end of the last, as the axis takes them."""
+        """Start of the first step and end of the last, in axis format."""
         starts = self.starts
         return starts[0], later(starts[-1], self.lengths_s[-1])
 
     @property
     def unit_s(self) -> int:
-        """The longest time that all steps are multiples of; mostly their one length."""
+        """Greatest common divisor of the step lengths."""
         return gcd(*self.lengths_s)
 
     @property
@@ -64,7 +64,7 @@ class Timeline:
         return len(set(self.lengths_s)) == 1
 
     def values(self, column: str, unit: int = 1) -> list[float | None]:
-        """Return what is drawn of each step, in units of so many of the column's."""
+        """Return a column's value for each step, divided by `unit`."""
         # polars multiplies by the reciprocal, which may change the last digit
         return [None if value is None else value / unit for value in self.steps[column]]
 
@@ -79,12 +79,12 @@ class Timeline:
 
 
 def axis_text(instant: datetime) -> str:
-    """Write an instant as the axis takes it."""
+    """Format an instant for the time axis."""
     return f"{instant:%Y-%m-%d %H:%M:%S}"
 
 
 def later(at: str, seconds: int) -> str:
-    """Move a time on the axis.
+    """Add seconds to a time in axis format.
 
     >>> later("2016-06-09 23:45:00", 900)
     '2016-06-10 00:00:00'
@@ -93,17 +93,17 @@ def later(at: str, seconds: int) -> str:
 
 
 def timeline_of(result: RunResult) -> Timeline:
-    """Return the steps of a run.
+    """Return the timeline of a run.
 
-    An axis has no clock changes. So slots lie at their time in the offset that holds when the run
-    starts, and a note says so when the offset changes on the way. Days are days.
+    The axis cannot represent clock changes. Slots are therefore placed in the UTC offset at the
+    start of the run, and a note says so if the offset changes. Daily steps are local calendar days.
     """
     scenario = result.scenario
     slots, zone = frame_of(result, SLOTS), zone_of(scenario.time_zone)
     daily = scenario.slot_length_s == SECONDS_PER_DAY
     if daily or len(slots) > SLOTS_DRAWN_MAX:
         slots = slots.with_columns(at=pl.col("billing_day") + " 00:00:00")
-        steps = _steps(result, slots).with_columns(length_s=SECONDS_PER_DAY)
+        steps = _aggregate_steps(result, slots).with_columns(length_s=SECONDS_PER_DAY)
         return Timeline(steps, True, "Day", "" if daily else _BY_DAY, slots.select(START, "at"))
     starts = [start.astimezone(zone) for start in slots[START]]
     fixed_zone = offset_of(starts[0])
@@ -113,11 +113,11 @@ def timeline_of(result: RunResult) -> Timeline:
     if any(offset_of(start) != fixed_zone for start in starts):
         title = f"Time in {fixed_zone}"
         note = f"Clocks in {scenario.time_zone} change on the way; the plots stay in {fixed_zone}."
-    return Timeline(_steps(result, slots), False, title, note, slots.select(START, "at"))
+    return Timeline(_aggregate_steps(result, slots), False, title, note, slots.select(START, "at"))
 
 
-def _steps(result: RunResult, slots: pl.DataFrame) -> pl.DataFrame:
-    """Add up slots by the start of their step; a longer slot counts more in means."""
+def _aggregate_steps(result: RunResult, slots: pl.DataFrame) -> pl.DataFrame:
+    """Aggregate slots by step; means are weighted by slot length."""
     grid = frame_of(result, GRID_SLOTS).select(START, "vm_min_pu", "vm_max_pu", LOADING)
     length = pl.col("length_s")
     retail, feed_in = (
@@ -141,7 +141,7 @@ def _steps(result: RunResult, slots: pl.DataFrame) -> pl.DataFrame:
 
 
 def known(values: Iterable[float | None]) -> list[float]:
-    """Return the values that there are: neither None nor NaN.
+    """Return the values that are neither None nor NaN.
 
     >>> known([1.0, None, float("nan")])
     [1.0]

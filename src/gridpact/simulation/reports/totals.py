@@ -1,4 +1,4 @@
-"""Sums over a run: the few numbers that headline, table and totals row are made of."""
+"""Totals of a run and of members' bills, used in headlines and tables."""
 
 from __future__ import annotations
 
@@ -18,43 +18,43 @@ from gridpact.simulation.reports.export.tables import Kind, Table, fields, frame
 
 @dataclass(frozen=True, slots=True)
 class Totals:
-    """A run in a dozen integers."""
+    """Totals over all slots of a run."""
 
     load_wh: int
-    """Gross, all members."""
+    """Gross load of all members."""
     pv_wh: int
-    """Gross, all members."""
+    """Gross generation of all members."""
     traded_wh: int
-    """What members got from members."""
+    """Energy that members received from other members."""
     second_stage_wh: int
     curtailed_wh: int
-    """What the grid could not carry of it."""
+    """Traded energy that the grid could not carry."""
     stored_wh: int
-    """Into batteries less out of them."""
+    """Energy charged into batteries minus energy discharged."""
     spilled_wh: int
-    """Sun that was not fed in."""
+    """PV energy that was not fed in."""
     grid_import_wh: int
-    """What members took beyond their trades."""
+    """Energy that members imported beyond their trades."""
     grid_export_wh: int
-    """What members fed in beyond their trades."""
+    """Energy that members exported beyond their trades."""
     orders: int
     trades: int
     trading_slots: int
     """Slots with at least one trade."""
     turnover_nano: int
-    """What buyers paid for traded energy, without fees."""
+    """Total that buyers paid for traded energy, excluding fees."""
     retail_micro_per_kwh: tuple[int, int]
-    """Lowest and highest."""
+    """Lowest and highest retail price."""
     feed_in_micro_per_kwh: tuple[int, int]
-    """Lowest and highest."""
+    """Lowest and highest feed-in price."""
     network_fee_micro_per_kwh: tuple[int, int]
-    """Lowest and highest."""
+    """Lowest and highest network fee."""
 
 
 def only_connections(members: Sequence[Member]) -> bool:
-    """Tell whether load and generation are what went through the connections.
+    """Return whether load and generation are the import and export at the grid connections.
 
-    Behind a meter with two registers more may be used and generated than anybody knows.
+    Gross consumption and generation behind a meter with two registers are unknown.
     """
     known = all(member.registers or not member.pv_column for member in members)
     return known and any(member.registers and member.pv_column for member in members)
@@ -79,9 +79,9 @@ def totals_of(result: RunResult) -> Totals:
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """One participant's bills of all days, added up, with what corrections changed about them.
+    """Sum of one participant's bills over all days, including corrections.
 
-    Amounts are + when the participant gets them.
+    Amounts are positive when the participant receives them.
     """
 
     participant_id: str
@@ -96,28 +96,28 @@ class Account:
     grid_export_nano: int
     lost_deposits_nano: int
     total_nano: int
-    """Sum of the six before it."""
+    """Sum of the six preceding amounts."""
     penalties_nano: int
-    """Of `lost_deposits_nano`: damages and fines for contracts that were not kept."""
+    """Part of `lost_deposits_nano` that is damages and fines for unfulfilled contracts."""
     baseline_nano: int
-    """The same readings with feed-in and retail alone."""
+    """Bill for the same readings at the feed-in and retail tariffs alone."""
 
     @property
     def difference_nano(self) -> int:
-        """What the market brought; + is better for the participant."""
+        """Gain from the market; + is in the participant's favour."""
         return self.total_nano - self.baseline_nano
 
 
 def as_shown(account: Account, digits: int) -> Account:
-    """Round all amounts of an account, so that every page and table shows the same ones.
+    """Round all amounts of an account, so that every page and table shows the same values.
 
-    Parts add up to the total, and the total less the difference is what it was without the market.
+    The rounded parts sum to the total, and the total minus the difference equals the baseline.
     """
     exact = (
         *(account.purchases_nano, account.sales_nano, account.fees_nano),
         *(account.lost_deposits_nano, account.grid_import_nano, account.grid_export_nano),
     )
-    # As the member's page counts them: up to what is due.
+    # Round with the sign that the member's page uses, where the amount due is positive.
     sign = 1 if account.total_nano > 0 else -1
     shown = (sign * nano for nano in rounded_parts([sign * nano for nano in exact], digits))
     purchases_nano, sales_nano, fees_nano, deposits_nano, import_nano, export_nano = shown
@@ -136,13 +136,16 @@ def as_shown(account: Account, digits: int) -> Account:
 
 
 def without_grid_nano(account: Account, digits: int) -> int:
-    """Return what a member pays, below zero what it gets, when its own supplier bills the grid."""
+    """Return the amount that a member pays if its own supplier bills the grid energy.
+
+    The result is negative if the member receives money.
+    """
     shown = as_shown(account, digits)
     return shown.grid_import_nano + shown.grid_export_nano - shown.total_nano
 
 
-class _Paper(NamedTuple):
-    """A bill, or what a credit note changed about one."""
+class _BillingDocument(NamedTuple):
+    """Totals of a bill or of a credit note."""
 
     participant_id: str
     day: str
@@ -152,17 +155,17 @@ class _Paper(NamedTuple):
     """Damages and fines, which are settled after bills are issued."""
 
 
-def _papers(result: RunResult) -> Iterator[_Paper]:
+def _iter_billing_documents(result: RunResult) -> Iterator[_BillingDocument]:
     for bill in result.bills:
-        yield _Paper(bill.participant_id, bill.day, bill.bill, bill.baseline_nano, 0)
+        yield _BillingDocument(bill.participant_id, bill.day, bill.bill, bill.baseline_nano, 0)
     for credit in result.credits:
-        of, penalties = (credit.participant_id, credit.day), penalties_nano(credit.lines)
-        yield _Paper(*of, credit.note.change, 0, penalties)
+        key, penalties = (credit.participant_id, credit.day), penalties_nano(credit.lines)
+        yield _BillingDocument(*key, credit.note.change, 0, penalties)
 
 
-PAPERS: Table[_Paper] = Table(
+PAPERS: Table[_BillingDocument] = Table(
     "papers",
-    _papers,
+    _iter_billing_documents,
     (
         *fields("participant_id day", kind=Kind.TEXT),
         *fields("bought_wh sold_wh grid_import_wh grid_export_wh", of="sums"),
@@ -171,7 +174,7 @@ PAPERS: Table[_Paper] = Table(
         *fields("baseline_nano penalties_nano"),
     ),
 )
-"""All that accounts are sums of."""
+"""All bills and credit notes, from which accounts are summed."""
 
 
 def accounts_of(result: RunResult) -> list[Account]:
@@ -181,13 +184,13 @@ def accounts_of(result: RunResult) -> list[Account]:
 
 
 def accounts_by_period(result: RunResult, letters: int | None) -> dict[str, dict[str, Account]]:
-    """Add up bills by participant and period, which so many letters of a billing day name."""
-    papers = frame_of(result, PAPERS).with_columns(pl.col("day").str.slice(0, letters))
-    found: dict[str, dict[str, Account]] = {}
-    for row in papers.group_by("participant_id", "day").sum().sort("day").iter_rows(named=True):
+    """Sum bills by participant and period; a period is the first `letters` characters of a day."""
+    documents = frame_of(result, PAPERS).with_columns(pl.col("day").str.slice(0, letters))
+    accounts: dict[str, dict[str, Account]] = {}
+    for row in documents.group_by("participant_id", "day").sum().sort("day").iter_rows(named=True):
         period = row.pop("day")
-        found.setdefault(row["participant_id"], {})[period] = Account(**row)
-    return found
+        accounts.setdefault(row["participant_id"], {})[period] = Account(**row)
+    return accounts
 
 
 def all_accounts(result: RunResult) -> Account:
@@ -198,12 +201,12 @@ def all_accounts(result: RunResult) -> Account:
 
 def bill_digits(result: RunResult) -> int:
     """Return the decimals that bills are shown with, the same on every page of a run."""
-    totals_nano = [each.total_nano for each in accounts_of(result)]
+    totals_nano = [account.total_nano for account in accounts_of(result)]
     return money_digits((sum(totals_nano), *totals_nano))
 
 
 def range_text(prices_micro_per_kwh: tuple[int, int]) -> str:
-    """Write lowest and highest price, or the one there is, in currency per kWh.
+    """Format a price range, or a single price, in currency per kWh.
 
     >>> range_text((320_000, 380_000)), range_text((80_000, 80_000))
     ('0.32 to 0.38', '0.08')
@@ -213,36 +216,36 @@ def range_text(prices_micro_per_kwh: tuple[int, int]) -> str:
 
 
 def tariffs_text(totals: Totals) -> str:
-    """Write feed-in and retail tariff, in currency per kWh."""
+    """Format the feed-in and retail tariffs, in currency per kWh."""
     feed_in, retail = totals.feed_in_micro_per_kwh, totals.retail_micro_per_kwh
     return f"feed-in {range_text(feed_in)}, retail {range_text(retail)}"
 
 
 def elapsed_s(result: RunResult) -> float:
-    """Return the seconds of the whole run; the sum of its parts where the whole is missing."""
+    """Return the run's total time, or the sum of its stages if no total was recorded."""
     parts = ("inputs", "compilation", "trading", "summary", "report")
     timings = result.timings_s
     return timings.get("total", sum(timings.get(part, 0.0) for part in parts))
 
 
 def refusals_text(result: RunResult) -> str:
-    """Say whether transactions were refused, and why."""
-    refused = {
+    """Describe how many transactions were rejected, by reason."""
+    rejected = {
         name: count for name, count in result.receipts.items() if name != Verdict.ACCEPTED.name
     }
-    if not refused:
+    if not rejected:
         return "all accepted"
     reasons = ", ".join(
-        f"{verdict_text(name)} {count_text(count)}" for name, count in sorted(refused.items())
+        f"{verdict_text(name)} {count_text(count)}" for name, count in sorted(rejected.items())
     )
     accepted = result.receipts.get(Verdict.ACCEPTED.name, 0)
     return (
-        f"{count_text(accepted)} accepted, {count_text(sum(refused.values()))} refused ({reasons})"
+        f"{count_text(accepted)} accepted, {count_text(sum(rejected.values()))} refused ({reasons})"
     )
 
 
 def verdict_text(name: str) -> str:
-    """Write a verdict's name in words.
+    """Format the name of a result code as lowercase words.
 
     >>> verdict_text("NONCE_USED")
     'nonce used'

@@ -1,4 +1,4 @@
-"""Who gained by the market and who lost: the first thing that a report says."""
+"""Members' gains and losses from the market, with which every report opens."""
 
 from __future__ import annotations
 
@@ -20,26 +20,26 @@ from gridpact.simulation.reports.page.elements import member_link
 from gridpact.simulation.reports.totals import Totals
 
 ENDS_SHOWN = 5
-"""Members named on each side."""
+"""Number of members listed at each end of the ranking."""
 COIN_DIGITS = 2
 """Decimals of the smallest coin."""
 
 
 class Sides(NamedTuple):
-    """Gains and losses by what they are to members."""
+    """Members' results, grouped into gains, losses and unchanged."""
 
     gained: list[int]
     lost: list[int]
-    """Below zero."""
+    """Losses, as negative amounts."""
     as_before: int
-    """How many neither gained nor lost."""
+    """Number of members that neither gained nor lost."""
 
 
 def change_of(gain_nano: int) -> int:
-    """Decide whether a member gained (1), lost (-1) or is as before (0).
+    """Classify a result as a gain (1), a loss (-1) or unchanged (0).
 
-    Only what shows in the smallest coin counts, as nobody notices less: pages and totals that say
-    who gained all ask here.
+    Amounts that round to zero in the smallest coin count as unchanged. All pages and totals use
+    this function, so that they agree.
     """
     shown_nano = round_money(gain_nano, COIN_DIGITS)
     return (shown_nano > 0) - (shown_nano < 0)
@@ -56,7 +56,7 @@ def sides_of(gains_nano: Iterable[int]) -> Sides:
 def winners_headline(
     gains_nano: Mapping[str, int], noun: str, currency: str, why_none: str = ""
 ) -> Html:
-    """Say how many gained and lost, and how much; where nobody did, why, if that is known."""
+    """Summarize the number and size of gains and losses; add `why_none` if there are neither."""
     gained, lost, as_before = sides_of(gains_nano.values())
     everybody = counted(len(gains_nano), noun)
     if not gained and not lost:
@@ -80,12 +80,12 @@ def winners_headline(
 def ends_text(
     gains_nano: Mapping[str, int], labels: Mapping[str, str], currency: str
 ) -> Iterator[str]:
-    """Name in a line who gained most and least; nobody where there is no difference to tell."""
-    order = _best_first(gains_nano)
-    titles = _titles(order)
+    """Yield a line with the best and worst result; nothing if there is no difference to report."""
+    order = _rank_by_gain(gains_nano)
+    titles = _choose_titles(order)
     if len(order) > 1 and titles:
         most, least = (
-            f"{title}: {labels.get(name, name)}, {money_with_code(abs(_counted(nano)), currency)}"
+            f"{title}: {labels.get(name, name)}, {money_with_code(abs(_or_zero(nano)), currency)}"
             for title, (name, nano) in zip(titles, (order[0], order[-1]), strict=True)
         )
         yield f"{most}; {least[0].lower()}{least[1:]}"
@@ -97,34 +97,34 @@ def winners_lists(
     labels: Mapping[str, str],
     digits: int,
 ) -> Html:
-    """Name those who gained most and those at the other end, with their amounts."""
-    order = _best_first(gains_nano)
-    first = _like_first(order[: min(ENDS_SHOWN, (len(order) + 1) // 2)])
-    last = _like_first(order[len(first) :][-ENDS_SHOWN:][::-1])
+    """Render the members at the top and bottom of the ranking, with their amounts."""
+    order = _rank_by_gain(gains_nano)
+    first = _keep_same_class(order[: min(ENDS_SHOWN, (len(order) + 1) // 2)])
+    last = _keep_same_class(order[len(first) :][-ENDS_SHOWN:][::-1])
     lists = [
-        _named(title, members, pages, labels, digits)
-        for title, members in zip(_titles(order), (first, last), strict=False)
+        _render_ranking(title, members, pages, labels, digits)
+        for title, members in zip(_choose_titles(order), (first, last), strict=False)
         if members
     ]
     return tag("div", *lists, class_="winners") if lists else Html()
 
 
-def _like_first(members: Sequence[tuple[str, int]]) -> list[tuple[str, int]]:
-    """Leave out who is of another side than the first: who is as before did not gain most."""
-    return [one for one in members if change_of(one[1]) == change_of(members[0][1])]
+def _keep_same_class(members: Sequence[tuple[str, int]]) -> list[tuple[str, int]]:
+    """Keep the members in the same class as the first, so that unchanged ones are not "winners"."""
+    return [member for member in members if change_of(member[1]) == change_of(members[0][1])]
 
 
-def _best_first(gains_nano: Mapping[str, int]) -> list[tuple[str, int]]:
-    return sorted(gains_nano.items(), key=lambda each: (-each[1], each[0]))
+def _rank_by_gain(gains_nano: Mapping[str, int]) -> list[tuple[str, int]]:
+    return sorted(gains_nano.items(), key=lambda item: (-item[1], item[0]))
 
 
-def _counted(gain_nano: int) -> int:
-    """Return a gain or loss, and nothing for what is too small to be one."""
+def _or_zero(gain_nano: int) -> int:
+    """Return a gain or loss, or 0 if it is too small to count."""
     return gain_nano if change_of(gain_nano) else 0
 
 
-def _titles(order: Sequence[tuple[str, int]]) -> tuple[str, ...]:
-    """Say what the first and the last of an order are; nothing where all are as before."""
+def _choose_titles(order: Sequence[tuple[str, int]]) -> tuple[str, ...]:
+    """Return the titles for the top and bottom of a ranking; empty if all are unchanged."""
     best, worst = change_of(order[0][1]), change_of(order[-1][1])
     if not best and not worst:
         return ()
@@ -134,7 +134,7 @@ def _titles(order: Sequence[tuple[str, int]]) -> tuple[str, ...]:
     )
 
 
-def _named(
+def _render_ranking(
     title: str,
     members: Sequence[tuple[str, int]],
     pages: Mapping[str, str],
@@ -146,7 +146,9 @@ def _named(
             "li",
             member_link(name, pages, labels),
             tag(
-                "span", money_fixed(_counted(nano), digits, signed=True), class_=change_class(nano)
+                "span",
+                money_fixed(_or_zero(nano), digits, signed=True),
+                class_=change_class(nano),
             ),
         )
         for name, nano in members
@@ -155,7 +157,7 @@ def _named(
 
 
 def change_class(nano: int) -> str | bool:
-    """Name the colour of a gain or a loss; False of neither."""
+    """Return the CSS class of a gain or loss, or False if it is neither."""
     change = change_of(nano)
     if not change:
         return False
@@ -163,35 +165,35 @@ def change_class(nano: int) -> str | bool:
 
 
 def headline(result: RunResult, totals: Totals, consumption: str) -> Html:
-    """Say what sellers gained, what buyers saved, how much was traded, and of what it is a part."""
+    """Summarize sellers' gain, buyers' saving, and the traded energy with its share."""
     gains, currency = result.gains, result.scenario.currency
     income, cost = gains.seller_income_nano, gains.buyer_cost_nano
-    sellers = _side(
+    sellers = _describe_side(
         income, gains.seller_baseline_nano, currency, "Sellers earned", "Nobody fed energy in"
     )
     nobody = "nobody took energy from the network"
-    buyers = _side(cost, gains.buyer_baseline_nano, currency, "buyers paid", nobody)
-    return joined(sellers, ", ", buyers, ", ", *_traded(totals, consumption), ".")
+    buyers = _describe_side(cost, gains.buyer_baseline_nano, currency, "buyers paid", nobody)
+    return joined(sellers, ", ", buyers, ", ", *_describe_traded_energy(totals, consumption), ".")
 
 
-def _side(nano: int, baseline_nano: int, currency: str, verb: str, nothing: str) -> Html:
+def _describe_side(nano: int, baseline_nano: int, currency: str, verb: str, nothing: str) -> Html:
     """Say how the amount of one side of the market changed, or that there was none."""
     if baseline_nano:
-        return joined(verb, " ", _change(nano, baseline_nano))
+        return joined(verb, " ", _format_change(nano, baseline_nano))
     if nano:
         return joined(verb, " ", tag("b", money_with_code(nano, currency)), " instead of nothing")
     return joined(nothing)
 
 
-def _change(value: int, baseline: int) -> Html:
-    """Write `12.3 % more`, `4.5 % less` or `the same`; the baseline is not zero."""
+def _format_change(value: int, baseline: int) -> Html:
+    """Format `12.3 % more`, `4.5 % less` or `the same`; the baseline must not be zero."""
     if value == baseline:
         return tag("b", "the same")
     share = percent_text(abs(value - baseline), abs(baseline))
     return tag("b", f"{share}{NO_BREAK}{'more' if value > baseline else 'less'}")
 
 
-def _traded(totals: Totals, consumption: str) -> tuple[str, ...]:
+def _describe_traded_energy(totals: Totals, consumption: str) -> tuple[str, ...]:
     if not totals.traded_wh:
         return ("and ", tag("b", "nothing"), " was traded locally")
     energy = tag("b", f"{kwh_text(totals.traded_wh)}{NO_BREAK}kWh")

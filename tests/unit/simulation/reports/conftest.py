@@ -54,12 +54,12 @@ from gridpact.core.model.assets import Planning, Shortfall
 from gridpact.core.model.grid import LimitKind, Violation
 
 NAME = '<b>&"x'
-"""A scenario name that must never reach a page as it is."""
+"""Scenario name that must be escaped on every page."""
 NAN = float("nan")
 START_S = 1_465_423_200
 """2016-06-09 00:00 in Berlin."""
 LINE = '<i>|"line'
-"""A branch whose name must not either."""
+"""Branch name that must be escaped too."""
 RETAIL, FEED_IN, FEE = 300_000, 100_000, 20_000
 """Micro-currency per kWh."""
 
@@ -161,7 +161,7 @@ def bill(participant_id: str, *, sold_wh: int, bought_wh: int, baseline_nano: in
 
 
 def run_result(slots: tuple[SlotResult, ...], bills: tuple[BillResult, ...]) -> RunResult:
-    trading = any(each.state.trades for each in slots)
+    trading = any(entry.state.trades for entry in slots)
     return RunResult(
         scenario=scenario(),
         engine="embedded",
@@ -265,7 +265,7 @@ def home(participant_id: str, shortfalls: tuple[Shortfall, ...] = ()) -> HomeRes
 
 
 def credit(change_nano: int) -> CreditResult:
-    """150 Wh of ben's import become 100."""
+    """Credit note that corrects ben's import from 150 Wh to 100 Wh."""
     lines = tuple(
         BillLine(START_S, LineKind.GRID_IMPORT, step, "ben.meter/v2", wh, 2 * RETAIL, nano)
         for step, wh, nano in ((-1, 150, 45_000_000), (1, 100, -30_000_000))

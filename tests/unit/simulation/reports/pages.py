@@ -1,4 +1,4 @@
-"""Pages as a browser reads them, with the standard library's parser."""
+"""HTML parser for inspecting report pages in tests, built on the standard library."""
 
 from __future__ import annotations
 
@@ -70,9 +70,9 @@ def figures_of(page: Page) -> dict[str, Any]:
 
 
 def trace(figure: dict[str, Any], name: str) -> dict[str, Any]:
-    (found,) = (each for each in figure["data"] if each["name"] == name)
-    assert isinstance(found, dict)
-    return found
+    (match,) = (candidate for candidate in figure["data"] if candidate["name"] == name)
+    assert isinstance(match, dict)
+    return match
 
 
 def plain(text: str) -> str:
@@ -80,7 +80,7 @@ def plain(text: str) -> str:
 
 
 def saved(page: Page, name: str) -> dict[str, str]:
-    """The files that the page holds, by what follows the scenario's name."""
+    """Return the files embedded in the page, keyed by their name without the scenario prefix."""
     return {
         link.attributes["download"].removeprefix(name): unquote(
             link.attributes["href"].partition(",")[2]
@@ -91,6 +91,6 @@ def saved(page: Page, name: str) -> dict[str, str]:
 
 
 def words(page: Page, section: str) -> str:
-    """All text of one part of the page."""
-    (found,) = page.all("section", id=section)
-    return plain(found.text)
+    """Return all text of one section of the page."""
+    (element,) = page.all("section", id=section)
+    return plain(element.text)

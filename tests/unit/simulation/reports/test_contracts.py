@@ -1,4 +1,4 @@
-"""Pages of a run with contracts between two members: shares, amounts and reasons are right.
+"""Pages of a run with bilateral contracts show the right shares, amounts and reasons.
 
 Method: ann sells ben 800 Wh and gives 500; ben pays nothing for the rest and gets damages.
 """
@@ -46,7 +46,7 @@ def damages(sign: int) -> BillLine:
 
 @pytest.fixture
 def deals_run(trading_run: RunResult) -> RunResult:
-    """One contract over 800 Wh, of which the seller gave 500."""
+    """One contract for 800 Wh, of which the seller delivered 500 Wh."""
     ann, ben = trading_run.bills
     sale = BillLine(START_S, LineKind.SALE, 0, TRADE, 500, 380_000, 95_000_000)
     purchase = BillLine(START_S, LineKind.PURCHASE, 0, TRADE, 500, 380_000, -95_000_000)
@@ -76,7 +76,7 @@ def member_text(result: RunResult, participant: str) -> str:
     return plain(page.all("html")[0].text).replace("\N{MINUS SIGN}", "-")
 
 
-def test_each_contract_counts_once_in_what_was_not_delivered(deals_run: RunResult) -> None:
+def test_each_contract_counts_once_in_the_undelivered_energy(deals_run: RunResult) -> None:
     facts = {name: plain(text) for name, text in market_report(deals_run).facts().items()}
     assert facts["Contracts"] == (
         "1 contract over 0.800 kWh; 37.5 % of it was not delivered, for which members paid "
@@ -85,7 +85,7 @@ def test_each_contract_counts_once_in_what_was_not_delivered(deals_run: RunResul
     assert "80.0 % of their energy was contracted" in facts["Offers"]
 
 
-def test_what_the_grid_could_not_carry_was_not_broken(deals_run: RunResult) -> None:
+def test_curtailment_is_not_a_breach_of_contract(deals_run: RunResult) -> None:
     first, *others = deals_run.slots
     state = msgspec.structs.replace(first.state, curtailed_wh=300)
     slots = (dataclasses.replace(first, state=state), *others)
@@ -98,9 +98,9 @@ def test_a_member_sees_its_contracts_and_why_it_pays(deals_run: RunResult) -> No
     assert "Damages and fines are included: contracts that were not kept" in ann
     assert "0.0297 EUR against you" in ann
     assert "readings that came after" not in ann
-    found = re.search(r"Your contracts.*?Damages and fines\S+", ann)
-    assert found is not None
-    assert found[0] == (
+    match = re.search(r"Your contracts.*?Damages and fines\S+", ann)
+    assert match is not None
+    assert match[0] == (
         "Your contractsWithAgreedkWhKeptkWhPaid for itEURDamagesEUR"
         "benyou sold0.800.50+0.0950-0.0270"
         "Damages-0.0270Your fines on top-0.0027Damages and fines-0.0297Plus:"
@@ -122,7 +122,9 @@ def test_late_readings_and_damages_are_told_apart(deals_run: RunResult) -> None:
     assert "0.0270 EUR in your favour" in ben
 
 
-def test_who_is_forgotten_goes_from_pages_of_others(deals_run: RunResult, tmp_path) -> None:
+def test_an_erased_member_is_removed_from_other_members_pages(
+    deals_run: RunResult, tmp_path
+) -> None:
     page = tmp_path / "members" / "ben.html"
     page.parent.mkdir()
     page.write_text(MemberPages(deals_run).page("ben"), "utf-8")
@@ -147,7 +149,7 @@ def test_damages_are_no_lost_deposits(deals_run: RunResult) -> None:
     assert (bill["lost_deposits_nano"], bill["penalties_nano"]) == (0, -LOSS_NANO - 2_700_000)
 
 
-def test_the_command_of_the_run_proves_what_is_due(deals_run: RunResult) -> None:
+def test_the_proof_command_covers_the_corrected_amount(deals_run: RunResult) -> None:
     _, prove, _ = checking_commands(deals_run)
     assert f"--state credit/ann/{DAY}" in prove.line
 

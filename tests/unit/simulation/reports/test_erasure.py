@@ -1,4 +1,4 @@
-"""What a run wrote, without one participant: nothing of it stays, nothing of others goes."""
+"""Erasure removes all of one participant's data from a run's files, and nobody else's."""
 
 import polars as pl
 import pytest
@@ -15,7 +15,7 @@ REPORT = """<style>main{display:grid}</style>
 </details><pre>gridpact verify ben.proof</pre>"""
 
 
-def test_lines_of_the_bill_and_readings_of_the_meter_go_too(tmp_path):
+def test_bill_lines_and_meter_readings_are_erased(tmp_path):
     page = tmp_path / "report.html"
     page.write_text(REPORT)
     assert write_without(page, "ben")
@@ -28,7 +28,7 @@ def test_lines_of_the_bill_and_readings_of_the_meter_go_too(tmp_path):
 
 
 @pytest.mark.parametrize("participant", ["grid", "7"])
-def test_a_page_where_the_id_means_other_things_too_is_not_written_again(tmp_path, participant):
+def test_a_page_with_an_ambiguous_id_is_not_rewritten(tmp_path, participant):
     page = tmp_path / "report.html"
     page.write_text(REPORT)
     assert not write_without(page, participant)
@@ -54,7 +54,7 @@ def test_only_the_column_of_participants_names_them_in_a_table(tmp_path):
     assert not file_names(table, "7")
 
 
-def test_rows_of_a_table_go_that_name_the_participant_anywhere(tmp_path):
+def test_rows_that_name_the_participant_in_any_column_are_erased(tmp_path):
     table = tmp_path / "trades.parquet"
     trades = {"seller": ["ann", "ben", "cem"], "buyer": ["cem", "ann", None]}
     pl.DataFrame(trades).write_parquet(table)
@@ -72,7 +72,7 @@ def test_a_short_report_keeps_the_rows_of_others(trading_run, tmp_path):
     assert "--bill MEMBER -o MEMBER.proof" in left
 
 
-def test_a_plot_that_names_the_participant_goes_with_its_data(tmp_path):
+def test_a_plot_that_names_the_participant_is_erased_with_its_data(tmp_path):
     page = tmp_path / "report.html"
     page.write_text(
         '<figure><div id="plot-homes"></div></figure><figure><div id="plot-prices"></div></figure>'

@@ -1,4 +1,4 @@
-"""`report.md`: the terminal's facts, top tables, and nothing that a name could turn into markup."""
+"""`report.md` has the terminal's key figures and the top of each table, with names escaped."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_a_name_cannot_start_a_line(full_run: RunResult) -> None:
     assert "\n# b" not in text
 
 
-def test_only_what_there_is(trading_run: RunResult, empty_run: RunResult) -> None:
+def test_empty_sections_are_omitted(trading_run: RunResult, empty_run: RunResult) -> None:
     for run in (trading_run, empty_run):
         text = report_markdown(run)
         for title in ("Branches", "Curtailed", "Corrections", "Mended", "Homes", "Forecast"):

@@ -12,13 +12,13 @@ from gridpact.simulation.reports.names import member_name
 from gridpact.simulation.scenario import load_scenario
 
 
-def test_a_label_is_read_and_need_not_be_there(tmp_path: Path) -> None:
+def test_a_label_is_read_and_is_optional(tmp_path: Path) -> None:
     path = write_scenario(tmp_path)
     given = 'id = "home-1"\n'
     text = path.read_text(encoding="utf-8")
     assert given in text
     path.write_text(text.replace(given, f'{given}label = "Frau Großmann"\n'), encoding="utf-8")
-    labels = {each.participant_id: each.label for each in load_scenario(path).members}
+    labels = {member.participant_id: member.label for member in load_scenario(path).members}
     assert labels["home-1"] == "Frau Großmann"
     assert {label for name, label in labels.items() if name != "home-1"} == {""}
     path.write_text(text.replace(given, f"{given}label = 7\n"), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Grid, homes, forecasts and corrections on the page: what is said, and what is not said.
+"""Report sections on the grid, households, forecasts and corrections.
 
 Method: the full run of conftest.py, whose numbers are chosen, and variants of it with one thing
 changed; the bare run has none of these parts.
@@ -22,7 +22,7 @@ PHYSICAL = ("grid", "homes", "forecasts", "corrections")
 
 
 def untroubled(run: RunResult) -> RunResult:
-    """The full run without cuts, violations and failed power flows."""
+    """Return the full run without curtailment, violations and failed power flows."""
     first = run.slots[0]
     assert first.grid is not None
     grid = dataclasses.replace(first.grid, cuts=(), violations=(), loading_max_percent=18.94)
@@ -62,7 +62,7 @@ def test_nothing_from_a_file_becomes_markup(full_run: RunResult) -> None:
     assert "4 gaps of <profiles> were filled" in words(page, "method")
 
 
-def test_grid_part_begins_with_what_the_grid_did(full_run: RunResult) -> None:
+def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
     assert words(parsed(full_run), "grid").startswith(
         f"GridThe grid could not carry 1 trade in full: 0.120 kWh were curtailed, most at {LINE}. "
         "In 1 slot the power flow found no solution. "
@@ -79,9 +79,9 @@ def test_grid_that_carried_everything(full_run: RunResult) -> None:
 def test_grid_without_ratings_says_so(full_run: RunResult) -> None:
     quiet = untroubled(full_run)
     slots = tuple(
-        dataclasses.replace(each, grid=dataclasses.replace(each.grid, loading_max_percent=None))
-        for each in quiet.slots
-        if each.grid is not None
+        dataclasses.replace(slot, grid=dataclasses.replace(slot.grid, loading_max_percent=None))
+        for slot in quiet.slots
+        if slot.grid is not None
     )
     unrated = dataclasses.replace(quiet, slots=slots)
     assert "no rating of a line is known" in grid_sentence(unrated)
@@ -95,7 +95,7 @@ def test_untraded_grid_claims_nothing_about_trades(full_run: RunResult) -> None:
 
 
 def test_no_power_flow_at_all(full_run: RunResult) -> None:
-    slots = tuple(dataclasses.replace(each, grid=UNSOLVED) for each in full_run.slots)
+    slots = tuple(dataclasses.replace(slot, grid=UNSOLVED) for slot in full_run.slots)
     dark = dataclasses.replace(full_run, slots=slots)
     page = parsed(dark)
     assert "found no solution in any slot" in words(page, "grid")
@@ -116,13 +116,13 @@ def test_voltages_and_loadings_are_drawn_with_their_limits(full_run: RunResult) 
     assert figures["loading"]["layout"]["yaxis"]["range"][1] > 104.25
 
 
-def test_a_loading_without_cuts_has_one_panel(full_run: RunResult) -> None:
+def test_the_loading_plot_has_one_panel_without_curtailment(full_run: RunResult) -> None:
     figure = figures_of(parsed(untroubled(full_run)))["loading"]
-    assert [each["name"] for each in figure["data"]] == ["Highest loading"]
+    assert [series["name"] for series in figure["data"]] == ["Highest loading"]
     assert "yaxis2" not in figure["layout"]
 
 
-def test_grid_part_names_places_trades_and_what_was_left_out(full_run: RunResult) -> None:
+def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunResult) -> None:
     page = parsed(full_run)
     text = words(page, "grid")
     cells = [cell.text for cell in page.all("td")]
@@ -179,7 +179,7 @@ def test_each_table_and_figure_can_be_saved(full_run: RunResult) -> None:
             assert page.all("button", **{"data-save": kind, "data-plot": name})
 
 
-def test_homes_show_what_is_used_and_name_what_was_short(full_run: RunResult) -> None:
+def test_households_show_used_assets_and_shortfalls(full_run: RunResult) -> None:
     page = parsed(full_run)
     text = words(page, "homes")
     assert "2 members can store energy" in text
@@ -198,7 +198,7 @@ def test_homes_show_what_is_used_and_name_what_was_short(full_run: RunResult) ->
 
 
 def test_homes_without_shortfalls_say_so(full_run: RunResult) -> None:
-    idle = tuple(dataclasses.replace(each, stored_wh=0) for each in full_run.slots)
+    idle = tuple(dataclasses.replace(slot, stored_wh=0) for slot in full_run.slots)
     run = dataclasses.replace(full_run, homes=full_run.homes[:1], slots=idle)
     page = parsed(run)
     assert "Nothing that was due was missing." in words(page, "homes")
@@ -235,7 +235,7 @@ def test_forecast_numbers(full_run: RunResult) -> None:
         assert fact in text
 
 
-def test_nothing_compared_is_no_part(full_run: RunResult) -> None:
+def test_forecast_section_is_omitted_without_compared_values(full_run: RunResult) -> None:
     none = ForecastErrors(0, NAN, NAN, NAN, NAN, NAN, {}, {})
     run = dataclasses.replace(full_run, forecast=none)
     assert forecast_sentence(run) == ""
@@ -271,7 +271,7 @@ def test_bills_show_lost_deposits_only_where_one_was_lost(
     assert "could not carry" not in words(parsed(trading_run), "bills")
 
 
-def test_spilled_sun_and_storage_are_said(full_run: RunResult, trading_run: RunResult) -> None:
+def test_spilled_pv_and_storage_are_reported(full_run: RunResult, trading_run: RunResult) -> None:
     text = words(parsed(full_run), "energy")
     assert "Batteries took in 0.200 kWh more than they gave back." in text
     assert "0.040 kWh of sun were not fed in" in text

@@ -1,4 +1,4 @@
-"""The terminal table: its numbers, and that it survives narrow and simple terminals."""
+"""Terminal summary: its numbers, and its layout on narrow and ASCII-only terminals."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ def test_fits_and_keeps_hashes_whole(trading_run: RunResult, width: int) -> None
     assert trading_run.ledger.market_state_root in text
 
 
-def test_headings_give_way_before_amounts(trading_run: RunResult) -> None:
-    """At 60 columns there is no room for whole headings, but for every digit."""
+def test_headings_wrap_before_amounts(trading_run: RunResult) -> None:
+    """At 60 columns the headings must wrap, but every digit still fits."""
     lines = printed(trading_run, 60).splitlines()
     assert not any("feed-in, retail only" in line for line in lines)
     (sellers,) = (line for line in lines if line.startswith("Sellers received"))
@@ -58,7 +58,7 @@ def test_lines_have_no_spaces_at_their_ends(full_run: RunResult) -> None:
 
 
 def with_bills(result: RunResult, **differences: int) -> RunResult:
-    """The run with a bill for each name that differs so much from what it was without market."""
+    """Return the run with one bill per name, with the given difference from the baseline."""
     (some, *_) = result.bills
     bills = tuple(
         dataclasses.replace(
@@ -91,7 +91,7 @@ def with_bills(result: RunResult, **differences: int) -> RunResult:
         ({"ann": 0}, "Nobody gained by the market, and nobody lost."),
     ],
 )
-def test_opens_with_who_gained_and_who_lost(
+def test_opens_with_gains_and_losses(
     trading_run: RunResult, differences: dict[str, int], line: str
 ) -> None:
     lines = printed(with_bills(trading_run, **differences), 80, "ascii").splitlines()
@@ -100,7 +100,7 @@ def test_opens_with_who_gained_and_who_lost(
     assert (why in " ".join(lines[2:6])) == (" lost " in line)
 
 
-def test_names_who_gained_most_and_least(trading_run: RunResult) -> None:
+def test_names_the_largest_and_smallest_gain(trading_run: RunResult) -> None:
     run = with_bills(trading_run, ann=3_000_000, ben=2_000_000_000, cem=50_000_000)
     assert printed(run, 80).splitlines()[2] == (
         "Gained most: ben, 2.00 EUR; gained least: ann, 0.00 EUR"
@@ -110,7 +110,7 @@ def test_names_who_gained_most_and_least(trading_run: RunResult) -> None:
 
 
 def test_says_why_nobody_gained(trading_run: RunResult) -> None:
-    """Without energy that is fed in there is nothing to get from each other."""
+    """If nobody feeds energy in, there is nothing to trade."""
     slots = slot(0, traded_wh=0), slot(1, traded_wh=0)
     run = dataclasses.replace(with_bills(trading_run, ann=0, ben=0), slots=slots)
     assert printed(run, 100).splitlines()[1] == (
@@ -118,7 +118,7 @@ def test_says_why_nobody_gained(trading_run: RunResult) -> None:
     )
 
 
-def test_says_five_remarks_and_where_the_others_are(trading_run: RunResult) -> None:
+def test_prints_five_warnings_and_points_to_the_rest(trading_run: RunResult) -> None:
     remarks = tuple(f"day-{number}.csv: 2 readings are missing" for number in range(1, 8))
     lines = printed(dataclasses.replace(trading_run, remarks=remarks), 80).splitlines()
     place = lines.index(f"! {remarks[0]}")
@@ -130,7 +130,7 @@ def test_says_five_remarks_and_where_the_others_are(trading_run: RunResult) -> N
     assert not any(line.startswith("!") for line in printed(trading_run, 80).splitlines())
 
 
-def test_says_what_the_market_brought(trading_run: RunResult) -> None:
+def test_reports_the_gains_from_the_market(trading_run: RunResult) -> None:
     text = printed(trading_run, 100)
     assert "Sellers received" in text
     assert "+90.0 %" in text
@@ -142,7 +142,7 @@ def test_says_what_the_market_brought(trading_run: RunResult) -> None:
     assert "6.0 s, of which clearing 250 ms" in text
 
 
-def test_says_what_meters_shared_and_who_pays_the_fee(trading_run: RunResult) -> None:
+def test_reports_shared_energy_and_the_fee_payer(trading_run: RunResult) -> None:
     first, *others = trading_run.slots
     shared = SharedEnergy(
         surplus_wh=900,
@@ -172,7 +172,7 @@ def test_commands_can_be_typed(trading_run: RunResult) -> None:
     assert "out/report.html" in text
 
 
-def test_broken_commands_continue(trading_run: RunResult) -> None:
+def test_wrapped_commands_have_line_continuations(trading_run: RunResult) -> None:
     root = trading_run.ledger.record_hash
     assert f"gridpact verify ann.proof \\\n  --root {root}\n" in printed(trading_run, 80)
 

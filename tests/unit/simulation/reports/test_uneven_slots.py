@@ -52,7 +52,7 @@ def berlin(trading_run: RunResult) -> RunResult:
     return run_of(trading_run, "Europe/Berlin", "2016-03-25T00:00+01:00", 24, 24, 23, 24, usual=24)
 
 
-def test_a_bar_lies_over_its_whole_slot(los_angeles: RunResult) -> None:
+def test_a_bar_spans_its_whole_slot(los_angeles: RunResult) -> None:
     timeline = timeline_of(los_angeles)
     drawn = bars_of(timeline, "Traded", timeline.kwh("traded_wh"), "trade")
     assert (drawn["xperiod"], drawn["xperiodalignment"]) == (HOUR_MS, "middle")
@@ -81,7 +81,7 @@ def test_a_step_jumps_where_slots_meet(los_angeles: RunResult) -> None:
 
 
 def test_daily_slots_are_days(berlin: RunResult) -> None:
-    """A day of 23 hours has its own place, and so has the one after it."""
+    """A day of 23 hours has its own position on the axis, and so has the next day."""
     prices = figures_of(parsed(berlin))["prices"]
     traded = trace(prices, "Traded energy")
     assert [x[:10] for x in traded["x"]] == ["2016-03-25", "2016-03-26", "2016-03-27", "2016-03-28"]

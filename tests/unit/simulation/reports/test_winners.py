@@ -1,4 +1,4 @@
-"""Who is named at the top of a report: both ends, nobody twice."""
+"""The ranking at the top of a report lists both ends and no member twice."""
 
 import re
 from string import ascii_lowercase
@@ -26,5 +26,5 @@ def test_names_both_ends_and_nobody_twice(gains, lists):
     page = Page()
     gains_nano = [round(gain * NANO_PER_CURRENCY) for gain in gains]
     page.feed(winners_lists(dict(zip(ascii_lowercase, gains_nano, strict=False)), {}, {}, 2))
-    names = [re.sub(r"[^a-z]", "", each.text) for each in page.all("ol")]
-    assert dict(zip([each.text for each in page.all("h2")], names, strict=True)) == lists
+    names = [re.sub(r"[^a-z]", "", element.text) for element in page.all("ol")]
+    assert dict(zip([element.text for element in page.all("h2")], names, strict=True)) == lists

@@ -1,4 +1,4 @@
-"""Plots of one traced snapshot: the network by intensity, and power from sources to loads."""
+"""Plots of one traced snapshot: a map of bus intensities and a Sankey diagram of power flows."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 SOURCES_SHOWN, LOADS_SHOWN = 10, 14
 G_PER_T = 1000.0
-"""g/kWh of a t/MWh."""
+"""Factor that converts t/MWh to g/kWh."""
 LABELLED_MAX = 40
-"""Buses up to which each has its name beside it."""
+"""Maximum number of buses for which labels are drawn."""
 
 
 def map_figure(trace: Trace) -> Figure:
     """Draw the network as a tree from left to right, each bus in the colour of its intensity."""
     network = trace.flow.network
-    x, y = _places(network, trace.flow.p_source_mw[0])
+    x, y = _lay_out_tree(network, trace.flow.p_source_mw[0])
     rho = trace.bus_t_per_mwh[0]
     live = np.flatnonzero(~np.isnan(rho))
     dead = np.flatnonzero(np.isnan(rho))
@@ -37,13 +37,13 @@ def map_figure(trace: Trace) -> Figure:
     lines: Spec = {
         "type": "scatter",
         "mode": "lines",
-        "x": _apart(x, network),
-        "y": _apart(y, network),
+        "x": _list_segments(x, network),
+        "y": _list_segments(y, network),
         "line": {"color": "@grid-light", "width": 1.5},
         "hoverinfo": "skip",
         "showlegend": False,
     }
-    data = [lines, _buses(trace, x, y, live)]
+    data = [lines, _draw_buses(trace, x, y, live)]
     if len(dead):
         data.append(
             {
@@ -70,7 +70,7 @@ def map_figure(trace: Trace) -> Figure:
     )
 
 
-def _buses(trace: Trace, x: FloatArray, y: FloatArray, live: IntArray) -> Spec:
+def _draw_buses(trace: Trace, x: FloatArray, y: FloatArray, live: IntArray) -> Spec:
     network, rho = trace.flow.network, trace.bus_t_per_mwh[0]
     return {
         "type": "scatter",
@@ -94,13 +94,13 @@ def _buses(trace: Trace, x: FloatArray, y: FloatArray, live: IntArray) -> Spec:
 
 
 def sankey_figure(trace: Trace) -> Figure:
-    """Draw power of the largest sources to the largest loads and to losses, the rest together."""
+    """Draw a Sankey diagram from the largest sources to the largest loads and to losses."""
     network = trace.flow.network
-    delivered, lost = _deliveries(trace)
-    top_sources = _largest(trace.flow.p_source_mw[0], SOURCES_SHOWN)
-    top_loads = _largest(trace.flow.p_load_mw[0], LOADS_SHOWN)
-    by_source = _grouped(np.vstack([delivered, lost]).T, top_sources)
-    table = _grouped(by_source[:, :-1].T, top_loads).T
+    delivered, lost = _compute_deliveries(trace)
+    top_sources = _find_largest(trace.flow.p_source_mw[0], SOURCES_SHOWN)
+    top_loads = _find_largest(trace.flow.p_load_mw[0], LOADS_SHOWN)
+    by_source = _group_other_rows(np.vstack([delivered, lost]).T, top_sources)
+    table = _group_other_rows(by_source[:, :-1].T, top_loads).T
     table = np.column_stack([table, by_source[:, -1]])
     sources = [*(network.source_ids[i] for i in top_sources), "other sources"]
     loads = [*(network.load_ids[i] for i in top_loads), "other loads", "losses"]
@@ -136,10 +136,10 @@ def sankey_figure(trace: Trace) -> Figure:
     )
 
 
-def _deliveries(trace: Trace) -> tuple[FloatArray, FloatArray]:
-    """Return MW of each load from each source, shape (K, G), and its losses, shape (G,)."""
+def _compute_deliveries(trace: Trace) -> tuple[FloatArray, FloatArray]:
+    """Return the MW from each source to each load, shape (K, G), and to losses, shape (G,)."""
     flow, network = trace.flow, trace.flow.network
-    found = np.zeros((len(network.load_ids), len(network.source_ids)))
+    delivered_mw = np.zeros((len(network.load_ids), len(network.source_ids)))
     parts = list(Tracer(network).shares(flow))
     through = np.zeros(len(network.bus_ids))
     for part in parts:
@@ -157,36 +157,36 @@ def _deliveries(trace: Trace) -> tuple[FloatArray, FloatArray]:
             entries = slice(part.start[column], part.start[column + 1])
             at_bus = np.zeros(len(network.bus_ids))
             at_bus[part.bus[entries]] = part.p_mw[entries] / through[part.bus[entries]]
-            found[:, source] = share * (load * at_bus)[network.load_bus]
-    return found, np.maximum(flow.p_source_mw[0] - found.sum(axis=0), 0.0)
+            delivered_mw[:, source] = share * (load * at_bus)[network.load_bus]
+    return delivered_mw, np.maximum(flow.p_source_mw[0] - delivered_mw.sum(axis=0), 0.0)
 
 
-def _largest(p_mw: FloatArray, count: int) -> list[int]:
-    """Return positions of the largest that are above zero, largest first."""
+def _find_largest(p_mw: FloatArray, count: int) -> list[int]:
+    """Return the indices of the largest positive values, in descending order."""
     order = np.argsort(-p_mw, kind="stable")[:count]
     return [int(i) for i in order if p_mw[i] > 0.0]
 
 
-def _grouped(rows: FloatArray, chosen: Sequence[int]) -> FloatArray:
+def _group_other_rows(rows: FloatArray, chosen: Sequence[int]) -> FloatArray:
     """Return the chosen rows, and after them the sum of all others."""
     others = np.delete(np.arange(len(rows)), list(chosen))
     grouped: FloatArray = np.vstack([rows[list(chosen)], rows[others].sum(axis=0, keepdims=True)])
     return grouped
 
 
-def _apart(values: FloatArray, network: FlowNetwork) -> list[float | None]:
-    """Return both ends of each branch, with a gap behind it."""
+def _list_segments(values: FloatArray, network: FlowNetwork) -> list[float | None]:
+    """Return the coordinates of both ends of each branch, followed by None to break the line."""
     ends = zip(values[network.from_bus].tolist(), values[network.to_bus].tolist(), strict=True)
     return [value for start, end in ends for value in (start, end, None)]
 
 
-def _places(network: FlowNetwork, p_source_mw: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Place buses as a tree: by depth from the largest source of an island, and by its ends."""
+def _lay_out_tree(network: FlowNetwork, p_source_mw: FloatArray) -> tuple[FloatArray, FloatArray]:
+    """Lay out buses as a tree: x is the depth from an island's largest source, y leaf order."""
     buses = len(network.bus_ids)
-    near: list[list[int]] = [[] for _ in range(buses)]
-    for one, other in zip(network.from_bus.tolist(), network.to_bus.tolist(), strict=True):
-        near[one].append(other)
-        near[other].append(one)
+    neighbours: list[list[int]] = [[] for _ in range(buses)]
+    for start, other in zip(network.from_bus.tolist(), network.to_bus.tolist(), strict=True):
+        neighbours[start].append(other)
+        neighbours[other].append(start)
     power = np.zeros(buses)
     np.add.at(power, network.source_bus, p_source_mw)
     depth = np.full(buses, -1.0)
@@ -195,23 +195,23 @@ def _places(network: FlowNetwork, p_source_mw: FloatArray) -> tuple[FloatArray, 
     for root in np.argsort(-power, kind="stable").tolist():
         if depth[root] >= 0:
             continue
-        depth[root], waiting = 0.0, [root]
-        while waiting:
-            here = waiting.pop()
-            order.append(here)
-            for other in near[here]:
+        depth[root], stack = 0.0, [root]
+        while stack:
+            bus = stack.pop()
+            order.append(bus)
+            for other in neighbours[bus]:
                 if depth[other] < 0:
-                    depth[other], parent[other] = depth[here] + 1, here
-                    waiting.append(other)
+                    depth[other], parent[other] = depth[bus] + 1, bus
+                    stack.append(other)
     height, children, rows = np.zeros(buses), np.zeros(buses), 0
-    # Depth first, each bus comes before those behind it: ends get rows, others their mean.
-    for here in order:
-        if not any(parent[other] == here for other in near[here]):
-            height[here], rows = rows, rows + 1
-    for here in reversed(order):
-        if children[here]:
-            height[here] /= children[here]
-        if parent[here] >= 0:
-            height[parent[here]] += height[here]
-            children[parent[here]] += 1
+    # In depth-first order, each leaf gets its own row and each inner bus the mean of its children.
+    for bus in order:
+        if not any(parent[other] == bus for other in neighbours[bus]):
+            height[bus], rows = rows, rows + 1
+    for bus in reversed(order):
+        if children[bus]:
+            height[bus] /= children[bus]
+        if parent[bus] >= 0:
+            height[parent[bus]] += height[bus]
+            children[parent[bus]] += 1
     return depth, -height

@@ -1,4 +1,4 @@
-"""A page of traced snapshots: carbon over time, the network by intensity, where power goes."""
+"""HTML page of traced snapshots: carbon over time, an intensity map and power flows."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 PAGE = "carbon.html"
 APART_MAX = 40
-"""Sources and buses up to which each is drawn by itself; more are drawn by kind, or as lowest,
-mean and highest, so that memory does not grow with the network."""
+"""Maximum number of sources or buses that are plotted individually. Above it, sources are grouped
+by kind and buses reduced to minimum, mean and maximum, which bounds the memory use."""
 KIND_NAMES = {
     SourceKind.GENERATION: "Generation",
     SourceKind.IMPORT: "Import",
@@ -43,7 +43,7 @@ DAY_S = 86_400
 
 
 class CarbonRecord:
-    """What the page needs of a series, kept while its parts go by."""
+    """Accumulator of the data that the page needs from a stream of traced parts."""
 
     def __init__(self, network: FlowNetwork, hours: float) -> None:
         """Start without snapshots."""
@@ -51,28 +51,28 @@ class CarbonRecord:
         self.hours = hours
         self.snapshots = 0
         self.one: TracedPart | None = None
-        """The snapshot in which the intensities of buses differ most, alone."""
+        """Copy of the snapshot in which the bus intensities differ most."""
         self._spread = -1.0
         self._parts: list[list[np.ndarray]] = []
-        """Starts; power of the mix; intensities; those of stores, and what they hold, if any."""
+        """Per part: starts, source power, intensities, and any storage intensity and content."""
         self.store_ids: tuple[str, ...] = ()
 
     def add(self, part: TracedPart) -> None:
-        """Take some snapshots; of intervals the upper bounds are drawn."""
+        """Add the snapshots of a part; for interval intensities the upper bound is plotted."""
         self.snapshots += len(part.high.flow.p_source_mw)
-        lowest, highest = _ends(part.high.bus_t_per_mwh)
+        lowest, highest = _find_row_extremes(part.high.bus_t_per_mwh)
         spread = np.where(np.isfinite(lowest), highest - lowest, 0.0)
-        place = int(spread.argmax())
-        if spread[place] > self._spread:
-            self._spread = float(spread[place])
-            self.one = _alone(part, place)
+        index = int(spread.argmax())
+        if spread[index] > self._spread:
+            self._spread = float(spread[index])
+            self.one = _copy_snapshot(part, index)
         if part.start_s is None:
             return
         self._parts.append([part.start_s, self._mix(part), G_PER_T * self._intensity(part)])
         if part.stores is not None:
             self.store_ids = part.stores.store_ids
-            held = part.stores
-            self._parts[-1] += [G_PER_T * held.high_t_per_mwh, 1e6 * held.energy_mwh]
+            stores = part.stores
+            self._parts[-1] += [G_PER_T * stores.high_t_per_mwh, 1e6 * stores.energy_mwh]
 
     def _mix(self, part: TracedPart) -> FloatArray:
         power = part.high.flow.p_source_mw
@@ -83,7 +83,7 @@ class CarbonRecord:
 
     @property
     def mix_names(self) -> list[str]:
-        """Of the columns of the mix."""
+        """Column names of the source mix."""
         ids = self.network.source_ids
         return list(ids) if len(ids) <= APART_MAX else list(KIND_NAMES.values())
 
@@ -95,29 +95,29 @@ class CarbonRecord:
         carbon = part.high.load_t_per_h[:, consumed].sum(axis=1)
         power = part.high.flow.p_load_mw[:, consumed].sum(axis=1)
         mean = np.divide(carbon, power, out=np.full_like(carbon, np.nan), where=power > 0.0)
-        lowest, highest = _ends(rho)
-        found = np.column_stack([lowest, mean, highest])
-        found[~np.isfinite(found)] = np.nan
-        return found
+        lowest, highest = _find_row_extremes(rho)
+        statistics = np.column_stack([lowest, mean, highest])
+        statistics[~np.isfinite(statistics)] = np.nan
+        return statistics
 
     @property
     def intensity_names(self) -> list[str]:
-        """Of the columns of the intensities."""
+        """Column names of the intensities."""
         ids = self.network.bus_ids
         statistics = ["Lowest bus", "Mean of all consumption", "Highest bus"]
         return list(ids) if len(ids) <= APART_MAX else statistics
 
     def figures(self) -> list[Figure]:
-        """Draw the series over time; nothing of a single snapshot, or without starts."""
+        """Return the time series plots; none for a single snapshot or without start times."""
         if not self._parts or self.snapshots < 2:
             return []
-        starts, *tables = (np.concatenate(each) for each in zip(*self._parts, strict=True))
+        starts, *tables = (np.concatenate(values) for values in zip(*self._parts, strict=True))
         if self.by_day:
             days = starts // DAY_S
-            tables = [_means(table, days) for table in tables]
+            tables = [_average_by_day(table, days) for table in tables]
             starts = np.unique(days) * DAY_S
         timeline = timeline_at(
-            [axis_text(datetime.fromtimestamp(each, UTC)) for each in starts.tolist()]
+            [axis_text(datetime.fromtimestamp(values, UTC)) for values in starts.tolist()]
         )
         few = len(self.network.bus_ids) <= APART_MAX
         colours = COLOURS if few else ("trade", "load", "offer")
@@ -135,8 +135,8 @@ class CarbonRecord:
         return self.snapshots > SLOTS_DRAWN_MAX
 
 
-def _means(table: FloatArray, days: FloatArray) -> FloatArray:
-    """Return means of each day's rows, without those that are no number."""
+def _average_by_day(table: FloatArray, days: FloatArray) -> FloatArray:
+    """Return the daily means of the rows, ignoring NaN."""
     first = np.flatnonzero(np.concatenate([[True], days[1:] != days[:-1]]))
     known = ~np.isnan(table)
     total = np.add.reduceat(np.where(known, table, 0.0), first, axis=0)
@@ -144,34 +144,34 @@ def _means(table: FloatArray, days: FloatArray) -> FloatArray:
     return np.divide(total, count, out=np.full_like(total, np.nan), where=count > 0.0)
 
 
-def _ends(values: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Return lowest and highest of each row; infinite in one without numbers."""
+def _find_row_extremes(values: FloatArray) -> tuple[FloatArray, FloatArray]:
+    """Return the minimum and maximum of each row; infinite if the row is all NaN."""
     unknown = np.isnan(values)
     lowest = np.where(unknown, np.inf, values).min(axis=1, initial=np.inf)
     return lowest, np.where(unknown, -np.inf, values).max(axis=1, initial=-np.inf)
 
 
-def _alone(part: TracedPart, place: int) -> TracedPart:
+def _copy_snapshot(part: TracedPart, place: int) -> TracedPart:
     """Copy one snapshot out of a part."""
     rows = slice(place, place + 1)
-    one = over_time(lambda arrays: arrays[0][rows].copy(), [part.high])
+    trace = over_time(lambda arrays: arrays[0][rows].copy(), [part.high])
     start = None if part.start_s is None else part.start_s[rows].copy()
-    return TracedPart(part.first + place, start, one, one, None)
+    return TracedPart(part.first + place, start, trace, trace, None)
 
 
 def write_carbon_page(folder: Path, record: CarbonRecord) -> Path:
-    """Write the page into a folder, which is made when it is not there.
+    """Write the page into a folder, creating the folder if needed.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the write failed.
     """
     series = record.figures()
-    one = record.one
-    single = [] if one is None else [map_figure(one.high), sankey_figure(one.high)]
+    snapshot = record.one
+    single = [] if snapshot is None else [map_figure(snapshot.high), sankey_figure(snapshot.high)]
     when = ""
-    if one is not None and record.snapshots > 1:
-        start = "" if one.start_s is None else f", {start_text(int(one.start_s[0]))}"
-        when = f" Drawn is the snapshot in which buses differ most, number {one.first}{start}."
+    if snapshot is not None and record.snapshots > 1:
+        start = "" if snapshot.start_s is None else f", {start_text(int(snapshot.start_s[0]))}"
+        when = f" Drawn is the snapshot in which buses differ most, number {snapshot.first}{start}."
     step = " Each step is the mean of a day (UTC)." if record.by_day else ""
     texts = {
         "carbon-mix": ("Where power comes from", f"Power of each source.{step}"),

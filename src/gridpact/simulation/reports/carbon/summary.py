@@ -1,4 +1,4 @@
-"""What a series of traced snapshots came to, as one JSON object and for the terminal."""
+"""Summary of a series of traced snapshots, as JSON and as terminal output."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray
 
 Json: TypeAlias = dict[str, Any]
-"""An object as it is printed."""
+"""A JSON object."""
 FLOWS = ("generated", "imported", "consumed", "exported", "lost", "stored")
 SHOWN_MAX = 40
-"""Lines of a table in the terminal."""
+"""Maximum number of table rows in the terminal."""
 
 
 class CarbonSummary:
-    """Sums of a series, kept while its parts go by: a few numbers for each snapshot."""
+    """Accumulator of per-snapshot totals from a stream of traced parts."""
 
     def __init__(self, network: FlowNetwork, hours: float) -> None:
         """Start without snapshots."""
@@ -36,7 +36,7 @@ class CarbonSummary:
         self._most_mw = np.zeros(len(network.branch_ids))
 
     def add(self, part: TracedPart) -> None:
-        """Take some snapshots."""
+        """Add the snapshots of a part."""
         self._sums.append(snapshot_sums(part))
         if part.start_s is not None:
             self._starts.append(part.start_s)
@@ -48,8 +48,10 @@ class CarbonSummary:
         self._most_mw = np.maximum(self._most_mw, most)
 
     def json(self, file: str) -> Json:
-        """Return everything; upper bounds where they differ, None where nothing is known."""
-        sums = {name: np.concatenate([each[name] for each in self._sums]) for name in self._sums[0]}
+        """Return the summary, with upper bounds only if they differ and None for unknowns."""
+        sums = {
+            name: np.concatenate([entry[name] for entry in self._sums]) for name in self._sums[0]
+        }
         exact = all(
             (sums[f"{name}_t_per_h"] == sums[f"{name}_t_per_h_max"]).all() for name in FLOWS
         )
@@ -59,7 +61,7 @@ class CarbonSummary:
             if not (exact and name.endswith("_max"))
         }
         slot_s = round(3600 * self._hours)
-        starts = [start_text(each) for part in self._starts for each in part.tolist()]
+        starts = [start_text(entry) for part in self._starts for entry in part.tolist()]
         ends = [start_text(int(part[-1]) + slot_s) for part in self._starts[-1:]]
         totals: dict[str, float] = {}
         for name in FLOWS:
@@ -82,13 +84,13 @@ class CarbonSummary:
         }
 
     def _held(self) -> list[Json]:
-        """List what stores hold after the last snapshot."""
+        """List the content of the storage units after the last snapshot."""
         if self._last is None or self._last.stores is None:
             return []
         return rows_of(stores_frame(self._last).tail(len(self._last.stores.store_ids)))
 
     def gaining(self) -> list[Json]:
-        """List branches that give more than they take, and in how many snapshots."""
+        """List the branches with negative losses, and in how many snapshots they occur."""
         return [
             {
                 "branch": self._network.branch_ids[i],
@@ -112,7 +114,7 @@ def rows_of(table: pl.DataFrame) -> list[Json]:
 
 
 def summary_lines(found: Json) -> list[str]:
-    """Write the summary for the terminal: totals, then snapshots where they are few."""
+    """Format the summary for the terminal: totals, then the snapshots if there are few."""
     totals, columns = found["totals"], found["by_snapshot"]
     lines = [f"{found['snapshots']} snapshots of {found['slot_s']} s"]
     if found["start"] is not None:
@@ -121,34 +123,34 @@ def summary_lines(found: Json) -> list[str]:
     for name in FLOWS:
         energy, low = totals[f"{name}_mwh"], totals[f"{name}_t"]
         high = totals.get(f"{name}_t_max", low)
-        rho = "" if name == "stored" else _intensity(energy, low, high)
-        rows.append([name, f"{energy:,.6f}", _span(low, high), rho])
-    lines += _aligned(rows)
+        rho = "" if name == "stored" else _format_intensity(energy, low, high)
+        rows.append([name, f"{energy:,.6f}", _format_interval(low, high), rho])
+    lines += _align_columns(rows)
     if found["snapshots"] <= SHOWN_MAX:
-        lines += _aligned(_snapshot_rows(columns))
+        lines += _align_columns(_snapshot_rows(columns))
     else:
         lines.append(f"--out and --json have all {found['snapshots']} snapshots")
     stores = found["stores"]
     if stores:
         rows = [["store", "MWh held", "t held", "t/MWh"]]
-        for each in stores:
-            high = each.get("carbon_t_max", each["carbon_t"])
-            rho = each["t_per_mwh"]
-            top = each.get("t_per_mwh_max", rho)
-            shown = "-" if rho is None else _span(rho, top)
-            held = f"{each['energy_mwh']:,.6f}"
-            rows.append([each["store"], held, _span(each["carbon_t"], high), shown])
-        lines += _aligned(rows)
+        for store in stores:
+            high = store.get("carbon_t_max", store["carbon_t"])
+            rho = store["t_per_mwh"]
+            top = store.get("t_per_mwh_max", rho)
+            shown = "-" if rho is None else _format_interval(rho, top)
+            held = f"{store['energy_mwh']:,.6f}"
+            rows.append([store["store"], held, _format_interval(store["carbon_t"], high), shown])
+        lines += _align_columns(rows)
     lines += gaining_lines(found["gaining_branches"])
     lines.append(f"largest residual of a snapshot: {found['residual_t_per_h']:.3g} t/h")
     return lines
 
 
 def gaining_lines(gaining: list[Json]) -> list[str]:
-    """Name branches of negative loss in a line; nothing without them."""
+    """Return a line that lists the branches with negative losses; empty if there are none."""
     if not gaining:
         return []
-    shown = [f"{each['branch']} ({each['most_mw']:.6g} MW)" for each in gaining[:SHOWN_MAX]]
+    shown = [f"{branch['branch']} ({branch['most_mw']:.6g} MW)" for branch in gaining[:SHOWN_MAX]]
     rest = f" and {len(gaining) - SHOWN_MAX} more" if len(gaining) > SHOWN_MAX else ""
     count = "1 branch gains" if len(gaining) == 1 else f"{len(gaining)} branches gain"
     return [f"{count} power, kept as a negative loss: {', '.join(shown)}{rest}"]
@@ -161,21 +163,21 @@ def _snapshot_rows(columns: dict[str, list[Any]]) -> list[list[str]]:
     high = columns.get("consumed_t_per_h_max", low)
     for i, start in enumerate(starts):
         power = [columns[f"{name}_mw"][i] for name in ("generated", "imported", "consumed")]
-        rho = _intensity(power[2], low[i], high[i])
-        rows.append([str(start), *(f"{each:,.6f}" for each in power), rho])
+        rho = _format_intensity(power[2], low[i], high[i])
+        rows.append([str(start), *(f"{p_mw:,.6f}" for p_mw in power), rho])
     return rows
 
 
-def _span(low: float, high: float) -> str:
+def _format_interval(low: float, high: float) -> str:
     return f"{low:,.6f}" if low == high else f"{low:,.6f}..{high:,.6f}"
 
 
-def _intensity(energy: float, low: float, high: float) -> str:
-    return "-" if energy <= 0.0 else _span(low / energy, high / energy)
+def _format_intensity(energy: float, low: float, high: float) -> str:
+    return "-" if energy <= 0.0 else _format_interval(low / energy, high / energy)
 
 
-def _aligned(rows: list[list[str]]) -> list[str]:
-    """Align words to the left, numbers to the right."""
+def _align_columns(rows: list[list[str]]) -> list[str]:
+    """Format rows with the first column left-aligned and the others right-aligned."""
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
     return [
         f"  {row[0]:<{widths[0]}}  "

@@ -1,4 +1,4 @@
-"""Tables of traced snapshots, a part at a time: data frames, and CSV files that grow with them."""
+"""Tables of traced snapshots, built part by part as data frames or appended to CSV files."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ if TYPE_CHECKING:
 
 Arrays = TypeVar("Arrays", Trace, SolvedFlow, StoreStates)
 NAMES = ("snapshots", "buses", "sources", "loads", "branches", "stores")
-"""All tables; `stores` is empty without any."""
+"""Names of all tables; `stores` is empty if there is no storage."""
 MICROSECONDS = 1_000_000
 PLACES = {"generated": SourceKind.GENERATION, "imported": SourceKind.IMPORT}
-"""What comes in, by kind of source; stores count by what they take less what they give."""
+"""Inflows by source kind; storage is counted separately, as charging minus discharging."""
 GOES = {"consumed": LoadKind.CONSUMPTION, "exported": LoadKind.EXPORT}
 
 
 def frames_of(part: TracedPart) -> dict[str, pl.DataFrame]:
-    """Return all tables of some snapshots, by name.
+    """Return all tables of a traced part, by name.
 
-    Values of bounds are in two columns, which are the same unless intensities are intervals. An
-    intensity is null where nothing flows.
+    Lower and upper bounds have a column each, and are equal unless the intensities are intervals.
+    An intensity is null where nothing flows.
     """
     network = part.low.flow.network
     flow, low, high = part.low.flow, part.low, part.high
@@ -82,7 +82,7 @@ def frames_of(part: TracedPart) -> dict[str, pl.DataFrame]:
 
 
 def stores_frame(part: TracedPart) -> pl.DataFrame:
-    """Return what each store holds after each snapshot; no row without stores."""
+    """Return the content of each storage unit after each snapshot; no rows without storage."""
     states = part.stores
     nothing = np.empty((len(part.low.flow.p_source_mw), 0))
     return _frame(
@@ -99,9 +99,9 @@ def stores_frame(part: TracedPart) -> pl.DataFrame:
 
 
 def snapshot_sums(part: TracedPart) -> dict[str, FloatArray]:
-    """Add up each snapshot, shape (T,): MW of each kind, and t/h with lower and upper bound.
+    """Return totals per snapshot, shape (T,): MW of each kind, and t/h with both bounds.
 
-    `lost` is of branches and shunts, `stored` is charged less discharged.
+    `lost` covers branches and shunts, and `stored` is charged minus discharged.
     """
     flow, network = part.low.flow, part.low.flow.network
     source = {kind: network.source_kind == kind for kind in SourceKind}
@@ -109,16 +109,16 @@ def snapshot_sums(part: TracedPart) -> dict[str, FloatArray]:
     loss_mw = (flow.p_from_mw + flow.p_to_mw).sum(axis=1)
     sums: dict[str, FloatArray] = {}
     for unit, side in (("mw", None), ("t_per_h", part.low), ("t_per_h_max", part.high)):
-        given = flow.p_source_mw if side is None else side.source_t_per_h
-        taken = flow.p_load_mw if side is None else side.load_t_per_h
+        injected = flow.p_source_mw if side is None else side.source_t_per_h
+        withdrawn = flow.p_load_mw if side is None else side.load_t_per_h
         lost = loss_mw if side is None else side.loss_t_per_h.sum(axis=1)
         for name, kind in PLACES.items():
-            sums[f"{name}_{unit}"] = given[:, source[kind]].sum(axis=1)
-        for name, goes in GOES.items():
-            sums[f"{name}_{unit}"] = taken[:, load[goes]].sum(axis=1)
-        sums[f"lost_{unit}"] = lost + taken[:, load[LoadKind.SHUNT]].sum(axis=1)
-        charged = taken[:, load[LoadKind.CHARGING]].sum(axis=1)
-        sums[f"stored_{unit}"] = charged - given[:, source[SourceKind.STORE]].sum(axis=1)
+            sums[f"{name}_{unit}"] = injected[:, source[kind]].sum(axis=1)
+        for name, load_kind in GOES.items():
+            sums[f"{name}_{unit}"] = withdrawn[:, load[load_kind]].sum(axis=1)
+        sums[f"lost_{unit}"] = lost + withdrawn[:, load[LoadKind.SHUNT]].sum(axis=1)
+        charged = withdrawn[:, load[LoadKind.CHARGING]].sum(axis=1)
+        sums[f"stored_{unit}"] = charged - injected[:, source[SourceKind.STORE]].sum(axis=1)
     sums["residual_t_per_h"] = part.low.residual_t_per_h
     sums["gaining_branches"] = gains_power(part.low).sum(axis=1)
     return sums
@@ -128,7 +128,7 @@ def _snapshots(part: TracedPart) -> pl.DataFrame:
     import polars as pl
 
     count = len(part.low.flow.p_source_mw)
-    columns = _places(part.first + np.arange(count), part.start_s, 1)
+    columns = _build_snapshot_columns(part.first + np.arange(count), part.start_s, 1)
     columns += [pl.Series(name, values) for name, values in snapshot_sums(part).items()]
     return pl.DataFrame(columns)
 
@@ -141,18 +141,20 @@ def _frame(
 
     count = len(part.low.flow.p_source_mw)
     width = len(next(iter(words.values())))
-    columns = _places(part.first + np.arange(count), part.start_s, width)
-    for name, each in words.items():
-        taken = pl.Series(name, each, pl.String)
-        columns.append(taken.gather(np.tile(np.arange(width), count)))
+    columns = _build_snapshot_columns(part.first + np.arange(count), part.start_s, width)
+    for name, labels in words.items():
+        series = pl.Series(name, labels, pl.String)
+        columns.append(series.gather(np.tile(np.arange(width), count)))
     for name, table in values.items():
         column = pl.Series(name, np.ascontiguousarray(table).ravel())
         columns.append(column.fill_nan(None) if column.dtype == pl.Float64 else column)
     return pl.DataFrame(columns)
 
 
-def _places(numbers: IntArray, start_s: IntArray | None, width: int) -> list[pl.Series]:
-    """Return number and start of each row's snapshot; an unknown start is null."""
+def _build_snapshot_columns(
+    numbers: IntArray, start_s: IntArray | None, width: int
+) -> list[pl.Series]:
+    """Return the snapshot number and start columns; an unknown start is null."""
     import polars as pl
 
     number = pl.Series("snapshot", np.repeat(numbers, width))
@@ -163,25 +165,25 @@ def _places(numbers: IntArray, start_s: IntArray | None, width: int) -> list[pl.
 
 
 def over_time(join: Callable[[list[FloatArray]], FloatArray], parts: Sequence[Arrays]) -> Arrays:
-    """Make one trace, flow or state of several, by joining their arrays over time.
+    """Combine several traces, flows or states into one by joining their arrays over time.
 
-    What is no array is the same in all parts.
+    Fields that are not arrays must be equal in all parts.
     """
-    found: dict[str, Any] = {}
+    joined_fields: dict[str, Any] = {}
     for name in parts[0].__dataclass_fields__:
         values = [getattr(part, name) for part in parts]
         if isinstance(values[0], np.ndarray):
-            found[name] = join(values)
+            joined_fields[name] = join(values)
         elif isinstance(values[0], SolvedFlow):
-            found[name] = over_time(join, values)
-    return replace(parts[0], **found)
+            joined_fields[name] = over_time(join, values)
+    return replace(parts[0], **joined_fields)
 
 
 class CarbonFiles:
-    """CSV files of a series, one a table, that grow part by part."""
+    """CSV files of a series, one per table, to which parts are appended."""
 
     def __init__(self, files: dict[str, BinaryIO]) -> None:
-        """Take open files by the name of their table."""
+        """Store the open files, keyed by table name."""
         self._files = files
         self._started = False
 
@@ -192,34 +194,34 @@ class CarbonFiles:
         for name, frame in frames_of(part).items():
             if name in self._files:
                 text = pl.col(pl.String)
-                computed = text.str.contains(FORMULA) & ~text.str.contains(NUMBER)
-                shown = frame.with_columns(
+                is_formula = text.str.contains(FORMULA) & ~text.str.contains(NUMBER)
+                escaped = frame.with_columns(
                     frame["start_utc"].dt.strftime("%Y-%m-%dT%H:%M:%SZ").alias("start_utc"),
-                    pl.when(computed).then("'" + text).otherwise(text).name.keep(),
+                    pl.when(is_formula).then("'" + text).otherwise(text).name.keep(),
                 )
-                shown.write_csv(self._files[name], include_header=not self._started)
+                escaped.write_csv(self._files[name], include_header=not self._started)
         self._started = True
 
 
 @contextmanager
 def carbon_files(folder: Path, *, stores: bool) -> Iterator[CarbonFiles]:
-    """Open the files of a series in a folder, which is made when it is absent.
+    """Open the CSV files of a series in a folder, creating the folder if needed.
 
-    Files that are there already are replaced when all is written; a series that fails half way
-    leaves them as they were. Without `stores` there is no file of them.
+    Existing files are replaced only after everything is written, so a series that fails halfway
+    leaves them unchanged. The storage table is written only if `stores` is true.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the write failed.
     """
     names = [name for name in NAMES if name != "stores" or stores]
-    aside = {name: folder / f".{name}.csv.partial" for name in names}
+    temporary = {name: folder / f".{name}.csv.partial" for name in names}
     files: dict[str, BinaryIO] = {}
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        for name, path in aside.items():
+        for name, path in temporary.items():
             files[name] = path.open("wb")
         yield CarbonFiles(files)
-        for name, path in aside.items():
+        for name, path in temporary.items():
             files[name].close()
             path.replace(folder / f"{name}.csv")
     except OSError as error:
@@ -228,4 +230,4 @@ def carbon_files(folder: Path, *, stores: bool) -> Iterator[CarbonFiles]:
     finally:
         for name, file in files.items():
             file.close()
-            aside[name].unlink(missing_ok=True)
+            temporary[name].unlink(missing_ok=True)

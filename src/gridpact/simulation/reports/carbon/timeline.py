@@ -1,7 +1,7 @@
-"""Plots of carbon over time: the mix of sources, intensities, and what stores hold.
+"""Plots of carbon over time: source mix, intensities and storage content.
 
-Each takes plain arrays with a timeline for their rows and the names of their columns, so that any
-page can have them.
+Each function takes plain arrays, a timeline for their rows and names for their columns, so any page
+can use it.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ COLOURS = ("grid", "pv", "trade", "bid", "offer", "load")
 REST_COLOUR = "grid-light"
 HOUR_S = 3600
 DRAWN_MAX = len(COLOURS)
-"""Names that have a colour of their own; a plot's CSV has all."""
+"""Maximum number of series with their own colour; a plot's CSV has all of them."""
 SCALE = [[0.0, "@trade"], [0.5, "@pv"], [1.0, "@offer"]]
 """Clean to dirty: green, yellow, red."""
 COLOUR_BAR = {
@@ -38,7 +38,7 @@ COLOUR_BAR = {
 
 
 def timeline_at(times: Sequence[str], axis_title: str = "Time (UTC)") -> Timeline:
-    """Return steps of one length that start at these times, as the axis takes them.
+    """Return a timeline of equal steps that start at the given times, in axis format.
 
     >>> timeline_at(["2016-06-09 13:00:00", "2016-06-09 13:15:00"]).bounds[1]
     '2016-06-09 13:30:00'
@@ -58,17 +58,17 @@ def mix_figure(
     *,
     unit: Literal["MW", "Wh"] = "MW",
 ) -> Figure:
-    """Draw the power of each source over time, one on top of the other.
+    """Draw the power of each source over time as stacked bars.
 
     Args:
-        timeline: of T steps.
-        names: of the G sources; those that give the least are drawn as one when they are many.
+        timeline: timeline of T steps.
+        names: names of the G sources; if there are many, the smallest are merged.
         mw_or_wh: shape (T, G), >= 0.
-        unit: of the values; Wh are drawn as kWh.
+        unit: unit of the values; Wh are drawn as kWh.
     """
     scale, shown_unit = (1.0, "MW") if unit == "MW" else (1 / WH_PER_KWH, "kWh")
     data = []
-    columns, rest = _drawn(names, mw_or_wh)
+    columns, rest = _select_sources(names, mw_or_wh)
     colours = [*COLOURS[: len(columns) - 1], REST_COLOUR] if rest else COLOURS
     for colour, (name, values) in zip(colours, columns, strict=False):
         drawn = bars_of(timeline, name, (scale * values).tolist(), colour)
@@ -88,14 +88,16 @@ def mix_figure(
     )
 
 
-def _drawn(names: Sequence[str], values: FloatArray) -> tuple[list[tuple[str, FloatArray]], bool]:
-    """Return names with their columns, and whether the last is the sum of small ones."""
+def _select_sources(
+    names: Sequence[str], values: FloatArray
+) -> tuple[list[tuple[str, FloatArray]], bool]:
+    """Return the named columns to plot, and whether the last one merges the small sources."""
     total = np.nan_to_num(values).sum(axis=0)
-    given = [i for i in range(len(names)) if total[i] > 0.0]
-    if len(given) <= DRAWN_MAX:
-        return [(names[i], values[:, i]) for i in given], False
-    largest = sorted(sorted(given, key=lambda i: (-total[i], i))[: DRAWN_MAX - 1])
-    rest = [i for i in given if i not in largest]
+    active = [i for i in range(len(names)) if total[i] > 0.0]
+    if len(active) <= DRAWN_MAX:
+        return [(names[i], values[:, i]) for i in active], False
+    largest = sorted(sorted(active, key=lambda i: (-total[i], i))[: DRAWN_MAX - 1])
+    rest = [i for i in active if i not in largest]
     others = (f"{len(rest)} others", values[:, rest].sum(axis=1))
     return [*((names[i], values[:, i]) for i in largest), others], True
 
@@ -107,19 +109,19 @@ def intensity_figure(
     *,
     colours: Sequence[str] = COLOURS,
 ) -> Figure:
-    """Draw carbon intensity over time: lines of a few, rows of colour of many.
+    """Draw carbon intensity over time: as lines for a few series, as a heatmap for many.
 
     Args:
-        timeline: of T steps.
-        names: of what has an intensity: buses, loads.
-        g_per_kwh: shape (T, names), NaN where nothing flows, which leaves a gap.
-        colours: of lines, names of the palette.
+        timeline: timeline of T steps.
+        names: names of the buses or loads.
+        g_per_kwh: shape (T, names); NaN where nothing flows, which leaves a gap.
+        colours: palette names of the line colours.
     """
     layout = one_panel(timeline)
     if len(names) <= DRAWN_MAX:
         data = [
-            _held(timeline, name, g_per_kwh[:, place], colours[place], "%{y:.1f} g/kWh")
-            for place, name in enumerate(names)
+            _draw_step_line(timeline, name, g_per_kwh[:, column], colours[column], "%{y:.1f} g/kWh")
+            for column, name in enumerate(names)
         ]
         layout["showlegend"] = True
         layout["legend"]["traceorder"] = "normal"
@@ -148,7 +150,7 @@ def _intensity_rows(timeline: Timeline, names: Sequence[str], values: FloatArray
         "type": "heatmap",
         "x": [*timeline.starts, timeline.bounds[1]],
         "y": list(names),
-        "z": [_known(values[:, place]) for place in range(len(names))],
+        "z": [_replace_nan(values[:, place]) for place in range(len(names))],
         "colorscale": SCALE,
         "zmin": 0.0,
         "zmax": max(float(known.max(initial=0.0)), 1e-3),
@@ -164,24 +166,26 @@ def store_figure(
     g_per_kwh: FloatArray,
     held_wh: FloatArray,
 ) -> Figure:
-    """Draw at which intensity stores give what they hold, and how much they hold.
+    """Draw the carbon intensity and the energy content of storage units.
 
     Args:
-        timeline: of T steps.
-        names: of S stores; those that hold the most are drawn when they are many.
-        g_per_kwh: shape (T, S), NaN when a store is empty.
+        timeline: timeline of T steps.
+        names: names of the S units; if there are many, only the fullest are drawn.
+        g_per_kwh: shape (T, S); NaN while a unit is empty.
         held_wh: shape (T, S).
     """
-    most = np.nan_to_num(held_wh).max(axis=0, initial=0.0)
-    chosen = sorted(sorted(range(len(names)), key=lambda i: (-most[i], i))[:DRAWN_MAX])
+    peak_wh = np.nan_to_num(held_wh).max(axis=0, initial=0.0)
+    chosen = sorted(sorted(range(len(names)), key=lambda i: (-peak_wh[i], i))[:DRAWN_MAX])
     data = []
-    scale, unit = (1e-6, "MWh") if most.max(initial=0.0) >= 1e6 else (1 / WH_PER_KWH, "kWh")
-    for place, number in enumerate(chosen):
-        colour = COLOURS[(place + 3) % DRAWN_MAX]
-        given = _held(timeline, names[number], g_per_kwh[:, number], colour, "%{y:.1f} g/kWh")
+    scale, unit = (1e-6, "MWh") if peak_wh.max(initial=0.0) >= 1e6 else (1 / WH_PER_KWH, "kWh")
+    for rank, number in enumerate(chosen):
+        colour = COLOURS[(rank + 3) % DRAWN_MAX]
+        intensity_line = _draw_step_line(
+            timeline, names[number], g_per_kwh[:, number], colour, "%{y:.1f} g/kWh"
+        )
         held = scale * held_wh[:, number]
-        below = _held(timeline, names[number], held, colour, f"%{{y:.4~g}} {unit}")
-        data += [given, below | {"yaxis": "y2", "showlegend": False}]
+        content_line = _draw_step_line(timeline, names[number], held, colour, f"%{{y:.4~g}} {unit}")
+        data += [intensity_line, content_line | {"yaxis": "y2", "showlegend": False}]
     layout = one_panel(timeline)
     layout["hoversubplots"] = "axis"
     layout["showlegend"] = True
@@ -202,19 +206,21 @@ def store_figure(
     )
 
 
-def _held(timeline: Timeline, name: str, values: FloatArray, colour: str, hover: str) -> Spec:
-    """Draw values that hold for their slot, and end with it where the next has none."""
+def _draw_step_line(
+    timeline: Timeline, name: str, values: FloatArray, colour: str, hover: str
+) -> Spec:
+    """Draw a step line; a value before a gap is extended to the end of its slot."""
     starts = timeline.starts
     ends = [*starts[1:], timeline.bounds[1]]
-    known = _known(values)
+    known = _replace_nan(values)
     x: list[str] = []
     y: list[float | None] = []
-    for place, value in enumerate(known):
-        x.append(starts[place])
+    for index, value in enumerate(known):
+        x.append(starts[index])
         y.append(value)
-        last = place + 1 == len(known)
-        if value is not None and (last or known[place + 1] is None):
-            x.append(ends[place])
+        last = index + 1 == len(known)
+        if value is not None and (last or known[index + 1] is None):
+            x.append(ends[index])
             y.append(value)
     return {
         "type": "scatter",
@@ -228,8 +234,8 @@ def _held(timeline: Timeline, name: str, values: FloatArray, colour: str, hover:
     }
 
 
-def _known(values: FloatArray) -> list[float | None]:
-    """Replace NaN by None, which is a gap."""
+def _replace_nan(values: FloatArray) -> list[float | None]:
+    """Replace NaN by None, which plotly draws as a gap."""
     return [None if value != value else value for value in values.tolist()]  # noqa: PLR0124
 
 

@@ -1,1 +1,1 @@
-"""The same day in several markets side by side: figures, terminal table, page."""
+"""Comparison of market designs on the same day: metrics, terminal table and HTML page."""

@@ -1,4 +1,4 @@
-"""What markets are compared by, read from one run of each."""
+"""Metrics for comparing market designs, computed from one run of each."""
 
 from __future__ import annotations
 
@@ -16,51 +16,51 @@ from gridpact.simulation.reports.totals import accounts_of, elapsed_s, totals_of
 
 SECONDS_PER_HOUR = 3600
 TARIFFS = "tariffs"
-"""Stands for feed-in and retail tariffs without a market."""
+"""Name of the baseline, which has the feed-in and retail tariffs and no market."""
 
 
 @dataclass(frozen=True, slots=True)
 class MarketDay:
-    """One market's run."""
+    """Metrics of one market's run."""
 
     market: str
-    """As `--market` takes it, or `TARIFFS`."""
+    """Market name as accepted by `--market`, or `TARIFFS`."""
     rules: str
-    """By what rule it clears."""
+    """Description of the clearing rule."""
     timeline: Timeline
     gains_nano: dict[str, int]
-    """By member: its bill against feed-in and retail tariffs alone, for the same readings."""
+    """Each member's gain over the feed-in and retail tariffs alone, for the same readings."""
     plant_gain_nano: int
     """Gain of all members with a plant."""
     paid_nano: int
-    """By members, for slots in which they took energy."""
+    """Amount that members paid for the slots in which they imported energy."""
     received_nano: int
-    """By members, for slots in which they fed energy in."""
+    """Amount that members received for the slots in which they exported energy."""
     load_wh: int
     grid_import_wh: int
-    """What members' bills have as energy of the grid."""
+    """Energy billed to members as import from the grid."""
     traded_wh: int
     shared_later_wh: int
-    """Part of it that no order agreed: meters shared what the market's own rule had left over."""
+    """Part of `traded_wh` that no order covered and that was shared by meter afterwards."""
     net_wh: tuple[int, ...]
-    """What all meters together saw in each slot, + = out of the members."""
+    """Net energy of all meters in each slot, + = export."""
     import_peak_w: int
-    """Highest mean power of a slot that all members together drew; 0 when they never did."""
+    """Highest mean import power of all members together in a slot; 0 if they never imported."""
     import_peak_at: str
     """Local time at which that slot begins."""
     losses_wh: float | None
     """None without a network."""
     carbon: CarbonTotals | None
-    """None where none is traced."""
+    """None if carbon is not traced."""
     transactions: int
     transaction_bytes: int
     elapsed_s: float
-    """Seconds of the run, without loading the market's solvers."""
+    """Run time in seconds, excluding the loading of the market's solvers."""
     why_other_gains: str
-    """Why `gridpact run` states other gains than the bills have; empty when it does not."""
+    """Explanation if `gridpact run` reports other gains than the bills show; otherwise empty."""
     shading_gain_nano: int | None = None
-    """What one member gains by asking for more, see `Comparison.shading`; None where members do
-    not choose their quotes."""
+    """Gain of one member from shading its quotes (see `Comparison.shading`); None if members do not
+    choose their quotes."""
 
     @property
     def gain_nano(self) -> int:
@@ -69,17 +69,17 @@ class MarketDay:
 
     @property
     def worst_off(self) -> tuple[str, int]:
-        """The member that gained least, with its gain; the first by name of several."""
-        return min(sorted(self.gains_nano.items()), key=lambda each: each[1], default=("", 0))
+        """The member with the smallest gain, and that gain; ties are broken by id."""
+        return min(sorted(self.gains_nano.items()), key=lambda item: item[1], default=("", 0))
 
     @property
     def gini_permille(self) -> int | None:
-        """How unevenly members gained, see the function `gini_permille`."""
+        """Gini coefficient of the members' gains; see the function `gini_permille`."""
         return gini_permille(list(self.gains_nano.values()))
 
     @property
     def self_sufficiency_permille(self) -> int | None:
-        """Part of consumption that members did not buy of the grid; None without consumption."""
+        """Share of consumption that was not bought from the grid; None without consumption."""
         if self.load_wh == 0:
             return None
         return 1000 - round(1000 * self.grid_import_wh / self.load_wh)
@@ -87,44 +87,44 @@ class MarketDay:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The same day in every market that fits it."""
+    """Results of the same day in every applicable market."""
 
     scenario: str
     day: str
-    """In words."""
+    """The compared day, formatted for display."""
     begins: str
-    """The scenario's first day in words, where another is compared; else empty."""
+    """The scenario's first day, formatted, if a different day is compared; otherwise empty."""
     seed: int
     currency: str
     members: int
     slots: int
     days: tuple[MarketDay, ...]
-    """The tariffs alone first, unless refused, then markets in the order of `MARKETS`."""
+    """The baseline first, unless it was rejected, then the markets in the order of `MARKETS`."""
     refused: dict[str, tuple[str, ...]]
-    """Markets that are left out, with the reasons."""
+    """Skipped markets, with the reasons."""
     shading: str
     """The member whose quotes were shaded; empty when no market has any."""
     settled_for: str
-    """The market that the scenario has keys for, which no other reads; empty without such keys."""
+    """The market for which the scenario has specific settings; empty if it has none."""
 
     @property
     def markets(self) -> tuple[MarketDay, ...]:
-        """All days but that of the tariffs alone."""
+        """All runs except the baseline."""
         return tuple(day for day in self.days if day.market != TARIFFS)
 
 
 def market_day(result: RunResult, market: str) -> MarketDay:
-    """Read the figures of one run."""
+    """Compute the metrics of one run."""
     totals, grid, report = totals_of(result), grid_totals(result), market_report(result)
-    gains_nano = {each.participant_id: each.difference_nano for each in accounts_of(result)}
+    gains_nano = {entry.participant_id: entry.difference_nano for entry in accounts_of(result)}
     owners = {
         member.participant_id
         for member in result.scenario.members
         if member.pv_column or member.plant.column
     }
-    shared = [each.shared for each in result.slots if each.shared is not None]
+    shared = [entry.shared for entry in result.slots if entry.shared is not None]
     drawn_w = [
-        -each.metered_net_wh * SECONDS_PER_HOUR // each.slot.length_s for each in result.slots
+        -entry.metered_net_wh * SECONDS_PER_HOUR // entry.slot.length_s for entry in result.slots
     ]
     peak = max(range(len(drawn_w)), key=drawn_w.__getitem__)
     at = datetime.fromtimestamp(result.slots[peak].slot.start_s, zone_of(result.scenario.time_zone))
@@ -139,11 +139,11 @@ def market_day(result: RunResult, market: str) -> MarketDay:
         load_wh=totals.load_wh,
         grid_import_wh=totals.grid_import_wh,
         traded_wh=totals.traded_wh,
-        # Where nobody orders, sharing is the market's own rule.
-        shared_later_wh=sum(each.shared_wh - each.contracted_wh for each in shared)
+        # In a market without orders, sharing is the clearing rule itself.
+        shared_later_wh=sum(entry.shared_wh - entry.contracted_wh for entry in shared)
         if totals.orders
         else 0,
-        net_wh=tuple(each.metered_net_wh for each in result.slots),
+        net_wh=tuple(entry.metered_net_wh for entry in result.slots),
         import_peak_w=max(0, drawn_w[peak]),
         import_peak_at=f"{at:%H:%M}",
         losses_wh=None if grid is None else grid.losses_wh,
@@ -156,48 +156,49 @@ def market_day(result: RunResult, market: str) -> MarketDay:
 
 
 def gini_permille(gains: Sequence[int]) -> int | None:
-    """Say how unevenly gains are spread: 0 when all gain the same, towards 1000 when one has all.
+    """Return the Gini coefficient of gains: 0 if all are equal, near 1000 if one member has all.
 
-    Losses count as no gain, so that the result stays in this range. None when nobody gains.
+    Losses count as zero, so that the result stays in this range. It is None if nobody gains.
 
     >>> gini_permille([5, 5, 5]), gini_permille([0, 0, 0, 8]), gini_permille([0, -1])
     (0, 750, None)
     """
     sorted_gains = sorted(max(0, gain) for gain in gains)
-    count, whole = len(sorted_gains), sum(sorted_gains)
-    if whole == 0:
+    count, total = len(sorted_gains), sum(sorted_gains)
+    if total == 0:
         return None
     weighted = sum((2 * rank - count - 1) * gain for rank, gain in enumerate(sorted_gains, 1))
-    return round(1000 * weighted / (count * whole))
+    return round(1000 * weighted / (count * total))
 
 
 def differences(comparison: Comparison) -> Iterator[tuple[str, str]]:
-    """Yield what besides the rules differs between columns: the market, and words on it."""
+    """Yield (market, note) for each difference between the runs other than the market rules."""
     if comparison.begins:
-        words = (
+        note = (
             f"the scenario begins on {comparison.begins}; {comparison.day} is the first day with "
             "the history that most markets forecast from."
         )
-        yield "day", words
+        yield "day", note
     first = comparison.days[0]
-    alone_wh = first.net_wh if first.market == TARIFFS else None
+    baseline_wh = first.net_wh if first.market == TARIFFS else None
     for day in comparison.markets:
         moved_wh = sum(
-            abs(mine - its) for mine, its in zip(day.net_wh, alone_wh or day.net_wh, strict=True)
+            abs(net_wh - reference_wh)
+            for net_wh, reference_wh in zip(day.net_wh, baseline_wh or day.net_wh, strict=True)
         )
         if moved_wh:
-            words = (
+            note = (
                 "homes behave differently here, because this market plans batteries in another way "
                 f"or lines cut trades: meters saw {energy_text(moved_wh)} more or less than "
                 "without a market, slot by slot. Gains are against the tariffs for the same "
                 "readings."
             )
-            yield day.market, words
+            yield day.market, note
         if day.why_other_gains:
             yield day.market, f"the gain shown is that of the bills. {day.why_other_gains}"
     if comparison.settled_for:
-        words = (
+        note = (
             f"settings that the scenario has for {comparison.settled_for} mean nothing to them; "
             "they trade by their usual rules."
         )
-        yield "all others", words
+        yield "all others", note

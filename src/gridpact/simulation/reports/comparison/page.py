@@ -1,4 +1,4 @@
-"""The comparison as one page that needs no network, on a phone as well."""
+"""Market comparison as a self-contained HTML page that also fits a phone."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ PAGE, NUMBERS = "index.html", "comparison.json"
 
 
 def write_comparison(comparison: Comparison, folder: Path) -> Path:
-    """Write the page, and its numbers as `--json` has them, and return the page's path.
+    """Write the page and its JSON data, and return the path of the page.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: the write failed.
     """
     make_folder(folder)
     numbers = json.dumps(comparison_json(comparison), indent=2)
@@ -39,7 +39,7 @@ def write_comparison(comparison: Comparison, folder: Path) -> Path:
 
 def comparison_page(comparison: Comparison) -> str:
     """Return the page as text."""
-    parts = _parts(comparison)
+    parts = _build_sections(comparison)
     links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
     body = joined(
         tag(
@@ -61,9 +61,9 @@ def comparison_page(comparison: Comparison) -> str:
     return document(name, body, figures, "comparison.css")
 
 
-def _parts(comparison: Comparison) -> list[Section]:
+def _build_sections(comparison: Comparison) -> list[Section]:
     stem = comparison.scenario
-    figures = Section("figures", "All figures", _table(comparison))
+    figures = Section("figures", "All figures", _render_metrics(comparison))
     parts = [figures]
     if comparison.markets:
         parts = [
@@ -99,8 +99,8 @@ def _parts(comparison: Comparison) -> list[Section]:
     return [*parts, Section("rules", "Rules", pairs(dict(rules_of(comparison))))]
 
 
-def _table(comparison: Comparison) -> Html:
-    """Write a list of markets for each figure; as many lists beside each other as fit."""
+def _render_metrics(comparison: Comparison) -> Html:
+    """Render one table of markets per metric, side by side as far as they fit."""
     lists = (
         tag(
             "table",

@@ -1,4 +1,4 @@
-"""The plots of the comparison: who gained how much, and what was traded and drawn when."""
+"""Plots of the market comparison: gains per member, and traded and imported energy over time."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from gridpact.simulation.reports.page.plots import Figure, Spec, frame, one_pane
 
 COLOURS = ("grid", "trade", "bid", "offer", "pv", "load")
 DASHES = ("solid", "dash", "dot")
-"""With more lines than colours these tell them apart."""
+"""Line styles that distinguish markets when the colours run out."""
 LEGEND_LETTERS = 36
-"""That fit beside each other on a phone."""
+"""Number of legend characters that fit on one line on a phone."""
 
 
 def gains_figure(comparison: Comparison) -> Figure:
@@ -30,7 +30,7 @@ def gains_figure(comparison: Comparison) -> Figure:
     return Figure(
         name="gains",
         label="Gain of each member in each market",
-        data=[_dots(day, comparison.currency) for day in markets],
+        data=[_draw_dots(day, comparison.currency) for day in markets],
         layout=layout,
         csv=csv_text(
             ["participant", *(f"{day.market}_nano" for day in markets)],
@@ -42,8 +42,8 @@ def gains_figure(comparison: Comparison) -> Figure:
     )
 
 
-def _dots(day: MarketDay, currency: str) -> Spec:
-    """Return a box plot that shows its points alone, beside each other where they are many."""
+def _draw_dots(day: MarketDay, currency: str) -> Spec:
+    """Return a box plot that shows only its points, with jitter."""
     return {
         "type": "box",
         "orientation": "h",
@@ -62,8 +62,8 @@ def _dots(day: MarketDay, currency: str) -> Spec:
 
 
 def traded_figure(comparison: Comparison) -> Figure:
-    """Draw what members got from members over the day."""
-    return _over_day(
+    """Draw the energy traded between members over the day."""
+    return _draw_over_day(
         comparison,
         comparison.markets,
         "traded",
@@ -73,8 +73,8 @@ def traded_figure(comparison: Comparison) -> Figure:
 
 
 def import_figure(comparison: Comparison) -> Figure:
-    """Draw what all members together drew from outside, below zero what they fed out."""
-    return _over_day(
+    """Draw the net import of all members over the day; exports are negative."""
+    return _draw_over_day(
         comparison,
         comparison.days,
         "import",
@@ -83,7 +83,7 @@ def import_figure(comparison: Comparison) -> Figure:
     )
 
 
-def _over_day(
+def _draw_over_day(
     comparison: Comparison,
     days: Sequence[MarketDay],
     name: str,
@@ -92,24 +92,24 @@ def _over_day(
 ) -> Figure:
     """Draw a line for each market; markets with the same values share one, which names them all."""
     timeline = comparison.days[0].timeline
-    alike: dict[tuple[int, ...], list[str]] = {}
+    names_by_values: dict[tuple[int, ...], list[str]] = {}
     series = {day.market: tuple(read_wh(day.timeline.steps)) for day in days}
     for day in days:
-        alike.setdefault(series[day.market], []).append(column_name(day))
-    places = {column_name(day): place for place, day in enumerate(comparison.days)}
+        names_by_values.setdefault(series[day.market], []).append(column_name(day))
+    indices = {column_name(day): index for index, day in enumerate(comparison.days)}
     data = []
-    for values_wh, names in alike.items():
-        again, colour = divmod(places[names[0]], len(COLOURS))
+    for values_wh, names in names_by_values.items():
+        cycle, colour = divmod(indices[names[0]], len(COLOURS))
         values = [wh / WH_PER_KWH for wh in values_wh]
-        drawn = steps(
+        line = steps(
             timeline,
             "<br>".join(wrap(", ".join(names), LEGEND_LETTERS, break_on_hyphens=False)),
             values,
             COLOURS[colour],
             "%{y:.2f} kWh",
         )
-        drawn["line"]["dash"] = DASHES[again % len(DASHES)]
-        data.append(drawn)
+        line["line"]["dash"] = DASHES[cycle % len(DASHES)]
+        data.append(line)
     layout = one_panel(timeline)
     layout["yaxis"] |= {"title": title("kWh"), "zeroline": True}
     layout["showlegend"] = True

@@ -1,4 +1,4 @@
-"""The lines of the comparison: each says in place what it means and how it is written."""
+"""Rows of the comparison table, each with its explanation and formatting."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from gridpact.core.text.formatting import NO_BREAK
 from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
 
 SHADING_PERCENT = 10
-"""How far the quotes of one member are moved on average, in percent of the room for prices."""
+"""Mean shading of one member's quotes, in percent of the price band."""
 UG_PER_KG, W_PER_KW, BYTES_PER_KB = 10**9, 1000, 1000
 NAMES = {TARIFFS: "no market"}
-"""What columns are called whose name is no market's."""
+"""Display names of the columns that are not markets."""
 
 
 @dataclass(frozen=True, slots=True)
 class Measure:
-    """One line of the table."""
+    """One metric in the comparison table."""
 
     title: str
     unit: str
     """Empty for shares and counts."""
     meaning: str
-    """For a reader who has nothing else."""
+    """Self-contained explanation for the reader."""
     text: Callable[[MarketDay], str]
 
     @property
@@ -41,27 +41,27 @@ class Measure:
 
 
 def column_name(day: MarketDay) -> str:
-    """Name a column."""
+    """Return the display name of a market's column."""
     return NAMES.get(day.market, day.market)
 
 
 def measures_of(comparison: Comparison) -> list[Measure]:
-    """Return the lines that say something about this day."""
+    """Return the metrics that apply to this comparison."""
     currency, days = comparison.currency, comparison.days
-    found = [*_money(currency)]
+    measures = [*_build_money_measures(currency)]
     if comparison.shading:
-        found.append(_shading(comparison.shading, currency))
+        measures.append(_build_shading_measure(comparison.shading, currency))
     if import_peak_of(comparison) is None:
-        found += _IMPORT
+        measures += _IMPORT
     if any(day.losses_wh is not None for day in days):
-        found.append(_LOSSES)
+        measures.append(_LOSSES)
     if any(day.carbon is not None for day in days):
-        found.append(_CARBON)
-    return [*found, *_LEDGER]
+        measures.append(_CARBON)
+    return [*measures, *_LEDGER]
 
 
 def import_peak_of(comparison: Comparison) -> str | None:
-    """Say how much members drew at most, and when; None where markets differ in it."""
+    """Describe the import peak and its time; None if it differs between markets."""
     peaks = {(day.import_peak_w, day.import_peak_at) for day in comparison.days}
     if len(peaks) > 1:
         return None
@@ -69,8 +69,8 @@ def import_peak_of(comparison: Comparison) -> str | None:
     return f"{fixed(watts, W_PER_KW, 1)}{NO_BREAK}kW at {at}"
 
 
-def _money(currency: str) -> tuple[Measure, ...]:
-    """Return who gained and paid how much, and the energy behind it."""
+def _build_money_measures(currency: str) -> tuple[Measure, ...]:
+    """Return the metrics of gains, payments and traded energy."""
     return (
         Measure(
             "All members gained",
@@ -118,13 +118,13 @@ def _money(currency: str) -> tuple[Measure, ...]:
             "Self-sufficiency",
             "%",
             "part of consumption that was not bought from the grid",
-            lambda day: _permille(day.self_sufficiency_permille, 10, 1),
+            lambda day: _format_permille(day.self_sufficiency_permille, 10, 1),
         ),
         Measure(
             "Gini of gains",
             "",
             "how unevenly members gained: 0 all the same, near 1 one member everything",
-            lambda day: _permille(day.gini_permille, 1000, 2),
+            lambda day: _format_permille(day.gini_permille, 1000, 2),
         ),
         Measure(
             "Worst-off member gained",
@@ -135,8 +135,8 @@ def _money(currency: str) -> tuple[Measure, ...]:
     )
 
 
-def _shading(member: str, currency: str) -> Measure:
-    """Return whether it pays not to quote one's true limit."""
+def _build_shading_measure(member: str, currency: str) -> Measure:
+    """Return the metric that shows whether untruthful quotes pay off."""
 
     def text(day: MarketDay) -> str:
         if day.shading_gain_nano is None:
@@ -194,6 +194,6 @@ _LEDGER = (
 )
 
 
-def _permille(permille: int | None, whole: int, digits: int) -> str:
-    """Write a share as a part of `whole` permille; there may be none."""
+def _format_permille(permille: int | None, whole: int, digits: int) -> str:
+    """Format `permille` divided by `whole`, or `n/a` for None."""
     return NOT_AVAILABLE if permille is None else fixed(permille, whole, digits)

@@ -18,13 +18,13 @@ SAME = (
 
 
 def heading_of(comparison: Comparison) -> str:
-    """Name scenario, day, members, slots."""
+    """Return a heading with the scenario, day, member count and slot count."""
     members, slots = counted(comparison.members, "member"), counted(comparison.slots, "slot")
     return f" {DOT} ".join((comparison.scenario, comparison.day, members, slots))
 
 
 def lead_of(comparison: Comparison) -> str:
-    """Say who loses, what all markets have in common, and which gains are not due to rules."""
+    """Describe the losses, the inputs that all markets share, and gains not caused by the rules."""
     words = f"{losses_of(comparison)}{SAME}"
     if not any(day.shared_later_wh for day in comparison.days):
         return words
@@ -37,15 +37,15 @@ def lead_of(comparison: Comparison) -> str:
 
 def losses_of(comparison: Comparison) -> str:
     """List the markets in which members lose, with the amounts; empty if there are none."""
-    said = []
+    clauses = []
     for day in comparison.markets:
         lost = sides_of(day.gains_nano.values()).lost
         if lost:
             verb = "loses" if len(lost) == 1 else "lose up to"
             amount = money_with_code(-min(lost), comparison.currency)
-            said.append(f"with {day.market} {counted(len(lost), 'member')} {verb} {amount}")
-    words = ", ".join(said)
-    return f"{words[0].upper()}{words[1:]}. " if said else ""
+            clauses.append(f"with {day.market} {counted(len(lost), 'member')} {verb} {amount}")
+    words = ", ".join(clauses)
+    return f"{words[0].upper()}{words[1:]}. " if clauses else ""
 
 
 def headline(comparison: Comparison) -> str:
@@ -74,13 +74,13 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 
 def remarks_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
-    """Yield what else differs between markets or is the same, and why markets are missing."""
+    """Yield notes on other differences, on the common import peak and on skipped markets."""
     yield from differences(comparison)
     peak = import_peak_of(comparison)
     if peak is not None:
         yield "all", f"together members drew at most {peak} from outside, whatever the market."
-    alike: dict[tuple[str, ...], list[str]] = {}
+    names_by_reasons: dict[tuple[str, ...], list[str]] = {}
     for name, reasons in comparison.refused.items():
-        alike.setdefault(reasons, []).append(NAMES.get(name, name))
-    for reasons, names in alike.items():
+        names_by_reasons.setdefault(reasons, []).append(NAMES.get(name, name))
+    for reasons, names in names_by_reasons.items():
         yield "left out", f"{', '.join(names)}: {'; '.join(reasons)}"

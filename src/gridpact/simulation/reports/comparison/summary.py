@@ -14,11 +14,11 @@ FIGURES = (
     *("gini_permille", "shading_gain_nano", "import_peak_w", "import_peak_at", "losses_wh"),
     *("transactions", "transaction_bytes", "elapsed_s"),
 )
-"""Of a market's day, by their names there."""
+"""Attributes of `MarketDay` that are exported under their own names."""
 
 
 def comparison_json(comparison: Comparison) -> dict[str, object]:
-    """Return the object of `compare markets --json`; what there is none of is None."""
+    """Return the object of `compare markets --json`; missing values are None."""
     shading = {"member": comparison.shading, "percent": SHADING_PERCENT}
     return {
         "version": __version__,
@@ -28,14 +28,14 @@ def comparison_json(comparison: Comparison) -> dict[str, object]:
         "currency": comparison.currency,
         "participants": comparison.members,
         "slots": comparison.slots,
-        "markets": {day.market: _market(day) for day in comparison.days},
+        "markets": {day.market: _summarize_market(day) for day in comparison.days},
         "refused": {name: list(reasons) for name, reasons in comparison.refused.items()},
         "shading": shading if comparison.shading else None,
         "remarks": [f"{market}: {words}" for market, words in differences(comparison)],
     }
 
 
-def _market(day: MarketDay) -> dict[str, object]:
+def _summarize_market(day: MarketDay) -> dict[str, object]:
     worst_off, worst_nano = day.worst_off
     return {
         **{name: getattr(day, name) for name in FIGURES},

@@ -1,4 +1,4 @@
-"""The comparison at the terminal: a line for each market, so that any number of them fits."""
+"""Terminal output of the comparison, with one row per market so that any number fits."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class ComparisonTable:
     page: Path | None = None
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        """Print everything."""
+        """Yield the whole comparison."""
         comparison = self.comparison
         paper = Paper(console, options.max_width, options.encoding)
         yield Text()
@@ -44,18 +44,20 @@ class ComparisonTable:
         yield paper.text(lead_of(comparison))
         measures = measures_of(comparison)
         names = [column_name(day) for day in comparison.days]
-        room = paper.width - max(map(len, names)) - GAP
-        for columns in _side_by_side(_columns(comparison.days, measures, room), room):
+        width = paper.width - max(map(len, names)) - GAP
+        for columns in _group_columns(_columns(comparison.days, measures, width), width):
             yield Text()
             yield from _lines(names, columns, paper)
         yield Text()
-        yield from _named([(each.title, each.meaning) for each in measures], paper)
+        yield from _render_definitions(
+            [(measure.title, measure.meaning) for measure in measures], paper
+        )
         yield Text()
-        yield from _named(rules_of(comparison), paper)
+        yield from _render_definitions(rules_of(comparison), paper)
         remarks = list(remarks_of(comparison))
         if remarks:
             yield Text()
-            yield from _named(remarks, paper, "bold yellow")
+            yield from _render_definitions(remarks, paper, "bold yellow")
         if self.page is not None:
             yield Text()
             yield Text("Open the page", style="dim")
@@ -63,7 +65,7 @@ class ComparisonTable:
 
 
 class _Column(NamedTuple):
-    """A figure of all markets, under a heading of as many lines as it needs."""
+    """One metric for all markets, under a wrapped heading."""
 
     heading: list[str]
     cells: list[str]
@@ -73,7 +75,7 @@ class _Column(NamedTuple):
 def _columns(
     days: Sequence[MarketDay], measures: Sequence[Measure], room: int
 ) -> Iterator[_Column]:
-    """Yield each figure as narrow as its numbers and the words of its heading allow."""
+    """Yield a column per metric, as narrow as its numbers and heading words allow."""
     for measure in measures:
         cells = [measure.text(day) for day in days]
         longest = max(map(len, (*cells, *measure.heading.split())))
@@ -81,11 +83,11 @@ def _columns(
         yield _Column(wrap(measure.heading, width), cells, width)
 
 
-def _side_by_side(columns: Iterable[_Column], room: int) -> Iterator[list[_Column]]:
-    """Yield as many figures at a time as fit beside each other."""
+def _group_columns(columns: Iterable[_Column], room: int) -> Iterator[list[_Column]]:
+    """Yield groups of columns that fit side by side."""
     group: list[_Column] = []
     for column in columns:
-        if group and sum(each.width + GAP for each in (*group, column)) > room + GAP:
+        if group and sum(grouped.width + GAP for grouped in (*group, column)) > room + GAP:
             yield group
             group = []
         group.append(column)
@@ -93,28 +95,28 @@ def _side_by_side(columns: Iterable[_Column], room: int) -> Iterator[list[_Colum
 
 
 def _lines(names: Sequence[str], columns: Sequence[_Column], paper: Paper) -> Iterator[Text]:
-    """Write headings, which end on one line, then a line for each market."""
+    """Yield the bottom-aligned headings, then a line for each market."""
     first = max(map(len, names)) + GAP
 
     def row(name: str, cells: Iterable[str]) -> Text:
-        shown = (cell.rjust(each.width) for cell, each in zip(cells, columns, strict=True))
+        shown = (cell.rjust(column.width) for cell, column in zip(cells, columns, strict=True))
         return Text.assemble(name.ljust(first), paper.text((" " * GAP).join(shown)))
 
-    height = max(len(each.heading) for each in columns)
-    padded = ([""] * (height - len(each.heading)) + each.heading for each in columns)
+    height = max(len(column.heading) for column in columns)
+    padded = ([""] * (height - len(column.heading)) + column.heading for column in columns)
     for words in zip(*padded, strict=True):
         line = row("", words)
         line.rstrip()
         line.stylize("cyan")
         yield line
-    for place, name in enumerate(names):
-        yield row(name, (each.cells[place] for each in columns))
+    for index, name in enumerate(names):
+        yield row(name, (column.cells[index] for column in columns))
 
 
-def _named(
+def _render_definitions(
     pairs: Iterator[tuple[str, str]] | Sequence[tuple[str, str]], paper: Paper, style: str = "dim"
 ) -> Iterator[Text]:
-    """Write names with their words beside them."""
+    """Yield names with their descriptions beside them."""
     known = list(pairs)
     indent = max(len(name) for name, _ in known) + GAP
     for name, words in known:

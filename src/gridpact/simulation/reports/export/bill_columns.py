@@ -1,4 +1,4 @@
-"""The tables of bills: by day, line by line, what was corrected, and by member."""
+"""Definitions of the billing tables: daily bills, bill lines, credit notes and member totals."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from gridpact.simulation.reports.export.tables import Table, fields, text, time,
 from gridpact.simulation.reports.totals import Account, accounts_of, bill_digits, without_grid_nano
 
 MEASURED = Estimated()
-"""Of bills without an estimate."""
+"""Default for bills without estimated readings."""
 
 
 class IssuedBill(NamedTuple):
-    """A bill with what corrections changed after it was issued."""
+    """A bill with the corrections made after it was issued."""
 
     result: BillResult
     corrections_nano: int
     penalties_nano: int
-    """Part of the corrections."""
+    """Part of `corrections_nano` that is damages and fines."""
     estimated: Estimated
 
     @property
@@ -31,58 +31,61 @@ class IssuedBill(NamedTuple):
         return -self.result.bill.total_nano - self.corrections_nano
 
 
-def _issued_bills(result: RunResult) -> Iterator[IssuedBill]:
+def _iter_issued_bills(result: RunResult) -> Iterator[IssuedBill]:
     changes = {
-        (each.participant_id, each.day): (each.note.change.total_nano, penalties_nano(each.lines))
-        for each in result.credits
+        (credit.participant_id, credit.day): (
+            credit.note.change.total_nano,
+            penalties_nano(credit.lines),
+        )
+        for credit in result.credits
     }
     for bill in result.bills:
-        of = bill.participant_id, bill.day
-        yield IssuedBill(bill, *changes.get(of, (0, 0)), result.estimated.get(of, MEASURED))
+        key = bill.participant_id, bill.day
+        yield IssuedBill(bill, *changes.get(key, (0, 0)), result.estimated.get(key, MEASURED))
 
 
 BILLS: Table[IssuedBill] = Table(
     "bills",
-    _issued_bills,
+    _iter_issued_bills,
     (
-        text("billing_day", lambda each: each.result.day),
-        text("participant", lambda each: each.result.participant_id),
+        text("billing_day", lambda row: row.result.day),
+        text("participant", lambda row: row.result.participant_id),
         *fields("bought_wh sold_wh grid_import_wh grid_export_wh", of="result.bill"),
         *fields("purchases_nano sales_nano", of="result.bill"),
-        whole("network_fees_nano", lambda each: each.result.bill.fees_nano),
+        whole("network_fees_nano", lambda row: row.result.bill.fees_nano),
         *fields("grid_import_nano grid_export_nano lost_deposits_nano", of="result.bill"),
         *fields("total_nano", of="result.bill"),
         *fields("corrections_nano"),
-        whole("without_market_nano", lambda each: each.result.baseline_nano),
-        whole("difference_nano", lambda each: -each.to_pay_nano - each.result.baseline_nano),
+        whole("without_market_nano", lambda row: row.result.baseline_nano),
+        whole("difference_nano", lambda row: -row.to_pay_nano - row.result.baseline_nano),
         *fields("lines", of="result.bill"),
         *fields("to_pay_nano"),
-        whole("estimated_wh", lambda each: sum(each.estimated.own_wh.values())),
-        whole("others_estimated_wh", lambda each: sum(each.estimated.others_wh.values())),
+        whole("estimated_wh", lambda row: sum(row.estimated.own_wh.values())),
+        whole("others_estimated_wh", lambda row: sum(row.estimated.others_wh.values())),
         *fields("penalties_nano"),
     ),
 )
 
 
 class BilledLine(NamedTuple):
-    """A line with the document that it stands on."""
+    """A bill line with the bill or credit note that contains it."""
 
     document: str
     paper: BillResult | CreditResult
     number: int
     line: BillLine
     estimated: Estimated
-    """Of the whole bill."""
+    """Estimated part of the whole bill."""
 
     @property
     def rests_on(self) -> str:
-        """Whose estimated reading decided the energy; empty where all were measured."""
+        """`own` or `others` if that meter's reading was estimated; empty if all were measured."""
         if self.line.slot_start_s in self.estimated.own_slots:
             return "own"
         return "others" if self.line.slot_start_s in self.estimated.others_slots else ""
 
 
-def _billed_lines(result: RunResult) -> Iterator[BilledLine]:
+def _iter_bill_lines(result: RunResult) -> Iterator[BilledLine]:
     papers: tuple[BillResult | CreditResult, ...] = (*result.bills, *result.credits)
     for paper in papers:
         document = "bill" if isinstance(paper, BillResult) else "credit_note"
@@ -93,18 +96,18 @@ def _billed_lines(result: RunResult) -> Iterator[BilledLine]:
 
 BILL_LINES: Table[BilledLine] = Table(
     "bill_lines",
-    _billed_lines,
+    _iter_bill_lines,
     (
-        text("document", lambda each: each.document),
-        text("billing_day", lambda each: each.paper.day),
-        text("participant", lambda each: each.paper.participant_id),
-        whole("line", lambda each: each.number),
-        time("start_utc", lambda each: each.line.slot_start_s),
-        text("kind", lambda each: each.line.kind.name.lower()),
+        text("document", lambda row: row.document),
+        text("billing_day", lambda row: row.paper.day),
+        text("participant", lambda row: row.paper.participant_id),
+        whole("line", lambda row: row.number),
+        time("start_utc", lambda row: row.line.slot_start_s),
+        text("kind", lambda row: row.line.kind.name.lower()),
         *fields("correction", of="line"),
-        text("reference", lambda each: each.line.reference),
+        text("reference", lambda row: row.line.reference),
         *fields("energy_wh price_sum_micro_per_kwh amount_nano", of="line"),
-        text("estimated", lambda each: each.rests_on),
+        text("estimated", lambda row: row.rests_on),
     ),
 )
 
@@ -112,11 +115,13 @@ CREDIT_NOTES: Table[CreditResult] = Table(
     "credit_notes",
     lambda result: result.credits,
     (
-        text("billing_day", lambda each: each.day),
-        text("participant", lambda each: each.participant_id),
+        text("billing_day", lambda credit: credit.day),
+        text("participant", lambda credit: credit.participant_id),
         *fields("billed_nano", of="note"),
-        whole("change_nano", lambda each: each.note.change.total_nano),
-        whole("corrected_nano", lambda each: each.note.billed_nano + each.note.change.total_nano),
+        whole("change_nano", lambda credit: credit.note.change.total_nano),
+        whole(
+            "corrected_nano", lambda credit: credit.note.billed_nano + credit.note.change.total_nano
+        ),
         *fields("lines", of="note.change"),
     ),
 )
@@ -131,7 +136,7 @@ class MemberTotal(NamedTuple):
     to_pay_own_supplier_nano: int
 
 
-def _member_totals(result: RunResult) -> Iterator[MemberTotal]:
+def _iter_member_totals(result: RunResult) -> Iterator[MemberTotal]:
     estimates, digits = estimates_by_member(result), bill_digits(result)
     for account in accounts_of(result):
         to_pay_nano = round_money(-account.total_nano, digits)
@@ -141,23 +146,23 @@ def _member_totals(result: RunResult) -> Iterator[MemberTotal]:
 
 MEMBERS: Table[MemberTotal] = Table(
     "members",
-    _member_totals,
+    _iter_member_totals,
     (
-        text("participant", lambda each: each.account.participant_id),
+        text("participant", lambda row: row.account.participant_id),
         *fields("to_pay_nano"),
         *fields("total_nano", of="account"),
         *fields("bought_wh sold_wh grid_import_wh grid_export_wh", of="account"),
         *fields("purchases_nano sales_nano", of="account"),
-        whole("network_fees_nano", lambda each: each.account.fees_nano),
+        whole("network_fees_nano", lambda row: row.account.fees_nano),
         *fields("grid_import_nano grid_export_nano", of="account"),
         whole(
             "lost_deposits_nano",
-            lambda each: each.account.lost_deposits_nano - each.account.penalties_nano,
+            lambda row: row.account.lost_deposits_nano - row.account.penalties_nano,
         ),
-        whole("without_market_nano", lambda each: each.account.baseline_nano),
+        whole("without_market_nano", lambda row: row.account.baseline_nano),
         *fields("difference_nano", of="account"),
-        whole("estimated_wh", lambda each: sum(each.estimated.own_wh.values())),
-        whole("others_estimated_wh", lambda each: sum(each.estimated.others_wh.values())),
+        whole("estimated_wh", lambda row: sum(row.estimated.own_wh.values())),
+        whole("others_estimated_wh", lambda row: sum(row.estimated.others_wh.values())),
         *fields("to_pay_own_supplier_nano"),
         *fields("penalties_nano", of="account"),
     ),

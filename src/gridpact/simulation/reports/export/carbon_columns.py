@@ -1,4 +1,4 @@
-"""The tables of carbon, of certificates, of allowances, and of where purchases came from."""
+"""Definitions of the tables of carbon, certificates, allowances and purchase origins."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ from gridpact.simulation.reports.export.tables import (
 CONTRACTUAL = "bought_wh bought_ug supplied_wh supplied_ug"
 PHYSICAL = "load_wh generated_wh charged_wh discharged_wh load_ug charged_ug discharged_ug"
 OF_DAY: tuple[Column[Any], ...] = (
-    text("billing_day", lambda each: each.day),
-    text("participant", lambda each: each.participant_id),
+    text("billing_day", lambda row: row.day),
+    text("participant", lambda row: row.participant_id),
 )
 
 
@@ -42,7 +42,7 @@ class TracedSlot(NamedTuple):
     carbon: SlotCarbon
 
 
-def _traced_slots(result: RunResult) -> Iterator[TracedSlot]:
+def _iter_traced_slots(result: RunResult) -> Iterator[TracedSlot]:
     if result.carbon is not None:
         for slot, carbon in zip(result.slots, result.carbon.slots, strict=True):
             if carbon is not None:
@@ -51,9 +51,9 @@ def _traced_slots(result: RunResult) -> Iterator[TracedSlot]:
 
 CARBON_SLOTS: Table[TracedSlot] = Table(
     "carbon_slots",
-    _traced_slots,
+    _iter_traced_slots,
     (
-        time("start_utc", lambda each: each.start_s),
+        time("start_utc", lambda row: row.start_s),
         *fields("import_mg_per_kwh imported_wh generated_wh discharged_wh", of="carbon"),
         *fields("load_wh charged_wh lost_wh exported_wh", of="carbon"),
         *fields("imported_ug generated_ug discharged_ug", of="carbon"),
@@ -69,25 +69,25 @@ CARBON_STATEMENTS: Table[CarbonStatementResult] = Table(
 
 
 class StatedLine(NamedTuple):
-    """A line with the statement that it stands on."""
+    """A carbon statement line with its day and participant."""
 
     day: str
     participant_id: str
     line: CarbonLine
 
 
-def _stated_lines(result: RunResult) -> Iterator[StatedLine]:
-    for each in result.carbon.statements if result.carbon is not None else ():
-        for line in each.lines:
-            yield StatedLine(each.day, each.participant_id, line)
+def _iter_statement_lines(result: RunResult) -> Iterator[StatedLine]:
+    for statement in result.carbon.statements if result.carbon is not None else ():
+        for line in statement.lines:
+            yield StatedLine(statement.day, statement.participant_id, line)
 
 
 CARBON_LINES: Table[StatedLine] = Table(
     "carbon_lines",
-    _stated_lines,
+    _iter_statement_lines,
     (
         *OF_DAY,
-        time("start_utc", lambda each: each.line.slot_start_s),
+        time("start_utc", lambda row: row.line.slot_start_s),
         *fields(PHYSICAL, of="line.physical"),
         *fields(CONTRACTUAL, of="line"),
     ),
@@ -95,7 +95,7 @@ CARBON_LINES: Table[StatedLine] = Table(
 
 
 class MemberMix(NamedTuple):
-    """Where what a member used in a slot was from."""
+    """Source mix of a member's consumption in one slot."""
 
     start_s: int
     participant_id: str
@@ -103,24 +103,24 @@ class MemberMix(NamedTuple):
     storage_share: float
 
 
-def _mixes(result: RunResult) -> Iterator[MemberMix]:
+def _iter_mixes(result: RunResult) -> Iterator[MemberMix]:
     if result.carbon is None:
         return
     mix, members = result.carbon.mix, result.scenario.members
-    for place, slot in enumerate(result.slots):
-        imported, stored = mix.import_share[:, place].tolist(), mix.storage_share[:, place].tolist()
-        for member, share, kept in zip(members, imported, stored, strict=True):
-            yield MemberMix(slot.slot.start_s, member.participant_id, share, kept)
+    for index, slot in enumerate(result.slots):
+        imported, stored = mix.import_share[:, index].tolist(), mix.storage_share[:, index].tolist()
+        for member, import_share, storage_share in zip(members, imported, stored, strict=True):
+            yield MemberMix(slot.slot.start_s, member.participant_id, import_share, storage_share)
 
 
 CARBON_MIX: Table[MemberMix] = Table(
     "carbon_mix",
-    _mixes,
+    _iter_mixes,
     (
-        time("start_utc", lambda each: each.start_s),
-        text("participant", lambda each: each.participant_id),
+        time("start_utc", lambda row: row.start_s),
+        text("participant", lambda row: row.participant_id),
         *fields("import_share storage_share", kind=Kind.REAL),
-        real("generation_share", lambda each: 1.0 - each.import_share - each.storage_share),
+        real("generation_share", lambda row: 1.0 - row.import_share - row.storage_share),
     ),
 )
 
@@ -129,39 +129,39 @@ USES: Table[UseResult] = Table(
     lambda result: result.certificates.uses if result.certificates is not None else (),
     (
         *OF_DAY,
-        whole("used_wh", lambda each: sum(each.use.used_wh)),
-        whole("retired_wh", lambda each: sum(each.use.retired_wh)),
+        whole("used_wh", lambda row: sum(row.use.used_wh)),
+        whole("retired_wh", lambda row: sum(row.use.retired_wh)),
         *fields("matched_permille"),
         *fields("carbon_ug", of="use"),
-        whole("paid_nano", lambda each: -each.paid_nano),
+        whole("paid_nano", lambda row: -row.paid_nano),
     ),
 )
 
 
 class UsedHour(NamedTuple):
-    """An hour of a participant."""
+    """A participant's consumption and certificate coverage in one hour."""
 
     start_s: int
     participant_id: str
     sums: Coverage
 
 
-def _hours(result: RunResult) -> Iterator[UsedHour]:
-    """Yield what each participant used in each hour, in the order of `USES`."""
-    for each in result.certificates.uses if result.certificates is not None else ():
-        found = matched_by([each.use], lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
-        for start_s, sums in sorted(found.items()):
-            yield UsedHour(start_s, each.participant_id, sums)
+def _iter_hours(result: RunResult) -> Iterator[UsedHour]:
+    """Yield each participant's hourly consumption, in the order of `USES`."""
+    for daily in result.certificates.uses if result.certificates is not None else ():
+        by_hour = matched_by([daily.use], lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
+        for start_s, sums in sorted(by_hour.items()):
+            yield UsedHour(start_s, daily.participant_id, sums)
 
 
 USES_BY_HOUR: Table[UsedHour] = Table(
     "uses_by_hour",
-    _hours,
+    _iter_hours,
     (
-        time("start_utc", lambda each: each.start_s),
-        text("participant", lambda each: each.participant_id),
+        time("start_utc", lambda row: row.start_s),
+        text("participant", lambda row: row.participant_id),
         *fields("used_wh retired_wh", of="sums"),
-        whole("matched_permille", lambda each: each.sums.permille),
+        whole("matched_permille", lambda row: row.sums.permille),
     ),
 )
 
@@ -170,11 +170,11 @@ ALLOWANCE_STATEMENTS: Table[AllowanceStatementResult] = Table(
     lambda result: result.allowance_statements,
     (
         *fields("cycle"),
-        text("participant", lambda each: each.participant_id),
+        text("participant", lambda row: row.participant_id),
         *fields("allocated carried received sent surrendered cancelled lapsed banked"),
         *fields("emitted_ug due missing"),
-        whole("paid_nano", lambda each: -each.paid_nano),
-        whole("fine_nano", lambda each: -each.fine_nano),
+        whole("paid_nano", lambda row: -row.paid_nano),
+        whole("fine_nano", lambda row: -row.fine_nano),
         *fields("share_nano score_micro"),
     ),
 )
@@ -183,7 +183,7 @@ ORIGINS: Table[Origin] = Table(
     "origins",
     lambda result: result.origins,
     (
-        text("participant", lambda each: each.participant_id),
+        text("participant", lambda row: row.participant_id),
         *fields("bought_wh near_wh green_wh"),
     ),
 )

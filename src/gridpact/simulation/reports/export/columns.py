@@ -1,4 +1,4 @@
-"""The tables of slots, network, homes and orders, column by column.
+"""Definitions of the tables of slots, network, households and orders.
 
 Column names end in their unit. Amounts are in nano-currency, + when the participant gets them.
 """
@@ -40,18 +40,18 @@ def _reference_price(slot: SlotResult) -> int | None:
     return price if price >= 0 else None
 
 
-def _shared(name: str) -> Callable[[SlotResult], int | None]:
-    """Read a field of what was shared by meter."""
-    return lambda each: getattr(each.shared, name, None)
+def _make_sharing_reader(name: str) -> Callable[[SlotResult], int | None]:
+    """Return a reader for a field of a slot's `SharedEnergy`."""
+    return lambda row: getattr(row.shared, name, None)
 
 
 SLOTS: Table[SlotResult] = Table(
     "slots",
     lambda result: result.slots,
     (
-        time("start_utc", lambda each: each.slot.start_s),
+        time("start_utc", lambda row: row.slot.start_s),
         *fields("length_s", of="slot"),
-        text("billing_day", lambda each: each.state.tariff.billing_day),
+        text("billing_day", lambda row: row.state.tariff.billing_day),
         *fields("retail_micro_per_kwh feed_in_micro_per_kwh", of="state.tariff"),
         *fields("network_fee_micro_per_kwh", of="state.tariff"),
         *fields("orders trades", of="state"),
@@ -61,41 +61,41 @@ SLOTS: Table[SlotResult] = Table(
         whole("reference_price_micro_per_kwh", _reference_price),
         *fields("load_wh pv_wh stored_wh spilled_wh metered_net_wh"),
         *fields("grid_import_wh grid_export_wh", of="state"),
-        whole("surplus_wh", _shared("surplus_wh")),
-        whole("need_wh", _shared("need_wh")),
-        whole("contracted_wh", _shared("contracted_wh")),
-        whole("shared_price_micro_per_kwh", _shared("price_micro_per_kwh")),
+        whole("surplus_wh", _make_sharing_reader("surplus_wh")),
+        whole("need_wh", _make_sharing_reader("need_wh")),
+        whole("contracted_wh", _make_sharing_reader("contracted_wh")),
+        whole("shared_price_micro_per_kwh", _make_sharing_reader("price_micro_per_kwh")),
     ),
 )
 
 
 class SolvedSlot(NamedTuple):
-    """A slot with the network in it."""
+    """A slot with its power flow results."""
 
     slot: SlotResult
     grid: SlotGrid
 
 
-def _solved_slots(result: RunResult) -> Iterator[SolvedSlot]:
-    return (SolvedSlot(each, each.grid) for each in result.slots if each.grid is not None)
+def _iter_solved_slots(result: RunResult) -> Iterator[SolvedSlot]:
+    return (SolvedSlot(slot, slot.grid) for slot in result.slots if slot.grid is not None)
 
 
 GRID_SLOTS: Table[SolvedSlot] = Table(
     "grid_slots",
-    _solved_slots,
+    _iter_solved_slots,
     (
-        time("start_utc", lambda each: each.slot.slot.start_s),
-        real("vm_min_pu", lambda each: each.grid.vm_min_pu),
-        text("vm_min_bus", lambda each: each.grid.vm_min_bus),
-        real("vm_max_pu", lambda each: each.grid.vm_max_pu),
-        text("vm_max_bus", lambda each: each.grid.vm_max_bus),
-        real("loading_max_percent", lambda each: each.grid.loading_max_percent),
-        text("loading_max_branch", lambda each: each.grid.loading_max_branch),
+        time("start_utc", lambda row: row.slot.slot.start_s),
+        real("vm_min_pu", lambda row: row.grid.vm_min_pu),
+        text("vm_min_bus", lambda row: row.grid.vm_min_bus),
+        real("vm_max_pu", lambda row: row.grid.vm_max_pu),
+        text("vm_max_bus", lambda row: row.grid.vm_max_bus),
+        real("loading_max_percent", lambda row: row.grid.loading_max_percent),
+        text("loading_max_branch", lambda row: row.grid.loading_max_branch),
         *fields("losses_wh from_outside_wh", of="grid", kind=Kind.REAL),
         *fields("curtailed_wh", of="slot.state"),
-        whole("cuts", lambda each: len(each.grid.cuts)),
-        whole("violations", lambda each: len(each.grid.violations)),
-        text("paths_hash", lambda each: each.slot.paths.queue_hash if each.slot.paths else ""),
+        whole("cuts", lambda row: len(row.grid.cuts)),
+        whole("violations", lambda row: len(row.grid.violations)),
+        text("paths_hash", lambda row: row.slot.paths.queue_hash if row.slot.paths else ""),
     ),
 )
 
@@ -103,8 +103,8 @@ BRANCHES: Table[BranchPeak] = Table(
     "branches",
     lambda result: result.grid.branches if result.grid else (),
     (
-        text("branch", lambda each: each.branch),
-        real("loading_max_percent", lambda each: each.loading_max_percent),
+        text("branch", lambda row: row.branch),
+        real("loading_max_percent", lambda row: row.loading_max_percent),
     ),
 )
 
@@ -112,14 +112,14 @@ BUSES: Table[BusBand] = Table(
     "buses",
     lambda result: result.grid.buses if result.grid else (),
     (
-        text("bus", lambda each: each.bus),
+        text("bus", lambda row: row.bus),
         *fields("vm_min_pu vm_max_pu", kind=Kind.REAL),
     ),
 )
 
 
 class SlotTrade(NamedTuple):
-    """What became of a trade in the network, with its slot."""
+    """A curtailment or path of a trade, with its slot."""
 
     market_id: str
     slot: SlotResult
@@ -127,23 +127,23 @@ class SlotTrade(NamedTuple):
 
 
 TRADE: tuple[Column[SlotTrade], ...] = (
-    time("start_utc", lambda each: each.slot.slot.start_s),
+    time("start_utc", lambda row: row.slot.slot.start_s),
     # as in `reference` of the bill lines
-    text("trade", lambda each: f"{each.market_id}.{each.slot.slot.start_s}.{each.part.trade}"),
-    text("seller", lambda each: each.part.seller),
-    text("buyer", lambda each: each.part.buyer),
-    whole("energy_wh", lambda each: each.part.energy_wh),
+    text("trade", lambda row: f"{row.market_id}.{row.slot.slot.start_s}.{row.part.trade}"),
+    text("seller", lambda row: row.part.seller),
+    text("buyer", lambda row: row.part.buyer),
+    whole("energy_wh", lambda row: row.part.energy_wh),
 )
-"""Columns that cuts and paths begin with."""
+"""Leading columns of the curtailment and path tables."""
 
 
-def _cuts(result: RunResult) -> Iterator[SlotTrade]:
-    for slot, grid in _solved_slots(result):
+def _iter_curtailments(result: RunResult) -> Iterator[SlotTrade]:
+    for slot, grid in _iter_solved_slots(result):
         for cut in grid.cuts:
             yield SlotTrade(result.scenario.market_id, slot, cut)
 
 
-def _paths(result: RunResult) -> Iterator[SlotTrade]:
+def _iter_paths(result: RunResult) -> Iterator[SlotTrade]:
     for slot in result.slots:
         for path in slot.paths.paths if slot.paths is not None else ():
             yield SlotTrade(result.scenario.market_id, slot, path)
@@ -155,30 +155,30 @@ def _branches(trade: SlotTrade) -> tuple[str, ...]:
 
 CUTS: Table[SlotTrade] = Table(
     "cuts",
-    _cuts,
+    _iter_curtailments,
     (*TRADE, *fields("curtailed_wh", of="part"), *fields("bound_by", of="part", kind=Kind.TEXT)),
 )
 PATHS: Table[SlotTrade] = Table(
     "paths",
-    _paths,
+    _iter_paths,
     (
         *TRADE,
-        whole("branches", lambda each: len(_branches(each))),
-        text("path", lambda each: PATH_SEPARATOR.join(_branches(each))),
+        whole("branches", lambda row: len(_branches(row))),
+        text("path", lambda row: PATH_SEPARATOR.join(_branches(row))),
     ),
 )
 
 
 class SlotViolation(NamedTuple):
-    """A broken limit with its slot."""
+    """A limit violation with its slot."""
 
     slot: SlotResult
     violation: Violation
 
 
 def slot_violations(result: RunResult) -> Iterator[SlotViolation]:
-    """Yield all limits that were broken all the same, in time order."""
-    for slot, grid in _solved_slots(result):
+    """Yield the violations that remained after curtailment, in chronological order."""
+    for slot, grid in _iter_solved_slots(result):
         for violation in grid.violations:
             yield SlotViolation(slot, violation)
 
@@ -187,9 +187,9 @@ VIOLATIONS: Table[SlotViolation] = Table(
     "violations",
     slot_violations,
     (
-        time("start_utc", lambda each: each.slot.slot.start_s),
-        text("kind", lambda each: each.violation.kind.name.lower()),
-        text("element", lambda each: each.violation.element),
+        time("start_utc", lambda row: row.slot.slot.start_s),
+        text("kind", lambda row: row.violation.kind.name.lower()),
+        text("element", lambda row: row.violation.element),
         *fields("value limit", of="violation", kind=Kind.REAL),
     ),
 )
@@ -198,13 +198,15 @@ HOMES: Table[HomeResult] = Table(
     "homes",
     lambda result: result.homes,
     (
-        text("participant", lambda each: each.participant_id),
-        text("planning", lambda each: each.planning.name.lower()),
+        text("participant", lambda home: home.participant_id),
+        text("planning", lambda home: home.planning.name.lower()),
         *fields("charged_wh discharged_wh conversion_loss_uwh self_discharge_uwh"),
         *fields("deferrable_wh flexible_wh vehicle_charged_wh vehicle_discharged_wh"),
         *fields("spilled_wh fallback_plans"),
-        whole("shortfalls", lambda each: len(each.shortfalls)),
-        whole("missing_wh", lambda each: sum(one.missing_wh for one in each.shortfalls)),
+        whole("shortfalls", lambda home: len(home.shortfalls)),
+        whole(
+            "missing_wh", lambda home: sum(shortfall.missing_wh for shortfall in home.shortfalls)
+        ),
     ),
 )
 
@@ -212,9 +214,9 @@ SHORTFALLS: Table[Shortfall] = Table(
     "shortfalls",
     lambda result: (shortfall for home in result.homes for shortfall in home.shortfalls),
     (
-        text("participant", lambda each: each.participant_id),
-        text("asset", lambda each: each.asset),
-        time("due_utc", lambda each: each.due_s),
+        text("participant", lambda row: row.participant_id),
+        text("asset", lambda row: row.asset),
+        time("due_utc", lambda row: row.due_s),
         *fields("missing_wh"),
     ),
 )
@@ -223,8 +225,8 @@ ORDERS: Table[PlacedOrder] = Table(
     "orders",
     lambda result: result.fullest_book.orders if result.fullest_book else (),
     (
-        text("participant", lambda each: each.participant_id),
-        text("side", lambda each: each.side.name.lower()),
+        text("participant", lambda order: order.participant_id),
+        text("side", lambda order: order.side.name.lower()),
         *fields("price_micro_per_kwh energy_wh limit_micro_per_kwh"),
     ),
 )

@@ -1,7 +1,7 @@
-"""Tables of a run: what their columns hold, as data frames, CSV and Parquet.
+"""Table and column definitions of a run, and their conversion to data frames and CSV.
 
-`docs/results.md` says what each table and column means. CSV has each amount and price a second
-time, in whole units of the currency, behind all others.
+`docs/results.md` explains each table and column. CSV files repeat each amount and price in whole
+currency units, after all other columns.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ if TYPE_CHECKING:
 
 START = "start_utc"
 LOCAL = "start_local"
-"""In CSV files the start of a slot stands in local time too, with its offset."""
+"""CSV column with the start of the slot in local time, with its offset."""
 ROWS_AT_ONCE = 65_536
-"""Rows that are objects at a time: the bill lines of a year would fill the memory."""
+"""Rows converted per batch; a year of bill lines as Python objects would exhaust the memory."""
 ROWS_KEPT_MAX = 1_000_000
-"""Rows of a data frame that is kept with the run, since many parts of a report read it."""
+"""Maximum rows of a data frame that is cached on the run for other parts of the report."""
 
 Row = TypeVar("Row")
 
 
 class Kind(Enum):
-    """What a column holds."""
+    """Data type of a column."""
 
     WHOLE = "integer"
     REAL = "float"
@@ -52,7 +52,7 @@ TYPES = {Kind.WHOLE: pl.Int64, Kind.REAL: pl.Float64, Kind.TEXT: pl.String, Kind
 
 @dataclass(frozen=True, slots=True)
 class Column(Generic[Row]):
-    """One column; None is a value that is not there."""
+    """Column definition; `read` returns None for a missing value."""
 
     name: str
     kind: Kind
@@ -61,7 +61,7 @@ class Column(Generic[Row]):
 
 @dataclass(frozen=True, slots=True)
 class Table(Generic[Row]):
-    """One table."""
+    """Table definition: a name, a source of rows, and columns."""
 
     name: str
     rows: Callable[[RunResult], Iterable[Row]]
@@ -74,12 +74,12 @@ def whole(name: str, read: Callable[[Row], int | None]) -> Column[Row]:
 
 
 def real(name: str, read: Callable[[Row], float | None]) -> Column[Row]:
-    """Define a column of computed numbers."""
+    """Define a column of floats."""
     return Column(name, Kind.REAL, read)
 
 
 def text(name: str, read: Callable[[Row], str]) -> Column[Row]:
-    """Define a column of words."""
+    """Define a column of text."""
     return Column(name, Kind.TEXT, read)
 
 
@@ -89,26 +89,26 @@ def time(name: str, read: Callable[[Row], int]) -> Column[Row]:
 
 
 def fields(names: str, of: str = "", kind: Kind = Kind.WHOLE) -> tuple[Column[Any], ...]:
-    """Define columns that are called as the fields they are read from.
+    """Define columns that are named after the fields they are read from.
 
     Args:
-        names: of the fields, with spaces between them.
-        of: path from the row to what has the fields, such as `state.tariff`.
-        kind: of all these columns.
+        names: field names, separated by spaces.
+        of: attribute path from the row to the object with the fields, such as `state.tariff`.
+        kind: data type of all these columns.
     """
     path = f"{of}." if of else ""
     return tuple(Column(name, kind, attrgetter(path + name)) for name in names.split())
 
 
 def frame_of(result: RunResult, table: Table[Any]) -> pl.DataFrame:
-    """Return a table as a data frame, which has all columns without any row too."""
+    """Return a table as a data frame, which has all its columns even if it has no rows."""
     if table.name in result.frames:
-        kept: pl.DataFrame = result.frames[table.name]
-        return kept
+        cached: pl.DataFrame = result.frames[table.name]
+        return cached
     rows = iter(table.rows(result))
     parts = [_frame([], table)]
-    while taken := list(islice(rows, ROWS_AT_ONCE)):
-        parts.append(_frame(taken, table))
+    while batch := list(islice(rows, ROWS_AT_ONCE)):
+        parts.append(_frame(batch, table))
     frame = pl.concat(parts, rechunk=False)
     if len(frame) <= ROWS_KEPT_MAX:
         result.frames[table.name] = frame
@@ -119,37 +119,37 @@ def _frame(rows: Sequence[Any], table: Table[Any]) -> pl.DataFrame:
     series = []
     for column in table.columns:
         values = [column.read(row) for row in rows]
-        made = pl.Series(column.name, values, TYPES[column.kind], strict=True)
+        converted = pl.Series(column.name, values, TYPES[column.kind], strict=True)
         if column.kind is Kind.REAL:
-            made = made.fill_nan(None)
+            converted = converted.fill_nan(None)
         elif column.kind is Kind.TIME:
-            made = pl.from_epoch(made).dt.cast_time_unit("us").dt.replace_time_zone("UTC")
-        series.append(made)
+            converted = pl.from_epoch(converted).dt.cast_time_unit("us").dt.replace_time_zone("UTC")
+        series.append(converted)
     return pl.DataFrame(series)
 
 
 def table_csv(result: RunResult, table: Table[Any], names: Iterable[str] = ()) -> str:
     """Return a table as CSV.
 
-    With `names` it has these columns and the start of the slot.
+    If `names` is given, only these columns and the start of the slot are included.
     """
     wanted = {START, *names}
     frame = frame_of(result, table)
-    chosen = [each for each in frame if len(wanted) == 1 or each.name in wanted]
+    chosen = [column for column in frame if len(wanted) == 1 or column.name in wanted]
     zone = zone_of(result.scenario.time_zone)
     cells: dict[str, Iterable[Any]] = {}
-    for each in chosen:
-        values = each.to_list()
-        if each.dtype == pl.Datetime:
-            cells[each.name] = [f"{value:%Y-%m-%dT%H:%M:%SZ}" for value in values]
-            if each.name == START:
+    for column in chosen:
+        values = column.to_list()
+        if column.dtype == pl.Datetime:
+            cells[column.name] = [f"{value:%Y-%m-%dT%H:%M:%SZ}" for value in values]
+            if column.name == START:
                 cells[LOCAL] = [value.astimezone(zone).isoformat() for value in values]
         else:
-            cells[each.name] = values
-    for each in chosen:
-        unit = in_currency(each.name, result.scenario.currency)
+            cells[column.name] = values
+    for column in chosen:
+        unit = in_currency(column.name, result.scenario.currency)
         if unit is not None:
-            cells[unit.name] = map(unit.text, each)
+            cells[unit.name] = map(unit.text, column)
     return csv_text(list(cells), zip(*cells.values(), strict=True))
 
 
@@ -166,17 +166,17 @@ def csv_text(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class PeopleUnit:
-    """A column once more, in another unit."""
+    """Display unit of a column, such as EUR for nano-currency."""
 
     name: str
-    """Of the column."""
+    """Name of the converted column."""
     whole: int
-    """How many of the exact unit make one of this; a power of ten."""
+    """Number of exact units per display unit; a power of ten."""
     number_format: str
-    """How a spreadsheet shows it; each writes the separators of its reader's language."""
+    """Spreadsheet number format; the application applies the separators of the user's locale."""
 
     def text(self, value: object) -> str:
-        """Write a value to its last digit; nothing where there is none.
+        """Format a value exactly, or as an empty string if it is missing.
 
         >>> unit = PeopleUnit("to_pay_eur", NANO_PER_CURRENCY, "0.00")
         >>> unit.text(-1_250_000_000), unit.text(3), unit.text(0), unit.text(None)
@@ -189,7 +189,7 @@ class PeopleUnit:
 
 
 def in_currency(column: str, currency: str) -> PeopleUnit | None:
-    """Turn a column of amounts or prices into whole units of the currency; None for others.
+    """Return the currency unit for a column of amounts or prices; None for other columns.
 
     >>> in_currency("total_nano", "EUR").name, in_currency("retail_micro_per_kwh", "EUR").name
     ('total_eur', 'retail_eur_per_kwh')
@@ -204,7 +204,7 @@ def in_currency(column: str, currency: str) -> PeopleUnit | None:
 
 
 def in_people_units(column: str, currency: str) -> PeopleUnit | None:
-    """Turn amounts, prices and energies into units that people read; None for others.
+    """Return the display unit for amounts, prices and energies; None for other columns.
 
     >>> in_people_units("bought_wh", "EUR").name
     'bought_kwh'

@@ -1,7 +1,7 @@
-"""What a member's bill is made of, grouped by whom a part may be settled with.
+"""Breakdown of a member's bill, grouped by counterparty.
 
-Who kept a supplier of its own settles the part with the grid there, so this part has a sum of its
-own, and the page says what is left without it.
+A member with its own supplier settles the grid energy there. That group therefore has a subtotal,
+and the page also shows the amount due without it.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ WITH_GRID = "With the grid"
 
 @dataclass(frozen=True, slots=True)
 class Due:
-    """How the amounts of a bill read: what is due counts up to it, the opposite is minus."""
+    """Sign convention of a bill: the amount due is positive; `minus` explains negative parts."""
 
     words: str
     sign: int
@@ -38,41 +38,41 @@ TO_GET = Due("You get", 1, "Minus: you pay it.")
 
 
 class Part(NamedTuple):
-    """One line of what a bill is made of."""
+    """One line of a bill's breakdown."""
 
     words: str
     energy_wh: int
-    """Energy that the amount is for; 0 of deposits."""
+    """Energy that the amount is for; 0 for deposits."""
     nano: int
     """Exact amount, + when the member gets it."""
     shown_nano: int
-    """The same as it is shown: rounded, + as the bill is due."""
+    """Displayed amount: rounded, and positive in the direction of the amount due."""
     takes: bool
-    """Whether the member takes the energy, so that a price above zero is paid and not received."""
+    """Whether the member imports the energy, so that a positive price is paid and not received."""
     kinds: frozenset[LineKind]
-    """Bill lines with the energy of it."""
+    """Kinds of bill lines that carry this energy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Parts with a sum of their own."""
+    """Parts of a bill with a subtotal."""
 
     words: str
     parts: tuple[Part, ...]
 
     @property
     def sum_nano(self) -> int:
-        """Add up the parts as they are shown."""
+        """Sum of the displayed amounts."""
         return sum(part.shown_nano for part in self.parts)
 
 
 def bill_groups(account: Account, market: MarketReport, due: Due, digits: int) -> tuple[Group, ...]:
-    """Group the parts of a bill by whom they may be settled with; empty ones are left out.
+    """Group the parts of a bill by counterparty, omitting empty ones.
 
     All parts add up to the bill as rounded to `digits`.
     """
     bought, sold = frozenset({LineKind.PURCHASE}), frozenset({LineKind.SALE})
-    taken, fed_in = frozenset({LineKind.GRID_IMPORT}), frozenset({LineKind.GRID_EXPORT})
+    imported, exported = frozenset({LineKind.GRID_IMPORT}), frozenset({LineKind.GRID_EXPORT})
     bought_wh, sold_wh = account.bought_wh, account.sold_wh
     import_wh, export_wh = account.grid_import_wh, account.grid_export_wh
     charged = market.charged
@@ -93,19 +93,19 @@ def bill_groups(account: Account, market: MarketReport, due: Due, digits: int) -
         "Network fees": (part("", charged_wh if account.fees_nano else 0, "fees_nano", charged),),
         market.lost: (part("", 0, "lost_deposits_nano", frozenset()),),
         WITH_GRID: (
-            part("From the grid", import_wh, "grid_import_nano", taken),
-            part("To the grid", export_wh, "grid_export_nano", fed_in, takes=False),
+            part("From the grid", import_wh, "grid_import_nano", imported),
+            part("To the grid", export_wh, "grid_export_nano", exported, takes=False),
         ),
     }
     used = {
-        words: tuple(each for each in parts if each.energy_wh or each.nano)
+        words: tuple(item for item in parts if item.energy_wh or item.nano)
         for words, parts in groups.items()
     }
     return tuple(Group(words, parts) for words, parts in used.items() if parts)
 
 
 def own_supplier(account: Account, currency: str, digits: int) -> Html:
-    """Say what is left for a member whose own supplier bills the energy from the grid."""
+    """State the amount due for a member whose own supplier bills the grid energy."""
     if not (account.grid_import_nano or account.grid_export_nano):
         return Html()
     rest_nano = without_grid_nano(account, digits)
@@ -124,9 +124,9 @@ def parts_table(
     currency: str,
     digits: int,
 ) -> Html:
-    """Write a row for each part, a sum for each group, and the sum of all.
+    """Render a row for each part, a subtotal for each group, and the total.
 
-    Parts of which some lines are `guessed` have a mark.
+    Parts with a line kind in `guessed` are marked as estimated.
     """
     heads = ("", "kWh", f"{currency}/kWh", currency)
 
@@ -136,18 +136,18 @@ def parts_table(
     def row(words: str, part: Part) -> Html:
         marked = f"{words} {MARK}" if part.kinds & guessed else words
         energy = kwh_text(part.energy_wh, 2) if part.energy_wh else ""
-        return _row(marked, energy, _price(part), amount(part.shown_nano))
+        return _row(marked, energy, _format_price(part), amount(part.shown_nano))
 
     bodies = []
     for group in groups:
-        if len(group.parts) == 1:  # its own sum
+        if len(group.parts) == 1:  # a single part needs no subtotal
             (part,) = group.parts
             rows = [row(part.words or group.words, part)]
         else:
             rows = [row(part.words, part) for part in group.parts]
             rows.append(_row(group.words, "", "", amount(group.sum_nano), class_="sum"))
         if group.words == WITH_GRID:
-            rows.append(_there(group, due))
+            rows.append(_render_supplier_note(group, due))
         bodies.append(tag("tbody", *rows))
     total = amount(sum(group.sum_nano for group in groups))
     return tag(
@@ -163,16 +163,16 @@ def _row(*cells: str, class_: str | bool = False) -> Html:
     return tag("tr", *(tag("td", cell) for cell in cells), class_=class_)
 
 
-def _price(part: Part) -> str:
-    """Write money over energy; nano per Wh is micro per kWh."""
+def _format_price(part: Part) -> str:
+    """Format the mean price of a part; nano per Wh is micro per kWh."""
     if not part.energy_wh:
         return ""
     nano = -part.nano if part.takes else part.nano
     return fixed(nano, part.energy_wh * MICRO_PER_CURRENCY, 4)
 
 
-def _there(group: Group, due: Due) -> Html:
-    """Say who else may settle what is with the grid."""
+def _render_supplier_note(group: Group, due: Due) -> Html:
+    """Render the note that a member's own supplier may settle the grid energy."""
     verb = "pay" if (group.sum_nano >= 0) == (due is TO_PAY) else "get"
     words = f"If you have a supplier of your own, you {verb} this part there."
     return tag("tr", tag("td", words, colspan="4"), class_="note")

@@ -1,7 +1,7 @@
-"""What a member's page says of its energy: how much, from how far, how near, how green.
+"""Energy sections of a member's page: volumes, distances, and local and certified shares.
 
-Who sits how far away is known in a street, so energy is shown by distance only where several
-neighbours stand behind each number, and never from whom it came.
+Neighbours know how far apart they live, so a distance could identify a counterparty. Energy is
+therefore shown by distance only where each number covers several neighbours, and never by name.
 """
 
 from __future__ import annotations
@@ -25,77 +25,82 @@ if TYPE_CHECKING:
 
 
 NEIGHBOURS_MIN = 3
-"""Fewest members on the other side of a number that is shown."""
+"""Minimum number of counterparties behind any number that is shown."""
 
 
 @dataclass(slots=True)
 class Distances:
-    """Energy that a member had from others, or gave to others, by branches on the way."""
+    """Energy that a member bought or sold, by the number of branches on its path."""
 
     energy_wh: Counter[int] = field(default_factory=Counter)
     neighbours: dict[int, set[str]] = field(default_factory=dict)
 
     def add(self, branches: int, neighbour: str, energy_wh: int) -> None:
-        """Count what went one way."""
+        """Add the energy of one path."""
         self.energy_wh[branches] += energy_wh
         self.neighbours.setdefault(branches, set()).add(neighbour)
 
     def groups(self) -> list[tuple[int, int, int]]:
-        """Return (fewest branches, most branches, Wh), each with enough neighbours behind it.
+        """Return (min branches, max branches, Wh) for groups with enough neighbours.
 
-        Neighbours of one group are in no other: otherwise two groups could tell where one is.
+        No neighbour is in two groups, because two groups could otherwise reveal its location.
         """
-        found: list[tuple[int, int, int, set[str]]] = []
+        merged: list[tuple[int, int, int, set[str]]] = []
         for branches in sorted(self.energy_wh):
-            low, energy_wh, behind = branches, self.energy_wh[branches], self.neighbours[branches]
-            while found and (
-                len(found[-1][3]) < NEIGHBOURS_MIN or any(group[3] & behind for group in found)
+            low, energy_wh, neighbours = (
+                branches,
+                self.energy_wh[branches],
+                self.neighbours[branches],
+            )
+            while merged and (
+                len(merged[-1][3]) < NEIGHBOURS_MIN
+                or any(group[3] & neighbours for group in merged)
             ):
-                low, _, more_wh, others = found.pop()
-                energy_wh, behind = energy_wh + more_wh, behind | others
-            found.append((low, branches, energy_wh, behind))
-        if len(found) > 1 and len(found[-1][3]) < NEIGHBOURS_MIN:
-            _, high, more_wh, others = found.pop()
-            low, _, energy_wh, behind = found.pop()
-            found.append((low, high, energy_wh + more_wh, behind | others))
-        return [group[:3] for group in found if len(group[3]) >= NEIGHBOURS_MIN]
+                low, _, more_wh, others = merged.pop()
+                energy_wh, neighbours = energy_wh + more_wh, neighbours | others
+            merged.append((low, branches, energy_wh, neighbours))
+        if len(merged) > 1 and len(merged[-1][3]) < NEIGHBOURS_MIN:
+            _, high, more_wh, others = merged.pop()
+            low, _, energy_wh, neighbours = merged.pop()
+            merged.append((low, high, energy_wh + more_wh, neighbours | others))
+        return [group[:3] for group in merged if len(group[3]) >= NEIGHBOURS_MIN]
 
 
 @dataclass(slots=True)
 class MemberPaths:
-    """Both directions of one member."""
+    """Distances of one member's purchases and sales."""
 
     bought: Distances = field(default_factory=Distances)
     sold: Distances = field(default_factory=Distances)
 
 
 def paths_by_member(result: RunResult) -> dict[str, MemberPaths]:
-    """Add up the paths of a run; nobody is in it without routing."""
-    found: dict[str, MemberPaths] = {}
+    """Sum the paths of a run by member; empty without routing."""
+    by_member: dict[str, MemberPaths] = {}
     for slot in result.slots:
         for path in slot.paths.paths if slot.paths is not None else ():
             length = len(path.branches)
-            buyer = found.setdefault(path.buyer, MemberPaths())
+            buyer = by_member.setdefault(path.buyer, MemberPaths())
             buyer.bought.add(length, path.seller, path.energy_wh)
-            seller = found.setdefault(path.seller, MemberPaths())
+            seller = by_member.setdefault(path.seller, MemberPaths())
             seller.sold.add(length, path.buyer, path.energy_wh)
-    return found
+    return by_member
 
 
 def paths_section(paths: Mapping[str, MemberPaths], participant: str) -> Html:
-    """Write how far a member's energy went; nothing where none was routed."""
+    """Render the distances of a member's traded energy; empty if none was routed."""
     if participant not in paths:
         return Html()
     own = paths[participant]
     parts = (
-        _part("Where your energy came from", own.bought),
-        _part("Where your energy went", own.sold),
+        _render_distances("Where your energy came from", own.bought),
+        _render_distances("Where your energy went", own.sold),
     )
     return joined(*parts)
 
 
-def _part(title: str, distances: Distances) -> Html:
-    """Write one direction; nothing without energy."""
+def _render_distances(title: str, distances: Distances) -> Html:
+    """Render one direction; empty without energy."""
     if not distances.energy_wh:
         return Html()
     total = kwh_text(sum(distances.energy_wh.values()), 2)
@@ -103,7 +108,9 @@ def _part(title: str, distances: Distances) -> Html:
     if not groups:
         few = f"With fewer than {NEIGHBOURS_MIN} neighbours, distances would tell who they are."
         return tag("section", tag("h2", title), tag("p", f"Agreed: {total}{NO_BREAK}kWh. {few}"))
-    rows = [(_length(low, high), kwh_text(energy_wh, 2)) for low, high, energy_wh in groups]
+    rows = [
+        (_format_path_length(low, high), kwh_text(energy_wh, 2)) for low, high, energy_wh in groups
+    ]
     headings = (
         Heading("Lines and transformers on the way", holds="words"),
         Heading("Agreed", "kWh"),
@@ -121,20 +128,20 @@ def _part(title: str, distances: Distances) -> Html:
     )
 
 
-def _length(low: int, high: int) -> str:
+def _format_path_length(low: int, high: int) -> str:
     if not high:
         return "none: same connection point"
     return str(high) if low == high else f"{low} to {high}"
 
 
 def origins_section(result: RunResult, participant: str) -> Html:
-    """Write how much came from near and how much was green; nothing where no member has an area."""
-    own = next((one for one in result.origins if one.participant_id == participant), None)
+    """Render the local and certified shares of a member's purchases; empty if there are none."""
+    own = next((origin for origin in result.origins if origin.participant_id == participant), None)
     if own is None or not own.bought_wh:
         return Html()
     # Without certificates no plant is certified, which says nothing about the energy.
     wanted = ("near",) if result.certificates is None else ("near", "green")
-    shares = _shares([own], participant, wanted, "your")
+    shares = _describe_shares([own], participant, wanted, "your")
     words = [f"You bought {kwh_text(own.bought_wh, 2)}{NO_BREAK}kWh from members."]
     if shares:
         words.append(f"{' and '.join(shares)}.")
@@ -143,7 +150,7 @@ def origins_section(result: RunResult, participant: str) -> Html:
             f"A share is left out where it would tell what fewer than {NEIGHBOURS_MIN} members "
             "sold."
         )
-    together = [] if shares else _shares(result.origins, participant, wanted, "their")
+    together = [] if shares else _describe_shares(result.origins, participant, wanted, "their")
     if together:
         words.append(f"Of what all members bought from each other, {' and '.join(together)}.")
     return tag(
@@ -153,29 +160,35 @@ def origins_section(result: RunResult, participant: str) -> Html:
     )
 
 
-def _shares(origins: Sequence[Origin], reader: str, wanted: Sequence[str], whose: str) -> list[str]:
-    """Say which part of purchases was near and which green, unless that tells what few sold.
+def _describe_shares(
+    origins: Sequence[Origin], reader: str, wanted: Sequence[str], whose: str
+) -> list[str]:
+    """Describe the local and certified shares, unless they reveal the sales of a few members.
 
-    Shares are of the energy that all `origins` bought; the `reader` knows what it sold itself.
+    Shares refer to the energy that all `origins` bought. The `reader` knows its own sales, so it
+    does not count towards a group's size.
     """
     sellers = {
-        (name, *traits) for one in origins for name, traits in one.sellers.items() if name != reader
+        (name, *traits)
+        for origin in origins
+        for name, traits in origin.sellers.items()
+        if name != reader
     }
-    bought_wh = sum(one.bought_wh for one in origins)
+    bought_wh = sum(origin.bought_wh for origin in origins)
     shares = []
     shows_near = _hides_all(near for _, near, _ in sellers)
     if shows_near:
-        share = percent_text(sum(one.near_wh for one in origins), bought_wh)
+        share = percent_text(sum(origin.near_wh for origin in origins), bought_wh)
         shares.append(f"{share} came from {whose} own area")
-    # Beside the first share, the second one must not tell either what a single member sold.
+    # Combined with the first share, the second must not reveal a single member's sales either.
     if "green" in wanted and _hides_all((near and shows_near, green) for _, near, green in sellers):
-        share = percent_text(sum(one.green_wh for one in origins), bought_wh)
+        share = percent_text(sum(origin.green_wh for origin in origins), bought_wh)
         shares.append(f"{share} came from certified plants")
     return shares
 
 
 def _hides_all(groups: Iterable[Hashable]) -> bool:
-    """Tell whether each group that sellers fall into has enough of them."""
+    """Return whether every group of sellers has at least `NEIGHBOURS_MIN` members."""
     return min(Counter(groups).values(), default=0) >= NEIGHBOURS_MIN
 
 
@@ -185,20 +198,22 @@ INTERNAL = (
 
 
 def green_section(result: RunResult, participant: str) -> Html:
-    """Write how much of a member's use is matched; nothing in runs without certificates."""
-    found = result.certificates
+    """Render the share of a member's consumption that certificates match; empty without any."""
+    certificates = result.certificates
     own = [
-        each
-        for each in (found.uses if found is not None else ())
-        if each.participant_id == participant
+        entry
+        for entry in (certificates.uses if certificates is not None else ())
+        if entry.participant_id == participant
     ]
-    money = _order_book(sum(each.paid_nano for each in own), result.scenario.currency)
-    uses = [each for each in own if any(each.use.used_wh)]
-    permille = matched_permille(each.use for each in uses)
-    if permille is None:  # who only generates may have sold certificates
+    money = _render_certificate_cost(
+        sum(entry.paid_nano for entry in own), result.scenario.currency
+    )
+    uses = [entry for entry in own if any(entry.use.used_wh)]
+    permille = matched_permille(entry.use for entry in uses)
+    if permille is None:  # a pure generator may still have sold certificates
         return tag("section", tag("h2", "Green energy"), money) if money else Html()
-    used_wh = sum(sum(each.use.used_wh) for each in uses)
-    best = max(uses, key=lambda each: (sum(each.use.retired_wh), each.day))
+    used_wh = sum(sum(entry.use.used_wh) for entry in uses)
+    best = max(uses, key=lambda entry: (sum(entry.use.retired_wh), entry.day))
     commands = use_commands(result, participant, best.day)
     return tag(
         "section",
@@ -214,13 +229,13 @@ def green_section(result: RunResult, participant: str) -> Html:
         tag("p", f"This proves {period_text(best.day)}, slot by slot:", class_="proves")
         if commands
         else Html(),
-        command_list((each.purpose, each.line) for each in commands),
+        command_list((entry.purpose, entry.line) for entry in commands),
         money,
     )
 
 
-def _order_book(paid_nano: int, currency: str) -> Html:
-    """Say what certificates cost beside the bill; nothing where none were bought or sold."""
+def _render_certificate_cost(paid_nano: int, currency: str) -> Html:
+    """State the net cost of certificate trades, which is not on the bill; empty if it is zero."""
     if not paid_nano:
         return Html()
     words = "you bought cost you" if paid_nano > 0 else "you sold brought you"
@@ -232,16 +247,16 @@ def _order_book(paid_nano: int, currency: str) -> Html:
 
 
 HEIGHT = 100
-"""Of the picture, in its own units; a period is ten wide."""
+"""Height of the chart in SVG units; a period is ten units wide."""
 STEP, BAR = 10, 8
 PERIODS_MIN = 7
-"""Fewer leave room on the right, so that two days are not two blocks."""
+"""Minimum chart width in periods, so that two days are not drawn as two wide blocks."""
 
 
 def energy_bars(periods: Sequence[Account]) -> Html:
-    """Draw a column for each period: what was taken above the line, what was given below it."""
-    up = [(each.bought_wh, each.grid_import_wh) for each in periods]
-    down = [(each.sold_wh, each.grid_export_wh) for each in periods]
+    """Draw a bar for each period, with imports above the axis and exports below it."""
+    up = [(account.bought_wh, account.grid_import_wh) for account in periods]
+    down = [(account.sold_wh, account.grid_export_wh) for account in periods]
     highest, deepest = (max(map(sum, side)) for side in (up, down))
     unit = HEIGHT / max(1, highest + deepest)
     zero, width = highest * unit, STEP * max(PERIODS_MIN, len(periods))
@@ -273,7 +288,7 @@ def energy_bars(periods: Sequence[Account]) -> Html:
 
 
 def _bar(place: int, start: float, end: float) -> str:
-    """Trace one part of a column; nothing of a part too small to see."""
+    """Return the SVG path of one bar segment; empty if it is too small to see."""
     if abs(end - start) < 0.05:
         return ""
     return f"M{STEP * place + 1} {start:.1f}v{end - start:.1f}h{BAR}v{start - end:.1f}z"

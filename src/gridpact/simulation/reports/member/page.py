@@ -1,6 +1,6 @@
-"""The page that one member reads: what to pay, what it is made of, how to check it.
+"""HTML page for one member: the amount due, its breakdown, and how to verify it.
 
-It opens without a network and without a script, on a phone as on paper.
+The page needs neither a network nor scripts, and works on a phone and in print.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 
 
 DAYS_SHOWN_MAX = 62
-"""With more days, energy is shown by month."""
+"""Longest run for which energy is shown by day instead of by month."""
 MONTH_LETTERS = len("2016-06")
 
 
@@ -72,17 +72,17 @@ CONTRACTS = (
 )
 PREMIUMS = "Premiums for certificates are included: they changed the bill after it was issued by"
 REASONS = {**dict.fromkeys(PENALTIES, CONTRACTS), LineKind.PREMIUM: PREMIUMS}
-"""Of credit notes, by their lines; all others are for readings."""
+"""Explanation of a credit note by line kind; all other kinds result from corrected readings."""
 
 
 class MemberPages:
-    """All pages of a run, from one reading of its bills."""
+    """Renderer of all member pages of a run, which aggregates the bills once."""
 
     def __init__(self, result: RunResult) -> None:
         letters = None if result.scenario.days <= DAYS_SHOWN_MAX else MONTH_LETTERS
         self._result, self._market = result, market_report(result)
         self._currency, self._digits = result.scenario.currency, bill_digits(result)
-        self._accounts = {each.participant_id: each for each in accounts_of(result)}
+        self._accounts = {entry.participant_id: entry for entry in accounts_of(result)}
         self._periods = accounts_by_period(result, letters)
         self._estimates = estimates_by_member(result)
         self._estimated = {(participant, day[:letters]) for participant, day in result.estimated}
@@ -93,18 +93,18 @@ class MemberPages:
         self._allowances_nano: Counter[str] = Counter()
         for cycle in result.allowance_statements:
             self._allowances_nano[cycle.participant_id] += cycle.cost_nano
-        for each in result.credits:
-            for line in each.lines:
+        for entry in result.credits:
+            for line in entry.lines:
                 words = REASONS.get(line.kind, READINGS)
-                self._changes[each.participant_id][words] += line.amount_nano
+                self._changes[entry.participant_id][words] += line.amount_nano
 
     @property
     def participants(self) -> list[str]:
-        """Everybody who has a bill."""
+        """Ids of the participants that have a bill."""
         return list(self._accounts)
 
     def page(self, participant: str) -> str:
-        """Write one member's page."""
+        """Render one member's page."""
         account, days = self._accounts[participant], days_text(self._result)
         due = TO_GET if account.total_nano > 0 else TO_PAY
         name, called = self._result.scenario.name, self._labels.get(participant, participant)
@@ -140,7 +140,7 @@ class MemberPages:
         return still_document(f"{called}, {days}", body)
 
     def _composition(self, account: Account, due: Due, groups: Sequence[Group]) -> Html:
-        """Write the parts of the bill, which add up to it as they are shown."""
+        """Render the breakdown of the bill, whose displayed parts sum to the total."""
         exact = f"{money_exact(due.sign * account.total_nano)}{NO_BREAK}{self._currency}"
         notes = f"Parts are rounded so that they add up; exactly, it is {exact}."
         if any(part.shown_nano < 0 for group in groups for part in group.parts):
@@ -162,24 +162,24 @@ class MemberPages:
         )
 
     def _estimate(self, participant: str) -> Html:
-        """Explain the mark; nothing where everything was measured."""
+        """Explain the estimate mark; empty if all readings were measured."""
         if participant not in self._estimates:
             return Html()
         length_s = self._result.scenario.slot_length_s
         return tag("p", f"{MARK} {estimates_text(self._estimates[participant], length_s)}")
 
     def _correction(self, participant: str) -> Html:
-        """Say what changed after bills had been issued, and why; nothing where nothing did."""
-        said = []
+        """Explain the changes made after the bills were issued; empty if there are none."""
+        paragraphs = []
         for words in (READINGS, CONTRACTS, PREMIUMS):
             if change_nano := self._changes[participant][words]:
                 amount = money_with_code(abs(change_nano), self._currency)
                 whom = "against you" if change_nano < 0 else "in your favour"
-                said.append(tag("p", f"{words} {amount} {whom}."))
-        return joined(*said)
+                paragraphs.append(tag("p", f"{words} {amount} {whom}."))
+        return joined(*paragraphs)
 
     def _allowances(self, participant: str) -> Html:
-        """Say what carbon allowances cost beside the bill; nothing where they cost nothing."""
+        """State the net cost of carbon allowances, which is not on the bill; empty if zero."""
         cost_nano = self._allowances_nano[participant]
         if not cost_nano:
             return Html()
@@ -192,23 +192,23 @@ class MemberPages:
         )
 
     def _energy(self, account: Account, due: Due) -> Html:
-        """Write energy and amounts by day, or by month; columns without energy are left out."""
+        """Render energy and amounts by day or month, omitting columns without energy."""
         periods = self._periods[account.participant_id]
         columns = {
-            self._market.bought: [each.bought_wh for each in periods.values()],
-            self._market.sold: [each.sold_wh for each in periods.values()],
-            "From the grid": [each.grid_import_wh for each in periods.values()],
-            "To the grid": [each.grid_export_wh for each in periods.values()],
+            self._market.bought: [entry.bought_wh for entry in periods.values()],
+            self._market.sold: [entry.sold_wh for entry in periods.values()],
+            "From the grid": [entry.grid_import_wh for entry in periods.values()],
+            "To the grid": [entry.grid_export_wh for entry in periods.values()],
         }
         used = {name: energies for name, energies in columns.items() if any(energies)}
-        totals = [due.sign * each.total_nano for each in periods.values()]
+        totals = [due.sign * entry.total_nano for entry in periods.values()]
         names = (
             f"{period_text(period)}{NO_BREAK}{MARK}"
             if (account.participant_id, period) in self._estimated
             else period_text(period)
             for period in periods
         )
-        energies = ([kwh_text(each, 2) for each in column] for column in used.values())
+        energies = ([kwh_text(entry, 2) for entry in column] for column in used.values())
         headings = [Heading("", holds="time"), *(Heading(name, "kWh") for name in used)]
         headings.append(Heading(due.words, self._currency))
         rows = list(zip(names, *energies, money_parts(totals, self._digits), strict=True))
@@ -222,15 +222,15 @@ class MemberPages:
 
 
 _SAFE = re.compile(r"[a-z0-9][a-z0-9._-]{0,47}")
-"""Names that are files of their own on every system: lower case, since some know no other."""
+"""Names that are safe as file names; lower case, because some file systems ignore case."""
 _RESERVED = re.compile(r"(con|prn|aux|nul|com\d|lpt\d)(\..*)?")
-"""Devices on Windows, whatever follows the dot."""
+"""Reserved device names on Windows, with any extension."""
 FOLDER = "members"
 KEPT_MAX = 40
 
 
 def page_name(participant: str) -> str:
-    """Name the file of a member's page, a different one for every member.
+    """Return a unique and safe file name for a member's page.
 
     >>> page_name("h0-a-008"), page_name("con"), page_name("../Ann")
     ('h0-a-008.html', 'con~1143da2bc54c.html', 'ann~eb8255710223.html')
@@ -243,18 +243,19 @@ def page_name(participant: str) -> str:
 
 
 def write_members(result: RunResult, folder: Path) -> dict[str, str]:
-    """Write the pages of all members who have a bill.
+    """Write the pages of all members that have a bill.
 
     Returns:
-        Address of each page by member, seen from beside the folder.
+        The URL of each member's page, relative to the parent of `folder`.
+
     Raises:
-        StoreError: the disk refused.
+        StoreError: the write failed.
     """
     pages = MemberPages(result)
     names = {participant: page_name(participant) for participant in pages.participants}
     try:
         folder.mkdir(exist_ok=True)
-        # Waiting for the disk after each page would take longer than to write them all.
+        # No fsync: syncing each page would take longer than writing all of them.
         for participant, name in names.items():
             (folder / name).write_bytes(pages.page(participant).encode(errors="replace"))
     except OSError as error:

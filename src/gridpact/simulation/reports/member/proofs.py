@@ -1,4 +1,4 @@
-"""How a member checks its bills: which command proves what, day by day."""
+"""Section of a member's page with the commands that prove and verify each daily bill."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from gridpact.simulation.reports.commands import bill_commands, credit_commands
 from gridpact.simulation.reports.page.elements import command_list
 
 PAPERS_SHOWN_MAX = 100
-"""With the commands of a whole year every page would be a book."""
+"""Maximum number of proofs listed; a whole year would make every page too long."""
 
 
 AFTER, BEFORE = " after corrections", " before corrections"
 
 
 class Paper(NamedTuple):
-    """What one proof proves: a day's bill, or what corrections made of it."""
+    """Subject of one proof: a daily bill, before or after corrections."""
 
     participant_id: str
     day: str
     state: str
     """Empty, or `AFTER` or `BEFORE` where the day's bill was corrected."""
     total_nano: int
-    """+ when the member gets it."""
+    """Total of the bill, + when the member receives it."""
 
 
 def papers_by_member(result: RunResult) -> dict[str, list[Paper]]:
-    """List what can be proved, by member and day; what is due comes before what it was at first."""
-    corrected = {(each.participant_id, each.day) for each in result.credits}
+    """List the provable bills by member and day, each corrected total before the original one."""
+    corrected = {(note.participant_id, note.day) for note in result.credits}
     papers = []
     for bill in result.bills:
         state = BEFORE if (bill.participant_id, bill.day) in corrected else ""
@@ -48,10 +48,10 @@ def papers_by_member(result: RunResult) -> dict[str, list[Paper]]:
 
 
 def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> Html:
-    """Write the commands for each paper of a member; those after the first unfold."""
+    """Render the commands for each of a member's bills; all but the first are collapsed."""
     if result.ledger.path is None:
         return Html()
-    first, *others = (_proof(result, paper, digits) for paper in papers[:PAPERS_SHOWN_MAX])
+    first, *others = (_render_proof(result, paper, digits) for paper in papers[:PAPERS_SHOWN_MAX])
     rest = Html()
     if others:
         cut = "" if len(papers) <= PAPERS_SHOWN_MAX else "For later days put their date in."
@@ -74,8 +74,8 @@ def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> H
     )
 
 
-def _proof(result: RunResult, paper: Paper, digits: int) -> Html:
-    """Say what a proof proves, in the words of the page, and how to make and check it."""
+def _render_proof(result: RunResult, paper: Paper, digits: int) -> Html:
+    """Render the statement that a proof establishes, and the commands that make and verify it."""
     commands = credit_commands if paper.state == AFTER else bill_commands
     amount = money_fixed(abs(paper.total_nano), digits)
     due = "you get" if paper.total_nano > 0 else "to pay"
@@ -87,6 +87,7 @@ def _proof(result: RunResult, paper: Paper, digits: int) -> Html:
             class_="proves",
         ),
         command_list(
-            (each.purpose, each.line) for each in commands(result, paper.participant_id, paper.day)
+            (command.purpose, command.line)
+            for command in commands(result, paper.participant_id, paper.day)
         ),
     )

@@ -1,4 +1,4 @@
-"""The part of the page about carbon allowances, and the sentence that the terminal has."""
+"""Carbon allowance section of the HTML report, and its summary for the terminal."""
 
 from __future__ import annotations
 
@@ -24,30 +24,30 @@ CYCLES_SHOWN = 62
 
 
 def allowances_sentence(result: RunResult) -> str:
-    """Say how many allowances were due, how many were never surrendered, and what that cost.
+    """Describe the allowances due, those never surrendered, and the fines.
 
-    What is missing in a cycle may be due in the next one again, and counts once here.
+    A shortfall that is due again in the next cycle is counted once.
     """
     cycles = result.allowances
-    owed = sum(each.owed for each in cycles)
+    owed = sum(cycle.owed for cycle in cycles)
     due, missing = (
-        sum(getattr(each, name) for each in cycles) - owed for name in ("due", "missing")
+        sum(getattr(cycle, name) for cycle in cycles) - owed for name in ("due", "missing")
     )
     words = f"{count_text(due)} due in {counted(len(cycles), 'carbon cycle')}"
     if not missing:
         return f"{words}, all surrendered"
-    fines_nano = sum(each.fines_nano for each in cycles)
+    fines_nano = sum(cycle.fines_nano for cycle in cycles)
     fines = money_with_code(fines_nano, result.scenario.currency)
     return f"{words}, {count_text(missing)} missing; fines {fines}"
 
 
 def allowances_section(result: RunResult) -> Section | None:
-    """Show every carbon cycle with its sums; None when nobody needed allowances."""
+    """Render the totals of each compliance cycle; None if the run has no allowances."""
     cycles, policy = result.allowances, result.scenario.allowances
     if not cycles or policy is None:
         return None
     currency = result.scenario.currency
-    digits = money_digits(each.fines_nano for each in cycles)
+    digits = money_digits(cycle.fines_nano for cycle in cycles)
     headings = (
         Heading("First day", holds="time"),
         Heading("Last day", holds="time"),
@@ -61,19 +61,19 @@ def allowances_section(result: RunResult) -> Section | None:
     )
     rows = (
         (
-            each.first_day,
-            each.last_day,
+            cycle.first_day,
+            cycle.last_day,
             *(
                 count_text(number)
-                for number in (each.allocated, each.carried, each.traded, each.due)
+                for number in (cycle.allocated, cycle.carried, cycle.traded, cycle.due)
             ),
             *(
                 count_text(number)
-                for number in (each.surrendered, each.missing, each.lapsed, each.banked)
+                for number in (cycle.surrendered, cycle.missing, cycle.lapsed, cycle.banked)
             ),
-            money_text(each.fines_nano, digits),
+            money_text(cycle.fines_nano, digits),
         )
-        for each in cycles[:CYCLES_SHOWN]
+        for cycle in cycles[:CYCLES_SHOWN]
     )
     body = joined(
         tag(

@@ -1,4 +1,4 @@
-"""The table of bills: one row per member, what the market made of it, and the sum of all."""
+"""Bill table of the HTML report, with one row per member and a totals row."""
 
 from __future__ import annotations
 
@@ -29,15 +29,15 @@ from gridpact.simulation.reports.winners import change_class
 
 MEMBER = "Member"
 ENERGIES = ("Bought", "Sold", "From grid", "To grid")
-"""In kWh."""
+"""Headings of the energy columns, in kWh."""
 SUMS, FEES = ("Difference", "Bill", "Without market"), "Network fees"
-"""In the scenario's currency; a market's own sum comes after them, where it is not zero."""
+"""Headings of the amount columns; a market-specific column follows if it is not zero."""
 
 
 def bills_table(result: RunResult, words: str, pages: Mapping[str, str], own: str) -> Html:
-    """Write the table with the words before it, and its CSV.
+    """Render the introduction `words`, the table and its CSV link.
 
-    The column of what the market alone charges, such as lost deposits, is headed `own`.
+    `own` is the heading of the column for market-specific charges, such as lost deposits.
     """
     currency = result.scenario.currency
     accounts, everybody = accounts_of(result), all_accounts(result)
@@ -46,13 +46,13 @@ def bills_table(result: RunResult, words: str, pages: Mapping[str, str], own: st
     labels = labels_of(result)
     rows = (
         _row(
-            _name(each.participant_id, pages, labels),
-            each,
+            _name(account.participant_id, pages, labels),
+            account,
             digits,
             lost=lost,
-            estimated=each.participant_id in estimated,
+            estimated=account.participant_id in estimated,
         )
-        for each in accounts
+        for account in accounts
     )
     if not accounts:
         return tag("p", "There are no bills.")
@@ -90,13 +90,13 @@ def bills_table(result: RunResult, words: str, pages: Mapping[str, str], own: st
 
 
 def _search(count: int) -> Html:
-    """Make a field that the page's script shows: without it nothing would happen."""
+    """Render a hidden search field, which the page's script reveals because it needs JavaScript."""
     field = Html(
         '<input type="search" autocomplete="off" spellcheck="false" '
         'aria-controls="bills-by-member">'
     )
-    found = tag("output", "", data_all=counted(count, "member"))
-    return tag("p", tag("label", "Find a member ", field), found, class_="search", hidden=True)
+    counter = tag("output", "", data_all=counted(count, "member"))
+    return tag("p", tag("label", "Find a member ", field), counter, class_="search", hidden=True)
 
 
 def _notes(result: RunResult) -> str:
@@ -135,12 +135,12 @@ def _heading(title: str, unit: str) -> Html:
 
 
 def _name(participant: str, pages: Mapping[str, str], labels: Mapping[str, str]) -> Html:
-    """Name a member, with its id below a label; the page's search looks for both."""
+    """Render a member's name cell, with the id below a label; the search matches both."""
     link = member_link(participant, pages, labels)
     if participant not in labels:
         return tag("td", link, data_value=participant)
-    found = f"{labels[participant]} {participant}"
-    return tag("td", link, tag("small", participant), data_value=found)
+    search_text = f"{labels[participant]} {participant}"
+    return tag("td", link, tag("small", participant), data_value=search_text)
 
 
 def _row(
@@ -175,5 +175,5 @@ def _row(
 
 
 def _amount(nano: int, shown: str, colour: str | bool = False) -> Html:
-    """Write an amount rounded, with its last digit as a tooltip."""
+    """Render a rounded amount, with the exact value as a tooltip."""
     return tag("td", shown, data_value=str(nano), title=money_exact(nano), class_=colour)

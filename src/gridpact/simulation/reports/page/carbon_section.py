@@ -1,4 +1,4 @@
-"""The part of the page about carbon: by the power flow, by contract, and never both at once."""
+"""Carbon section of the HTML report, with location-based and market-based figures kept apart."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ CONTRACTUAL = (
 
 
 def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
-    """Show totals, mix, intensity over time, where members differ most; None without carbon."""
+    """Render carbon totals, time series and one snapshot; None without carbon tracing."""
     totals = carbon_totals(result)
     if totals is None or result.carbon is None:
         return None
@@ -68,10 +68,15 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
     stores = store_figure(result, timeline)
     if stores is not None:
         over_time.append(("In storages", stores))
-    moment, words = _mixed(result)
+    moment, words = _draw_snapshot(result)
     body = joined(
-        tag("p", _words(result, totals)),
-        tag("div", _physical(totals), _contractual(totals) if stated else Html(), class_="columns"),
+        tag("p", _describe_totals(result, totals)),
+        tag(
+            "div",
+            _render_physical_totals(totals),
+            _render_contractual_totals(totals) if stated else Html(),
+            class_="columns",
+        ),
         tag("p", PHYSICAL),
         tag("p", CONTRACTUAL) if stated else Html(),
         *(
@@ -81,12 +86,12 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
         tag("h3", "Where members differ most") if moment else Html(),
         tag("p", words) if moment else Html(),
         *(plot(figure, result.scenario.name) for figure in moment),
-        _members(result) if stated else Html(),
+        _render_members(result) if stated else Html(),
     )
     return Section("carbon", "Carbon", body, (*(figure for _, figure in over_time), *moment))
 
 
-def _words(result: RunResult, totals: CarbonTotals) -> str:
+def _describe_totals(result: RunResult, totals: CarbonTotals) -> str:
     missing = len(result.slots) - totals.slots
     words = (
         f"What members used caused {mass_text(totals.load_ug)} of CO2, "
@@ -99,7 +104,7 @@ def _words(result: RunResult, totals: CarbonTotals) -> str:
     return words
 
 
-def _physical(totals: CarbonTotals) -> Html:
+def _render_physical_totals(totals: CarbonTotals) -> Html:
     rows = [
         ("Imported", mass_text(totals.imported_ug)),
         ("Emitted by members", mass_text(totals.generated_ug)),
@@ -111,7 +116,7 @@ def _physical(totals: CarbonTotals) -> Html:
     return small_table("By power flow", rows)
 
 
-def _contractual(totals: CarbonTotals) -> Html:
+def _render_contractual_totals(totals: CarbonTotals) -> Html:
     bought, supplied = totals.contractual_bought_wh, totals.contractual_supplied_wh
     rows = [
         (f"Bought of members, {kwh_text(bought)} kWh", mass_text(totals.contractual_bought_ug)),
@@ -120,7 +125,7 @@ def _contractual(totals: CarbonTotals) -> Html:
     return small_table("By contract", rows)
 
 
-def _mixed(result: RunResult) -> tuple[tuple[Figure, ...], str]:
+def _draw_snapshot(result: RunResult) -> tuple[tuple[Figure, ...], str]:
     """Draw map and flows of the slot in which members differ most, and explain them."""
     carbon = result.carbon
     if carbon is None or carbon.mix.mixed is None:
@@ -135,22 +140,22 @@ def _mixed(result: RunResult) -> tuple[tuple[Figure, ...], str]:
     return (map_figure(trace), sankey_figure(trace)), words
 
 
-def _members(result: RunResult) -> Html:
-    """List whose use caused most by power flow, beside what their contracts say."""
+def _render_members(result: RunResult) -> Html:
+    """List the members with the highest location-based emissions, and their market-based ones."""
     statements = result.carbon.statements if result.carbon is not None else ()
-    most = sorted(statements, key=lambda each: -each.statement.load_ug)
+    ranked = sorted(statements, key=lambda daily: -daily.statement.load_ug)
     labels = labels_of(result)
     rows = (
         (
-            member_name(each.participant_id, labels),
-            each.day,
-            kwh_text(each.statement.load_wh, 2),
-            mass_text(each.statement.load_ug),
-            intensity_text(each.statement.load_ug, each.statement.load_wh),
-            percent_text(each.statement.supplied_wh, each.statement.load_wh),
-            mass_text(each.statement.bought_ug + each.statement.supplied_ug),
+            member_name(daily.participant_id, labels),
+            daily.day,
+            kwh_text(daily.statement.load_wh, 2),
+            mass_text(daily.statement.load_ug),
+            intensity_text(daily.statement.load_ug, daily.statement.load_wh),
+            percent_text(daily.statement.supplied_wh, daily.statement.load_wh),
+            mass_text(daily.statement.bought_ug + daily.statement.supplied_ug),
         )
-        for each in most[:MEMBERS_SHOWN]
+        for daily in ranked[:MEMBERS_SHOWN]
     )
     headings = (
         Heading("Member", holds="words"),

@@ -1,4 +1,4 @@
-"""The part of the page about certificates: when generation and use meet, by hour of the day."""
+"""Certificate section of the HTML report: generation and matched consumption by hour of day."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ HEADINGS = (
 
 
 def certificates_section(result: RunResult) -> Section | None:
-    """Show what was generated, retired and matched in each hour; None without certificates."""
-    found = result.certificates
-    if found is None:
+    """Render generated, retired and matched energy by hour; None without certificates."""
+    certificates = result.certificates
+    if certificates is None:
         return None
     zone = zone_of(result.scenario.time_zone)
 
@@ -43,21 +43,23 @@ def certificates_section(result: RunResult) -> Section | None:
         (
             f"{hour:02d}:00",
             kwh_text(generated_wh[hour], 1),
-            kwh_text(one.retired_wh, 1),
-            "" if one.permille is None else real_text(one.permille / 10, 1),
+            kwh_text(coverage.retired_wh, 1),
+            "" if coverage.permille is None else real_text(coverage.permille / 10, 1),
         )
-        for hour, one in sorted(matched_by((each.use for each in found.uses), hour_of).items())
+        for hour, coverage in sorted(
+            matched_by((daily.use for daily in certificates.uses), hour_of).items()
+        )
     )
-    sold = money_with_code(found.turnover_nano, result.scenario.currency)
+    sold = money_with_code(certificates.turnover_nano, result.scenario.currency)
     body = joined(
-        tag("p", f"{certificates_sentence(found)}. By hour of the day, over all days:"),
+        tag("p", f"{certificates_sentence(certificates)}. By hour of the day, over all days:"),
         wide_table("Certificates by hour of the day", HEADINGS, rows),
         tag(
             "p",
             f"On the order book members paid each other {sold} for certificates, which is on no "
             "bill: it was booked on their accounts.",
         )
-        if found.turnover_nano
+        if certificates.turnover_nano
         else "",
         saved_table(result, USES),
     )

@@ -1,4 +1,4 @@
-"""The part of the page about bills that were corrected after they had been issued."""
+"""Section of the HTML report on bills that were corrected after they were issued."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from gridpact.simulation.reports.physics import credits_sentence
 
 NOTES_SHOWN = 100
 OPENED_MAX = 5
-"""Credit notes whose lines can be unfolded on the page."""
+"""Maximum number of credit notes whose lines can be expanded on the page."""
 LINES_SHOWN = 40
 
 KIND_TEXTS = {
@@ -35,7 +35,7 @@ KIND_TEXTS = {
     LineKind.GRID_EXPORT: "to the grid",
     LineKind.UNDELIVERABLE: "not delivered",
 }
-"""Of those that say more in other words than their names do."""
+"""Labels for the line kinds whose enum names would be unclear."""
 
 
 def corrections_section(result: RunResult) -> Section | None:
@@ -54,7 +54,7 @@ def corrections_section(result: RunResult) -> Section | None:
         wide_table("Credit notes", headings, rows[:NOTES_SHOWN]),
         rest_note(NOTES_SHOWN, len(result.credits)),
         saved_table(result, CREDIT_NOTES),
-        *(_lines(each, result) for each in result.credits[:OPENED_MAX] if each.lines),
+        *(_lines(credit, result) for credit in result.credits[:OPENED_MAX] if credit.lines),
         rest_note(OPENED_MAX, len(result.credits), "tables/bill_lines.parquet has all lines"),
     )
     return Section("corrections", "Corrections", body)
@@ -63,18 +63,18 @@ def corrections_section(result: RunResult) -> Section | None:
 def corrected_bills(
     result: RunResult, labels: Mapping[str, str]
 ) -> tuple[list[Heading], list[tuple[str, ...]]]:
-    """Return a row for each credit note: the bill as issued, what changed, and the new total."""
-    totals = [(each.note.billed_nano, each.note.change.total_nano) for each in result.credits]
+    """Return a row for each credit note: the original total, the change and the new total."""
+    totals = [(credit.note.billed_nano, credit.note.change.total_nano) for credit in result.credits]
     digits = money_digits(nano for pair in totals for nano in pair)
     rows: list[tuple[str, ...]] = [
         (
-            member_name(each.participant_id, labels),
-            each.day,
+            member_name(credit.participant_id, labels),
+            credit.day,
             money_text(billed_nano, digits),
             money_text(change_nano, digits, signed=True),
             money_text(billed_nano + change_nano, digits),
         )
-        for each, (billed_nano, change_nano) in zip(result.credits, totals, strict=True)
+        for credit, (billed_nano, change_nano) in zip(result.credits, totals, strict=True)
     ]
     amounts = ("Bill as issued", "Change", "New total")
     headings = [Heading("Member", holds="words"), Heading("Day", holds="time")]
@@ -82,7 +82,7 @@ def corrected_bills(
 
 
 def _lines(credit: CreditResult, result: RunResult) -> Html:
-    """List the lines of a credit note, folded."""
+    """Render the lines of a credit note, collapsed."""
     currency = result.scenario.currency
     headings = (
         Heading("Slot", holds="time"),
@@ -114,7 +114,7 @@ def _lines(credit: CreditResult, result: RunResult) -> Html:
 
 
 def line_text(line: BillLine) -> str:
-    """Say what a line charges or credits, and whether it takes one back or replaces it."""
+    """Describe a bill line's kind, and whether it reverses or replaces an earlier line."""
     name = KIND_TEXTS.get(line.kind, line.kind.name.lower().replace("_", " "))
     if line.correction == 0:
         return name

@@ -1,7 +1,7 @@
-"""Pages as one file each: what a script draws is data in it.
+"""Self-contained HTML documents with embedded plot data.
 
-The page is a function of the run alone: no clock, no random ids. What a browser may run on it is
-named by hash in its content security policy, and loading anything from elsewhere is refused.
+A page depends only on the run, and contains no clock time or random ids. Its content security
+policy allows scripts by hash and blocks all external resources.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from gridpact.simulation.reports.page.plots import Figure
 
 
 def document(title: str, body: Html, figures: Sequence[Figure], style: str = "") -> str:
-    """Write head, body, then the scripts, so that the text is there before plots are drawn.
+    """Return a page with plots; the scripts come last, so that the text appears first.
 
-    `style` names a file with more style than all pages have.
+    `style` names an additional stylesheet file.
     """
     data = _page_data(figures)
     scripts = [_plotly_script(), _asset("page.js")]
     end = Html("\n".join(f"<script>{script}</script>" for script in scripts))
-    whole = _asset("page.css") + (_asset(style) if style else "")
-    return _page(title, whole, scripts, joined(body, data, end))
+    css = _asset("page.css") + (_asset(style) if style else "")
+    return _page(title, css, scripts, joined(body, data, end))
 
 
 def still_document(title: str, body: Html, language: str = "en") -> str:
@@ -37,9 +37,9 @@ def still_document(title: str, body: Html, language: str = "en") -> str:
 
 
 def _page(title: str, style: str, scripts: Sequence[str], body: Html, language: str = "en") -> str:
-    """Put a head before a body, with a policy that allows these scripts and nothing else."""
+    """Assemble head and body, with a content security policy that allows only these scripts."""
     allowed = " ".join(f"'sha256-{_sha256_base64(script)}'" for script in scripts) or "'none'"
-    # Plotly styles what it draws, and pictures are made from data that the page itself holds.
+    # Plotly needs inline styles, and image export needs data and blob URLs.
     policy = (
         f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; "
         "img-src data: blob:; base-uri 'none'; form-action 'none'"
@@ -57,7 +57,7 @@ def _page(title: str, style: str, scripts: Sequence[str], body: Html, language: 
 
 
 def _page_data(figures: Sequence[Figure]) -> Html:
-    """Write specifications and colours for the script; `<` cannot end the element early."""
+    """Embed plot specifications and colours as JSON, escaping `<` so it cannot end the tag."""
     drawn = {figure.name: {"data": figure.data, "layout": figure.layout} for figure in figures}
     content = msgspec.json.encode({"figures": drawn, "colours": {"light": LIGHT, "dark": DARK}})
     text = content.decode().replace("<", "\\u003c")
@@ -74,7 +74,7 @@ def _plotly_script() -> str:
 
 @lru_cache(maxsize=4)
 def _asset(name: str) -> str:
-    """Read a file that lies beside this module."""
+    """Read a file from this package."""
     return (files(__package__) / name).read_text(encoding="utf-8")
 
 

@@ -1,4 +1,4 @@
-"""Building blocks of the page that several parts use."""
+"""HTML building blocks that several sections share."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from gridpact.core.model import RunResult
 
 ROWS_MAX = 20_000
-"""That a page holds as CSV; the bills of 1,000 members over a year would make it 60 MB."""
+"""Maximum rows embedded as CSV; a year of bills for 1,000 members would make the page 60 MB."""
 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One part of the page."""
+    """One section of the page."""
 
     name: str
-    """Id in the page."""
+    """HTML id of the section."""
     title: str
     body: Html
     figures: tuple[Figure, ...] = ()
@@ -37,35 +37,35 @@ class Section:
 
     @property
     def folded(self) -> Html:
-        """Title alone, which unfolds the body; the page's script unfolds it for links to it."""
-        whole = tag("details", tag("summary", tag("h2", self.title)), self.body)
-        return tag("section", whole, id=self.name, class_="folded")
+        """The section collapsed to its title; the page's script expands it if a link targets it."""
+        details = tag("details", tag("summary", tag("h2", self.title)), self.body)
+        return tag("section", details, id=self.name, class_="folded")
 
 
 @dataclass(frozen=True, slots=True)
 class Heading:
-    """Head of a table's column."""
+    """Heading of a table column."""
 
     title: str
     unit: str = ""
     holds: str = ""
-    """`words`, `time`, or nothing for numbers."""
+    """Content type: `words`, `time`, or empty for numbers."""
 
 
 def member_link(participant: str, pages: Mapping[str, str], labels: Mapping[str, str]) -> str:
-    """Write a member's name, as a link where it has a page."""
+    """Render a member's name, as a link if the member has a page."""
     name = member_name(participant, labels)
     return tag("a", name, href=pages[participant]) if participant in pages else name
 
 
 def pairs(facts: Mapping[str, str]) -> Html:
-    """Write names with their values, in two columns where there is room."""
+    """Render names and values as a definition list, in two columns if they fit."""
     items = (joined(tag("dt", name), tag("dd", value)) for name, value in facts.items())
     return tag("dl", *items, class_="pairs")
 
 
 def fact_list(facts: Iterable[tuple[str, str, str]]) -> Html:
-    """Write a few amounts in a row: name, value, what to compare it with."""
+    """Render a row of key amounts, each as (name, value, comparison)."""
     items = (
         tag(
             "div",
@@ -79,22 +79,22 @@ def fact_list(facts: Iterable[tuple[str, str, str]]) -> Html:
 
 
 def command_list(commands: Iterable[tuple[str, str]]) -> Html:
-    """Write purposes with commands, whose options stay whole on several lines."""
+    """Render commands with their purposes; options are never split across lines."""
     items = (
-        joined(tag("dt", purpose), tag("dd", tag("pre", _unbroken(line))))
+        joined(tag("dt", purpose), tag("dd", tag("pre", _protect_options(line))))
         for purpose, line in commands
     )
     return tag("dl", *items, class_="commands")
 
 
-def _unbroken(command: str) -> Html:
+def _protect_options(command: str) -> Html:
     first, *rest = command.split(" ")
     words = (tag("span", word) if word.startswith("-") else word for word in rest)
     return joined(first, *(joined(" ", word) for word in words))
 
 
 def small_table(title: str, rows: Iterable[tuple[str, str]]) -> Html:
-    """Write a few numbers with their names, under a title."""
+    """Render a small titled table of names and numbers."""
     body = (tag("tr", tag("td", name), tag("td", number)) for name, number in rows)
     return tag("div", tag("h3", title), tag("table", tag("tbody", *body)))
 
@@ -105,16 +105,16 @@ def wide_table(
     rows: Iterable[Sequence[str]],
     total: Sequence[str] = (),
 ) -> Html:
-    """Write a table that scrolls in itself on a narrow page; its row of sums stays in view."""
+    """Render a table that scrolls on a narrow page and keeps its totals row in view."""
     head = (
         tag(
             "th",
-            each.title,
-            tag("small", each.unit),
+            heading.title,
+            tag("small", heading.unit),
             scope="col",
-            class_=each.holds or False,
+            class_=heading.holds or False,
         )
-        for each in headings
+        for heading in headings
     )
     return tag(
         "div",
@@ -134,11 +134,11 @@ def wide_table(
 
 def _row(headings: Sequence[Heading], row: Sequence[str]) -> Html:
     cells = zip(headings, row, strict=True)
-    return tag("tr", *(tag("td", cell, class_=each.holds or False) for each, cell in cells))
+    return tag("tr", *(tag("td", cell, class_=heading.holds or False) for heading, cell in cells))
 
 
 def rest_note(shown: int, whole: int, where: str = "the saved table has all") -> Html:
-    """Say that a table is only the top of a longer one."""
+    """Render a note that a table is truncated; empty if it is complete."""
     if whole <= shown:
         return Html()
     text = f"{count_text(shown)} of {count_text(whole)} are shown; {where}."
@@ -146,9 +146,9 @@ def rest_note(shown: int, whole: int, where: str = "the saved table has all") ->
 
 
 def plot(figure: Figure, stem: str) -> Html:
-    """Make the place of a plot, with links to save it.
+    """Render the container of a plot, with links to save it.
 
-    `stem` is the first part of the names of saved files.
+    `stem` is the prefix of the saved files' names.
     """
     saves = (
         tag(
@@ -181,18 +181,18 @@ def plotted(name: str, title: str, words: str, figure: Figure, stem: str) -> Sec
 
 
 def save_row(*links: Html) -> Html:
-    """Write links that save something, below it."""
+    """Render a row of download links."""
     return tag("div", tag("span", "Save as"), *links, class_="saves")
 
 
 def csv_link(text: str, name: str) -> Html:
-    """Write a link that holds the whole file."""
+    """Render a download link that embeds the CSV as a data URL."""
     address = "data:text/csv;charset=utf-8," + quote(text, safe=",:+-._")
     return tag("a", "CSV", href=address, download=name)
 
 
 def saved_table(result: RunResult, table: Table[Any]) -> Html:
-    """Offer a whole table as CSV, or name the file that has it where it is too long for a page."""
+    """Render a CSV link for a table, or name its Parquet file if it is too long to embed."""
     if len(frame_of(result, table)) > ROWS_MAX:
         return tag("p", f"tables/{table.name}.parquet has all.", class_="note")
     name = f"{result.scenario.name}-{table.name.replace('_', '-')}.csv"

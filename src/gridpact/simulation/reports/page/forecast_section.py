@@ -1,4 +1,4 @@
-"""The part of the page about forecasts: how far they were from the meters."""
+"""Section of the HTML report on forecast errors."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def forecasts_section(result: RunResult) -> Section | None:
 
 
 def _quantiles(result: RunResult) -> Html:
-    """Show how often meters stayed below each quantile; nothing when none was forecast."""
+    """Render the calibration and pinball loss of each quantile; empty if there are none."""
     errors = result.forecast
     if not errors.pinball_wh:
         return Html()

@@ -1,4 +1,4 @@
-"""The part of the page about the lines: whether they carried the trades, and what it took."""
+"""Grid section of the HTML report: voltages, loadings, curtailment, violations and paths."""
 
 from __future__ import annotations
 
@@ -57,9 +57,9 @@ from gridpact.simulation.reports.physics import (
 from gridpact.simulation.reports.timeline import Timeline
 
 PLACES_SHOWN = 10
-"""Branches and buses that are named."""
+"""Number of branches and buses listed."""
 ROWS_SHOWN = 20
-"""Curtailed trades and broken limits that are named."""
+"""Number of curtailed trades and violations listed."""
 
 CUT_HEADINGS = (
     Heading("Slot", holds="time"),
@@ -70,7 +70,7 @@ CUT_HEADINGS = (
     Heading("Bound by", holds="words"),
 )
 MARGIN = 1.08
-"""Room above the highest line that has to be seen."""
+"""Axis headroom above the highest line."""
 
 RULE_TEXTS = {
     CurtailmentRule.PRO_RATA: "all trades that load the binding place give way, each by the same "
@@ -92,16 +92,16 @@ def grid_section(result: RunResult, timeline: Timeline) -> Section | None:
             "branch may carry for long."
         )
     if not totals.converged_slots:
-        body = joined(tag("p", words), _cuts(result), _violations(result))
+        body = joined(tag("p", words), _render_curtailments(result), _render_violations(result))
         return Section("grid", "Grid", joined(body, pairs(_facts(result, result.grid, totals))))
     figures = (voltage_figure(result, timeline), loading_figure(result, timeline))
     body = joined(
         tag("p", words),
         *(plot(figure, result.scenario.name) for figure in figures),
         tag("div", _branches(result), _buses(result), class_="columns"),
-        _cuts(result),
+        _render_curtailments(result),
         paths_part(result),
-        _violations(result),
+        _render_violations(result),
         tag("h3", "The network"),
         pairs(_facts(result, result.grid, totals)),
     )
@@ -127,24 +127,24 @@ def _buses(result: RunResult) -> Html:
 
 
 def largest_cuts(result: RunResult) -> list[tuple[str, ...]]:
-    """Return all cuts in words, the largest first, as `CUT_HEADINGS` names them."""
+    """Return all curtailments as rows for `CUT_HEADINGS`, largest first."""
     zone = zone_of(result.scenario.time_zone)
     cuts = frame_of(result, CUTS).sort("curtailed_wh", descending=True, maintain_order=True)
     return [
         (
-            start_text(int(each["start_utc"].timestamp()), zone),
-            each["seller"],
-            each["buyer"],
-            kwh_text(each["energy_wh"], 3),
-            kwh_text(each["curtailed_wh"], 3),
-            each["bound_by"],
+            start_text(int(row["start_utc"].timestamp()), zone),
+            row["seller"],
+            row["buyer"],
+            kwh_text(row["energy_wh"], 3),
+            kwh_text(row["curtailed_wh"], 3),
+            row["bound_by"],
         )
-        for each in cuts.iter_rows(named=True)
+        for row in cuts.iter_rows(named=True)
     ]
 
 
-def _cuts(result: RunResult) -> Html:
-    """Show the largest cuts, with who traded, where the limit was, and by which rule."""
+def _render_curtailments(result: RunResult) -> Html:
+    """Render the largest curtailments with their parties, the binding element and the rule."""
     rows = largest_cuts(result)
     if not rows:
         return Html()
@@ -162,15 +162,15 @@ def _cuts(result: RunResult) -> Html:
     )
 
 
-def _violations(result: RunResult) -> Html:
-    """List limits that no curtailment of trades could keep."""
-    found = sorted(slot_violations(result), key=lambda each: -each.violation.severity)
-    if not found:
+def _render_violations(result: RunResult) -> Html:
+    """List the violations that curtailment could not resolve."""
+    violations = sorted(slot_violations(result), key=lambda row: -row.violation.severity)
+    if not violations:
         return Html()
     zone = zone_of(result.scenario.time_zone)
     rows = (
-        (start_text(each.slot.slot.start_s, zone), violation_text(each.violation))
-        for each in found[:ROWS_SHOWN]
+        (start_text(row.slot.slot.start_s, zone), violation_text(row.violation))
+        for row in violations[:ROWS_SHOWN]
     )
     headings = (Heading("Slot", holds="time"), Heading("Limit", holds="words"))
     return joined(
@@ -181,7 +181,7 @@ def _violations(result: RunResult) -> Html:
             "consumption and generation beyond the trades. Worst first.",
         ),
         wide_table("Limits broken all the same", headings, rows),
-        rest_note(ROWS_SHOWN, len(found)),
+        rest_note(ROWS_SHOWN, len(violations)),
         saved_table(result, VIOLATIONS),
     )
 
@@ -202,13 +202,13 @@ def _facts(result: RunResult, grid: GridResult, totals: GridTotals) -> dict[str,
     if network is not None:
         facts["Curtailment"] = RULE_TEXTS[network.rule]
     if grid.unsupported:
-        facts["Left out"] = _each_on_its_line(grid.unsupported)
+        facts["Left out"] = _render_lines(grid.unsupported)
     if grid.unsupplied:
-        facts["Without supply"] = _each_on_its_line(grid.unsupplied)
+        facts["Without supply"] = _render_lines(grid.unsupplied)
     return facts
 
 
-def _each_on_its_line(texts: tuple[str, ...]) -> Html:
+def _render_lines(texts: tuple[str, ...]) -> Html:
     return joined(*(tag("div", text) for text in texts))
 
 
@@ -245,7 +245,7 @@ def voltage_figure(result: RunResult, timeline: Timeline) -> Figure:
 
 
 def loading_figure(result: RunResult, timeline: Timeline) -> Figure:
-    """Draw the highest loading of any branch below its limit, and what was curtailed."""
+    """Draw the highest branch loading with its limit, and the curtailed energy."""
     limit = limits_of(result).loading_max_percent
     values = timeline.values("loading_max_percent")
     loading = steps(timeline, "Highest loading", values, "load", "%{y:.1f} %")
@@ -285,7 +285,7 @@ UWH_PER_WH = 10**6
 
 
 def paths_part(result: RunResult) -> Html:
-    """Write how far energy went and what carried most of it; nothing without routing."""
+    """Render path statistics and the most used branches; empty without routing."""
     network = result.scenario.network
     if network is None or network.routing is None:
         return Html()
@@ -314,6 +314,6 @@ def paths_part(result: RunResult) -> Html:
         tag("h3", "Paths of traded energy"),
         tag("p", words),
         wide_table("Branches with most traded energy", headings, rows) if rows else Html(),
-        # A path names up to all branches, so the table would double the size of the page.
+        # Not embedded as CSV: paths can list every branch, which would double the size of the page.
         tag("p", f"tables/{PATHS.name}.parquet has all.", class_="note"),
     )

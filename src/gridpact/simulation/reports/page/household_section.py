@@ -1,4 +1,4 @@
-"""The part of the page about batteries, loads that wait or bend, and vehicles."""
+"""Section of the HTML report on batteries, deferrable and flexible loads, and vehicles."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ COLUMNS: tuple[tuple[Heading, Callable[[HomeResult], int], int], ...] = (
     (Heading("Spilled", "kWh"), lambda home: home.spilled_wh, WH_PER_KWH),
     (Heading("Plans by rule"), lambda home: home.fallback_plans, 1),
 )
-"""Heading, amount, and how many of its unit make one of the heading's."""
+"""Heading, value reader and divisor to the heading's unit, for each column."""
 
 
 def homes_section(result: RunResult, timeline: Timeline) -> Section | None:
-    """Show batteries, loads and vehicles of members; None where nobody has any."""
+    """Render members' batteries, loads and vehicles; None if no member has any."""
     if not result.homes:
         return None
     moved = any(slot.stored_wh for slot in result.slots)
@@ -70,7 +70,7 @@ def homes_section(result: RunResult, timeline: Timeline) -> Section | None:
 
 
 def _table(result: RunResult) -> Html:
-    """Write one row per member; columns that are zero for all are left out."""
+    """Render one row per member, omitting columns that are zero for all."""
     used = [column for column in COLUMNS if any(column[1](home) for home in result.homes)]
     headings = [Heading("Member", holds="words"), Heading("Planning", holds="words")]
     labels = labels_of(result)
@@ -86,19 +86,19 @@ def _table(result: RunResult) -> Html:
 
 
 def _shortfalls(result: RunResult) -> Html:
-    """List energy that was due and missing."""
-    found = [each for home in result.homes for each in home.shortfalls]
-    if not found:
+    """List the shortfalls, which are energy requirements that were not met."""
+    shortfalls = [shortfall for home in result.homes for shortfall in home.shortfalls]
+    if not shortfalls:
         return tag("p", "Nothing that was due was missing.")
     zone, labels = zone_of(result.scenario.time_zone), labels_of(result)
     rows = (
         (
-            member_name(each.participant_id, labels),
-            each.asset,
-            start_text(each.due_s, zone),
-            kwh_text(each.missing_wh, 3),
+            member_name(shortfall.participant_id, labels),
+            shortfall.asset,
+            start_text(shortfall.due_s, zone),
+            kwh_text(shortfall.missing_wh, 3),
         )
-        for each in found[:SHORTFALLS_SHOWN]
+        for shortfall in shortfalls[:SHORTFALLS_SHOWN]
     )
     headings = (
         Heading("Member", holds="words"),
@@ -109,12 +109,12 @@ def _shortfalls(result: RunResult) -> Html:
     return joined(
         tag("h3", "Energy that was due and was not there"),
         wide_table("Shortfalls", headings, rows),
-        rest_note(SHORTFALLS_SHOWN, len(found), "tables/shortfalls.parquet has all"),
+        rest_note(SHORTFALLS_SHOWN, len(shortfalls), "tables/shortfalls.parquet has all"),
     )
 
 
 def storage_figure(result: RunResult, timeline: Timeline) -> Figure:
-    """Draw what went into batteries and what came out."""
+    """Draw the energy charged into and discharged from batteries."""
     stored_kwh = timeline.kwh("stored_wh")
     into = bars_of(timeline, "Into batteries", [max(0.0, kwh) for kwh in stored_kwh], "trade")
     out = bars_of(timeline, "Out of batteries", [min(0.0, kwh) for kwh in stored_kwh], "offer")

@@ -22,7 +22,7 @@ def price_figure(result: RunResult, timeline: Timeline) -> Figure:
             ("Feed-in tariff", "feed_in_micro", "grid"),
         )
     )
-    mean |= {"mode": "lines+markers", "marker": _lone_dots(mean["y"])}
+    mean |= {"mode": "lines+markers", "marker": _mark_isolated_values(mean["y"])}
     feed_in["line"]["dash"] = "dot"
     traded = bars_of(timeline, "Traded energy", timeline.kwh("traded_wh"), "trade")
     layout = two_panels(timeline)
@@ -78,8 +78,8 @@ def energy_figure(
     )
 
 
-def _lone_dots(values: list[float | None]) -> Spec:
-    """Mark values without neighbours, which a line cannot show."""
+def _mark_isolated_values(values: list[float | None]) -> Spec:
+    """Return markers for isolated values, which a line cannot show."""
     around = zip([None, *values], values, [*values[1:], None], strict=False)
     sizes = [
         6 if value is not None and before is None and after is None else 0

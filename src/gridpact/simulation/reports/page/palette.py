@@ -1,8 +1,8 @@
-"""One colour per meaning, the same in every plot and table, on light and on dark ground.
+"""Colour palette of all plots and tables, for light and dark backgrounds.
 
-The hues are those that people of all colour visions tell apart (Okabe and Ito), darkened or
-lightened until they stand out from their ground. Plots name a colour as `@bid`; the page puts the
-value in when it draws, so that it can follow the reader's setting.
+The hues are the colour-blind-safe ones of Okabe and Ito, darkened or lightened for contrast with
+the background. Plots refer to a colour as `@bid`, and the page substitutes the value when it draws,
+so that it follows the reader's colour scheme.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ DARK = {
 
 
 def css_variables() -> str:
-    """Write the palette as custom properties: light by default and on paper, dark if asked for."""
+    """Return the palette as CSS custom properties: light by default and in print, else dark."""
     light, dark = (
         "".join(f"--{name}:{value};" for name, value in colours.items())
         for colours in (LIGHT, DARK)

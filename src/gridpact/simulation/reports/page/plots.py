@@ -1,6 +1,6 @@
-"""What the plots of the page are made of: plotly specifications, in plain dictionaries.
+"""Building blocks of plots, as plotly specifications in plain dictionaries.
 
-Colours are names of the palette behind an `@`; the page's script puts the values in.
+A colour is a palette name prefixed with `@`, which the page's script replaces with its value.
 """
 
 from __future__ import annotations
@@ -13,13 +13,13 @@ from gridpact.simulation.reports.timeline import Timeline, later
 
 _DAY_MS = 86_400_000
 _DAYS_NAMED_MAX = 7
-"""Up to this many days each has its name below it; with more, plotly chooses."""
+"""Up to this many days, each gets a tick label; beyond it, plotly chooses the ticks."""
 _BARS_APART_MAX = 200
-"""With more bars than this the gaps between them would only flicker."""
+"""Above this many bars the gaps are dropped, because they would cause aliasing."""
 
 Value = TypeVar("Value")
 Spec = dict[str, Any]
-"""A piece of a plotly figure: as JSON has it, in whatever shape plotly asks for."""
+"""Part of a plotly figure, in its JSON form."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,13 +27,13 @@ class Figure:
     """A plot with its data."""
 
     name: str
-    """Id in the page, and stem of the files it is saved as."""
+    """HTML id of the plot, and stem of the files that it is saved as."""
     label: str
-    """What it shows, for readers who cannot see it."""
+    """Text alternative for screen readers."""
     data: list[Spec]
     layout: Spec
     csv: str
-    """The exact numbers behind it, units in the column names."""
+    """Exact data of the plot, with units in the column names."""
 
 
 def frame() -> Spec:
@@ -107,9 +107,9 @@ def two_panels(timeline: Timeline) -> Spec:
 
 
 def over_time(timeline: Timeline) -> Spec:
-    """Place a trace in time, for values as `by_period` gives them.
+    """Return the time coordinates of a trace whose values come from `by_period`.
 
-    Plotly knows periods of one length only. Where steps differ, each consists of several periods.
+    Plotly supports only periods of equal length, so unequal steps are split into several periods.
     """
     unit_s = timeline.unit_s
     return {
@@ -137,13 +137,13 @@ def by_period(timeline: Timeline, values: Sequence[Value]) -> list[Value]:
 def steps(
     timeline: Timeline, name: str, values: Sequence[float | None], colour: str, hover: str
 ) -> Spec:
-    """Draw values as steps: each holds for its slot and then jumps."""
-    place = over_time(timeline)
+    """Draw a step line that is constant within each slot."""
+    position = over_time(timeline)
     start, end = timeline.bounds
-    return place | {
+    return position | {
         "type": "scatter",
         "name": name,
-        "x": [later(start, -timeline.unit_s), *place["x"], end],
+        "x": [later(start, -timeline.unit_s), *position["x"], end],
         "y": step_values(timeline, values),
         "mode": "lines",
         "line": {"shape": "hvh", "color": f"@{colour}", "width": 2},
@@ -174,7 +174,7 @@ def bars_of(timeline: Timeline, name: str, values_kwh: Sequence[float], colour: 
 
 
 def _widths(timeline: Timeline) -> Spec:
-    """Return widths of bars; of a step with several periods the first bar lies over all."""
+    """Return bar widths; in a step of several periods, the first bar spans all of them."""
     share = 0.92 if len(timeline.steps) <= _BARS_APART_MAX else 1
     unit_s = timeline.unit_s
     unit_ms = 1000 * unit_s
@@ -219,7 +219,7 @@ def level(price: float, dash: str) -> Spec:
 
 
 def edge_note(text: str, value: float, *, x: str = "right", y: str = "bottom") -> Spec:
-    """Write the name of a horizontal line at an edge; `y` is the side of the text that is on it."""
+    """Label a horizontal line at the plot's edge; `y` is the side of the text that touches it."""
     return {
         "xref": "paper",
         "x": 1 if x == "right" else 0,

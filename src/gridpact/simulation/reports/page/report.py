@@ -1,4 +1,4 @@
-"""The report: one page that needs no network, for a reader who has never seen the program."""
+"""HTML report of a run: one self-contained page that assumes no knowledge of the program."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ NO_PAGES: Mapping[str, str] = MappingProxyType({})
 
 
 def write_report(result: RunResult, path: Path, pages: Mapping[str, str] = NO_PAGES) -> None:
-    """Write the page of a run.
+    """Write the HTML report of a run.
 
-    Members are links where `pages` has the address of theirs.
+    Members that have a URL in `pages` are shown as links.
 
     Raises:
-        StoreError: the disk refused; what was at `path` before is still there.
+        StoreError: the write failed; the previous content of `path` is intact.
     """
     write_atomically(path, report_page(result, pages).encode(errors="replace"))
 
@@ -69,17 +69,17 @@ def report_page(result: RunResult, pages: Mapping[str, str] = NO_PAGES) -> str:
             "main",
             bills.html,
             fact_list(market.amounts()),
-            *(each.html for each in over_time),
-            *(each.folded for each in folded),
+            *(section.html for section in over_time),
+            *(section.folded for section in folded),
         ),
     )
-    figures = [figure for each in parts for figure in each.figures]
+    figures = [figure for section in parts for figure in section.figures]
     return document(f"{result.scenario.name}, {days_text(result)}", body, figures)
 
 
 def _background(result: RunResult, market: MarketReport, timeline: Timeline) -> list[Section]:
-    """Write what stands behind the bills, as far as there is something to say about it."""
-    found = (
+    """Return the background sections that apply to this run."""
+    sections = (
         grid_section(result, timeline),
         homes_section(result, timeline),
         carbon_section(result, timeline),
@@ -90,4 +90,4 @@ def _background(result: RunResult, market: MarketReport, timeline: Timeline) -> 
         ledger_section(result, market),
         method_section(result, market),
     )
-    return [section for section in found if section is not None]
+    return [section for section in sections if section is not None]

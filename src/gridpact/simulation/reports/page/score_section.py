@@ -1,4 +1,4 @@
-"""The parts of the page about members' credit and what votes follow from it."""
+"""Sections of the HTML report on members' credit scores and voting weights."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from gridpact.core.model import RoundScores, RunResult
 
 DRAWN_MAX = 6
-"""Members with most and with least credit at the end; the CSV has all."""
+"""Number of members plotted, with the highest and lowest final credit; the CSV has all."""
 
 
 def score_sections(result: RunResult) -> list[Section]:
-    """Write credit over time, and voting weights where they follow it; nothing without scores."""
+    """Return the credit section, and voting weights if they changed; empty without scores."""
     if not result.scores or not result.scores[-1].credit_micro:
         return []
     words = (
@@ -34,12 +34,13 @@ def score_sections(result: RunResult) -> list[Section]:
 
 
 def _weights(result: RunResult) -> Section:
-    """Write who decides with which weight after each billing day."""
+    """Render the voting weights after each billing day."""
     names, labels = sorted(result.scores[-1].weights), labels_of(result)
     headings = [Heading("After", holds="time")]
     headings += [Heading(member_name(name, labels)) for name in names]
     rows = [
-        (each.day, *(str(each.weights.get(name, 1)) for name in names)) for each in result.scores
+        (scores.day, *(str(scores.weights.get(name, 1)) for name in names))
+        for scores in result.scores
     ]
     words = (
         "Members decide what is on the ledger. Who has a higher score gets more weight: credit, "
@@ -54,7 +55,7 @@ def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> F
     last = scores[-1].credit_micro
     order = sorted(last, key=lambda name: (-last[name], name))
     shown = order if len(order) <= DRAWN_MAX else order[: DRAWN_MAX // 2] + order[-DRAWN_MAX // 2 :]
-    days = [each.day for each in scores]
+    days = [daily.day for daily in scores]
     layout = frame()
     layout["xaxis"] |= {"type": "category", "title": title("billing day")}
     layout["yaxis"] |= {"title": title("points"), "range": [0, 100]}
@@ -64,15 +65,15 @@ def credit_figure(scores: Sequence[RoundScores], labels: Mapping[str, str]) -> F
             "mode": "lines+markers",
             "name": labels.get(name, name),
             "x": days,
-            "y": [each.credit_micro.get(name, 0) / POINT_MICRO for each in scores],
+            "y": [daily.credit_micro.get(name, 0) / POINT_MICRO for daily in scores],
             "hovertemplate": "%{y:.1f} points",
         }
         for name in shown
     ]
     rows: list[list[int | float | str]] = [
-        [each.day, name, each.credit_micro[name], each.score_micro[name]]
-        for each in scores
-        for name in sorted(each.credit_micro)
+        [daily.day, name, daily.credit_micro[name], daily.score_micro[name]]
+        for daily in scores
+        for name in sorted(daily.credit_micro)
     ]
     return Figure(
         name="credit",

@@ -1,4 +1,4 @@
-"""The parts of the page, top to bottom: each begins with what it shows, in a sentence."""
+"""Main sections of the HTML report, each of which opens with a summary sentence."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ from gridpact.simulation.reports.totals import Totals, bill_digits, only_connect
 from gridpact.simulation.reports.winners import winners_lists
 
 SHOWN_S = 0.0005
-"""What took less would read as 0 ms."""
+"""Shortest timing that is shown; a shorter one would round to 0 ms."""
 
 
 def opening(
     result: RunResult, market: MarketReport, pages: Mapping[str, str], parts: Sequence[Section]
 ) -> Html:
-    """Write what a reader sees first: who gained and who lost, and the amounts behind it."""
+    """Render the page header with members' gains and losses."""
     scenario = result.scenario
     links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
     gains_nano = market.gains_nano()
@@ -87,7 +87,7 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
 
 
 def _exchange(totals: Totals) -> str:
-    """Say what came from the grid and went to it."""
+    """Describe the import from and export to the grid."""
     taken = f"took {kwh_text(totals.grid_import_wh)} kWh from the grid"
     fed = f"fed {kwh_text(totals.grid_export_wh)} kWh into it"
     who = "Beyond their trades they" if totals.traded_wh else "They"
@@ -95,14 +95,14 @@ def _exchange(totals: Totals) -> str:
 
 
 def bills_section(result: RunResult, market: MarketReport, pages: Mapping[str, str]) -> Section:
-    """Write who paid and got what."""
+    """Return the section with the members' bills."""
     return Section("bills", "Bills", bills_table(result, market.bills_text(), pages, market.lost))
 
 
 def ledger_section(result: RunResult, market: MarketReport) -> Section:
-    """Show what the ledger holds, and how to check it."""
+    """Return the section with the ledger's statistics and the commands that verify it."""
     ledger, currency = result.ledger, result.scenario.currency
-    kept = {
+    hashes = {
         "Blocks": count_text(ledger.height),
         "Record hash": tag("code", ledger.record_hash),
         "State root": tag("code", ledger.state_root),
@@ -110,13 +110,13 @@ def ledger_section(result: RunResult, market: MarketReport) -> Section:
     }
     facts = {
         "Transactions": count_text(ledger.transactions),
-        **(kept if ledger.path is not None else {}),
+        **(hashes if ledger.path is not None else {}),
         "Energy residual": f"{count_text(result.energy_residual_wh)} Wh",
         "Money residual": f"{count_text(result.money_residual_nano)} nano-{currency}",
     }
     receipts = sorted(result.receipts.items())
     sizes = sorted(result.sizes.items())
-    checks = command_list((each.purpose, each.line) for each in checking_commands(result))
+    checks = command_list((command.purpose, command.line) for command in checking_commands(result))
     signed = (
         f"Every {market.placed}, reading and payment is a signed transaction in a chain of blocks. "
         "Whoever has the record hash can check all of it and need not trust the operator."
@@ -144,7 +144,7 @@ def ledger_section(result: RunResult, market: MarketReport) -> Section:
 
 
 def _deposits(result: RunResult) -> Html:
-    """Explain the balance of the bank, which looks like money that somebody paid."""
+    """Explain the bank account's balance, which could be mistaken for a real payment."""
     accounts = [member.account for member in result.scenario.members]
     if not any(account.deposit_micro for account in accounts):
         return Html()
@@ -155,7 +155,7 @@ def _deposits(result: RunResult) -> Html:
 
 
 def method_section(result: RunResult, market: MarketReport) -> Section:
-    """Name scenario, software and sources, and explain words."""
+    """Return the section with the scenario, software, sources and glossary."""
     scenario = result.scenario
     facts = {
         "Scenario": f"{scenario.name}, seed {scenario.seed}",

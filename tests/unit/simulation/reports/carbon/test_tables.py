@@ -1,4 +1,4 @@
-"""Tables of series as files that grow: whole or not at all, the same in parts of any size."""
+"""CSV files of a series are written atomically and do not depend on the size of the parts."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_parts_of_any_size_make_the_same_files(tmp_path: Path) -> None:
     np.testing.assert_array_equal(buses["t_per_mwh"], part.low.bus_t_per_mwh.ravel())
 
 
-def test_a_series_that_fails_leaves_what_was_there(tmp_path: Path) -> None:
+def test_a_failed_series_leaves_existing_files_unchanged(tmp_path: Path) -> None:
     before = write(tmp_path, series(5))
 
     def fail_half_way() -> None:
@@ -50,7 +50,7 @@ def test_a_series_that_fails_leaves_what_was_there(tmp_path: Path) -> None:
     assert {path.name: path.read_text(encoding="utf-8") for path in tmp_path.iterdir()} == before
 
 
-def test_a_folder_that_cannot_be(tmp_path: Path) -> None:
+def test_a_folder_that_cannot_be_created_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("x")
     with (
         pytest.raises(StoreError, match="cannot be written"),
@@ -60,7 +60,7 @@ def test_a_folder_that_cannot_be(tmp_path: Path) -> None:
 
 
 def test_sums_balance_in_every_snapshot() -> None:
-    """What comes in is consumed, lost, stored and exported: power and carbon."""
+    """Inflow equals consumed + lost + stored + exported, for both power and carbon."""
     (part,) = series(5)
     sums = snapshot_sums(part)
     for unit in ("mw", "t_per_h", "t_per_h_max"):
@@ -71,22 +71,25 @@ def test_sums_balance_in_every_snapshot() -> None:
 
 
 def test_a_summary_is_the_same_in_parts_of_any_size() -> None:
-    found = []
+    summaries = []
     for size in (1, 2, 5):
         parts = series(size)
         summary = CarbonSummary(parts[0].low.flow.network, 1.0)
         for part in parts:
             summary.add(part)
-        found.append(summary.json("x.jsonl"))
-    assert found[0] == found[1] == found[2]
-    assert found[0]["snapshots"] == 5
-    assert (found[0]["start"], found[0]["end"]) == ("1970-01-01T00:00:00Z", "1970-01-01T05:00:00Z")
-    assert found[0]["totals"]["imported_mwh"] == 10.0
-    assert found[0]["totals"]["imported_t"] == pytest.approx(2 * INTENSITY[:, 0].sum())
-    assert "imported_t_max" not in found[0]["totals"]
-    (store,) = found[0]["stores"]
+        summaries.append(summary.json("x.jsonl"))
+    assert summaries[0] == summaries[1] == summaries[2]
+    assert summaries[0]["snapshots"] == 5
+    assert (summaries[0]["start"], summaries[0]["end"]) == (
+        "1970-01-01T00:00:00Z",
+        "1970-01-01T05:00:00Z",
+    )
+    assert summaries[0]["totals"]["imported_mwh"] == 10.0
+    assert summaries[0]["totals"]["imported_t"] == pytest.approx(2 * INTENSITY[:, 0].sum())
+    assert "imported_t_max" not in summaries[0]["totals"]
+    (store,) = summaries[0]["stores"]
     assert store["energy_mwh"] == pytest.approx(2 + 1.9 - 1.7 / 0.95, rel=1e-14)
-    assert len(summary_lines(found[0])) == 1 + 7 + 6 + 2 + 1
+    assert len(summary_lines(summaries[0])) == 1 + 7 + 6 + 2 + 1
 
 
 @pytest.mark.parametrize("size", [1, 3])
@@ -101,11 +104,11 @@ def test_gaining_branches_are_counted_over_all_parts(size: int) -> None:
     e = np.full((3, 1), 0.4)
     for part in trace_series(flow.network, parts_of(flow, e, e, size)):
         summary.add(part)
-    found = summary.json("x.jsonl")
-    (gaining,) = found["gaining_branches"]
+    result = summary.json("x.jsonl")
+    (gaining,) = result["gaining_branches"]
     assert gaining == {"branch": "a-b-0", "snapshots": 2, "most_mw": pytest.approx(0.5)}
-    assert found["by_snapshot"]["gaining_branches"] == [1, 0, 1]
-    assert "1 branch gains power, kept as a negative loss: a-b-0 (0.5 MW)" in summary_lines(found)
+    assert result["by_snapshot"]["gaining_branches"] == [1, 0, 1]
+    assert "1 branch gains power, kept as a negative loss: a-b-0 (0.5 MW)" in summary_lines(result)
 
 
 def test_bounds_are_shown_where_they_differ() -> None:
@@ -115,8 +118,8 @@ def test_bounds_are_shown_where_they_differ() -> None:
     summary = CarbonSummary(parts[0].low.flow.network, 1.0)
     for part in parts:
         summary.add(part)
-    found = summary.json("x.jsonl")
-    assert found["totals"]["imported_t_max"] == pytest.approx(2 * high[:, 0].sum())
-    assert found["stores"][0]["carbon_t_max"] > found["stores"][0]["carbon_t"]
-    assert any(".." in line for line in summary_lines(found))
+    result = summary.json("x.jsonl")
+    assert result["totals"]["imported_t_max"] == pytest.approx(2 * high[:, 0].sum())
+    assert result["stores"][0]["carbon_t_max"] > result["stores"][0]["carbon_t"]
+    assert any(".." in line for line in summary_lines(result))
     assert frames_of(parts[0])["stores"]["carbon_t_max"][0] == pytest.approx(0.9)

@@ -1,4 +1,4 @@
-"""Plots of carbon over time: what is drawn, what is left to the CSV, what a gap is."""
+"""Plots of carbon over time: plotted series, CSV data and gaps."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def colours_of(specification: object) -> set[str]:
 def test_a_mix_is_stacked_in_the_order_of_its_names() -> None:
     values = np.array([[1.0, 0.0, 2.0], [1.5, 0.0, 0.0], [0.5, 0.0, 1.0]])
     figure = mix_figure(timeline_at(TIMES), ["grid", "off", "pv"], values)
-    assert [each["name"] for each in figure.data] == ["grid", "pv"]
+    assert [trace["name"] for trace in figure.data] == ["grid", "pv"]
     assert figure.data[0]["y"] == [1.0, 1.5, 0.5]
     assert figure.data[0]["width"] == pytest.approx(0.92 * 1_800_000)
     assert figure.layout["barmode"] == "stack"
@@ -53,7 +53,7 @@ def test_a_mix_is_stacked_in_the_order_of_its_names() -> None:
 def test_many_sources_are_drawn_as_the_largest_and_the_rest() -> None:
     values = np.ones((3, 9)) * np.array([9, 1, 1, 8, 7, 6, 1, 5, 0.5])
     figure = mix_figure(timeline_at(TIMES), [f"s{i}" for i in range(9)], values, unit="Wh")
-    assert [each["name"] for each in figure.data] == ["s0", "s3", "s4", "s5", "s7", "4 others"]
+    assert [trace["name"] for trace in figure.data] == ["s0", "s3", "s4", "s5", "s7", "4 others"]
     assert figure.data[-1]["y"] == pytest.approx([0.0035] * 3)
     assert figure.data[-1]["marker"]["color"] == "@grid-light"
     assert figure.layout["yaxis"]["title"]["text"] == "kWh"
@@ -65,14 +65,14 @@ def test_a_few_intensities_are_lines_with_gaps() -> None:
     figure = intensity_figure(timeline_at(TIMES), ["a", "b"], values, colours=("trade", "load"))
     assert figure.data[0]["x"] == [*TIMES, "2024-06-01 01:30:00"]
     assert figure.data[0]["y"] == [100.0, 200.0, 300.0, 300.0]
-    # A slot alone among gaps is drawn in its whole length.
+    # An isolated slot is drawn over its full length.
     assert figure.data[1]["x"] == [TIMES[0], TIMES[1], TIMES[2], TIMES[2]]
     assert figure.data[1]["y"] == [None, 50.0, 50.0, None]
-    assert [each["line"]["color"] for each in figure.data] == ["@trade", "@load"]
+    assert [trace["line"]["color"] for trace in figure.data] == ["@trade", "@load"]
     assert table(figure.csv)[1] == {"start": TIMES[0], "name": "b", "g_per_kwh": ""}
 
 
-def test_many_intensities_are_rows_of_colour() -> None:
+def test_many_intensities_are_drawn_as_a_heatmap() -> None:
     values = np.arange(21.0).reshape(3, 7)
     values[0, 3] = np.nan
     figure = intensity_figure(timeline_at(TIMES), [f"b{i}" for i in range(7)], values)
@@ -127,8 +127,8 @@ def test_a_record_is_the_same_in_parts_of_any_size() -> None:
     assert parts.one.first == whole.one.first
 
 
-def test_the_snapshot_that_is_drawn_differs_most() -> None:
-    """The battery gives what is cleaner than the grid's power: more so the later it is."""
+def test_the_snapshot_with_the_largest_spread_is_drawn() -> None:
+    """The battery's output is cleaner than the grid's power, and increasingly so over time."""
     record = recorded(10, 3)
     assert record.one is not None
     assert record.one.first == 9
@@ -137,7 +137,7 @@ def test_the_snapshot_that_is_drawn_differs_most() -> None:
 
 
 @pytest.mark.parametrize("size", [1, 4])
-def test_of_snapshots_that_differ_alike_the_first_is_drawn(size: int) -> None:
+def test_the_first_of_snapshots_with_equal_spread_is_drawn(size: int) -> None:
     hour = make_flow([("a", "b", 2.0, -2.0)], [("g", "a", 2.0), ("h", "b", 1.0)], [("l", "b", 3.0)])
     flow = stack_flows([hour] * 4)
     e = np.tile([0.5, 0.1], (4, 1))
@@ -164,17 +164,17 @@ def test_a_long_series_is_drawn_day_by_day(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_a_day_without_any_value_has_no_mean() -> None:
     values = np.array([[1.0, np.nan], [3.0, np.nan], [np.nan, 5.0]])
-    found = page._means(values, np.array([0, 0, 1]))
-    np.testing.assert_array_equal(found, [[2.0, np.nan], [np.nan, 5.0]])
+    means = page._average_by_day(values, np.array([0, 0, 1]))
+    np.testing.assert_array_equal(means, [[2.0, np.nan], [np.nan, 5.0]])
 
 
 def test_large_networks_are_drawn_by_kind(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(page, "APART_MAX", 1)
     mix, intensity, _ = recorded(4, 2).figures()
-    assert [each["name"] for each in mix.data] == ["Import", "Stores"]
-    names = [each["name"] for each in intensity.data]
+    assert [trace["name"] for trace in mix.data] == ["Import", "Stores"]
+    names = [trace["name"] for trace in intensity.data]
     assert names == ["Lowest bus", "Mean of all consumption", "Highest bus"]
-    low, mean, high = (np.array(each["y"]) for each in intensity.data)
+    low, mean, high = (np.array(trace["y"]) for trace in intensity.data)
     assert (low <= mean).all()
     assert (mean <= high).all()
     assert (low < high).any()

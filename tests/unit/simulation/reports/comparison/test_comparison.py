@@ -1,4 +1,4 @@
-"""The comparison on paper: every figure at every width, and no markup by chance."""
+"""The comparison shows every metric at every terminal width and emits no accidental markup."""
 
 from __future__ import annotations
 
@@ -66,14 +66,14 @@ def test_terminal_has_each_figure_at_each_width(comparison: Comparison, width: i
             assert plain(measure.text(day)) in text
     rows = [line for line in lines if line.split()[:2] == ["no", "market"]]
     groups = {22: len(measures_of(comparison)), 80: 3, 200: 1}[width]
-    assert len(rows) == groups + 1  # the last says what holds without a market
+    assert len(rows) == groups + 1  # the last row describes the baseline
 
 
-def test_terminal_that_knows_ascii_only(comparison: Comparison) -> None:
+def test_ascii_only_terminal(comparison: Comparison) -> None:
     assert "-1.00" in printed(comparison, 80, "ascii")
 
 
-def test_page_has_the_figures_and_says_what_they_mean(comparison: Comparison) -> None:
+def test_page_shows_and_explains_the_metrics(comparison: Comparison) -> None:
     text = comparison_page(comparison)
     assert NAME not in text
     assert "<short>" not in text
@@ -90,7 +90,7 @@ def test_page_has_the_figures_and_says_what_they_mean(comparison: Comparison) ->
     assert set(figures_of(page)) == {"gains", "traded", "import"}
 
 
-def test_what_else_differs_is_said(comparison: Comparison) -> None:
+def test_other_differences_are_reported(comparison: Comparison) -> None:
     text = " ".join(printed(comparison, 400).split())
     assert "meters saw 0.070 kWh more or less than without a market" in text
     assert "left out microgrid, blocks: slots are <short>" in text
@@ -98,7 +98,7 @@ def test_what_else_differs_is_said(comparison: Comparison) -> None:
     assert "settings that the scenario has for sharing mean nothing to them" in text
 
 
-def test_says_that_it_is_one_day_and_who_loses(comparison: Comparison) -> None:
+def test_headline_mentions_the_single_day_and_the_losses(comparison: Comparison) -> None:
     alone, auction, uniform = comparison.days
     auction = replace(auction, gains_nano={"ann": 9 * 10**9, "ben": -640_000_000})
     uniform = replace(uniform, gains_nano={"ann": 10**9, "ben": -4_999_999})
@@ -114,19 +114,21 @@ def test_says_that_it_is_one_day_and_who_loses(comparison: Comparison) -> None:
     assert "gained by no market on the one day compared, Thu 9 June" in printed(nobody, 200)
 
 
-def test_gains_that_are_not_due_to_the_rule_are_said_at_the_top(comparison: Comparison) -> None:
+def test_lead_mentions_gains_not_caused_by_the_rule(comparison: Comparison) -> None:
     days = [tuple(replace(day, shared_later_wh=wh) for day in comparison.days) for wh in (0, 70)]
-    said = ['settlement = "firm"' in lead_of(replace(comparison, days=each)) for each in days]
-    assert said == [False, True]
+    mentions_firm = [
+        'settlement = "firm"' in lead_of(replace(comparison, days=variant)) for variant in days
+    ]
+    assert mentions_firm == [False, True]
 
 
-def test_plots_keep_every_market_where_there_is_no_day_without_one(comparison: Comparison) -> None:
+def test_plots_keep_every_market_without_a_baseline(comparison: Comparison) -> None:
     markets = replace(comparison, days=comparison.days[1:])
-    assert [each["name"] for each in gains_figure(markets).data] == ["auction", "uniform"]
+    assert [trace["name"] for trace in gains_figure(markets).data] == ["auction", "uniform"]
     assert "without a market" not in " ".join(words for _, words in differences(markets))
 
 
-def test_gini_of_one_who_has_everything_grows_with_the_others() -> None:
+def test_gini_of_a_single_winner_grows_with_the_member_count() -> None:
     assert gini_permille([7]) == 0
     assert gini_permille([0] * 99 + [1]) == 990
     assert gini_permille([3, -5]) == gini_permille([3, 0]) == 500

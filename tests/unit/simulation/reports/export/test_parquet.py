@@ -1,4 +1,4 @@
-"""Tables: the same columns in every form, there without rows too, and explained in docs."""
+"""Tables have the same columns in every format, exist without rows, and are documented."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ def read(result: RunResult, folder: Path, name: str) -> list[dict[str, object]]:
 def test_every_table_is_written_with_its_types(empty_run: RunResult, tmp_path: Path) -> None:
     write_parquet(empty_run, tmp_path / "tables")
     written = {path.stem: path for path in (tmp_path / "tables").iterdir()}
-    assert set(written) == {each.name for each in TABLES}
-    for each in TABLES:
-        schema = pl.read_parquet(written[each.name]).schema
-        assert dict(schema) == {column.name: POLARS[column.kind] for column in each.columns}
+    assert set(written) == {definition.name for definition in TABLES}
+    for definition in TABLES:
+        schema = pl.read_parquet(written[definition.name]).schema
+        assert dict(schema) == {column.name: POLARS[column.kind] for column in definition.columns}
 
 
 def test_slots_and_bills_are_exact(full_run: RunResult, tmp_path: Path) -> None:
@@ -66,7 +66,7 @@ def test_lines_of_bills_then_of_credit_notes(full_run: RunResult, tmp_path: Path
     assert [line["correction"] for line in lines] == [0, 0, 0, -1, 1]
 
 
-def test_credit_notes_lead_to_what_holds(full_run: RunResult, tmp_path: Path) -> None:
+def test_credit_notes_give_the_corrected_total(full_run: RunResult, tmp_path: Path) -> None:
     (note,) = read(full_run, tmp_path, "credit_notes")
     assert note["billed_nano"] == -195_000_000
     assert note["change_nano"] == 15_000_000
@@ -79,7 +79,7 @@ def test_grid_tables_have_gaps_where_nothing_converged(full_run: RunResult, tmp_
     assert (solved["cuts"], solved["violations"]) == (1, 1)
     assert unsolved["vm_min_pu"] is None
     assert unsolved["violations"] == 1
-    assert [each["loading_max_percent"] for each in read(full_run, tmp_path, "branches")] == [
+    assert [row["loading_max_percent"] for row in read(full_run, tmp_path, "branches")] == [
         *(40.0, 104.25, None)
     ]
     assert read(full_run, tmp_path, "buses")[2]["vm_max_pu"] is None
@@ -88,7 +88,7 @@ def test_grid_tables_have_gaps_where_nothing_converged(full_run: RunResult, tmp_
     assert (collapse["kind"], collapse["value"]) == ("collapse", None)
 
 
-def test_cuts_refer_to_bill_lines(full_run: RunResult, tmp_path: Path) -> None:
+def test_curtailments_refer_to_bill_lines(full_run: RunResult, tmp_path: Path) -> None:
     (cut,) = read(full_run, tmp_path, "cuts")
     references = {line["reference"] for line in read(full_run, tmp_path, "bill_lines")}
     assert f"{cut['trade']}@{cut['bound_by']}" in references
@@ -128,10 +128,10 @@ def test_docs_explain_every_column(each: object) -> None:
     text = DOCS.read_text(encoding="utf-8")
     part = re.split(r"^### ", text.partition(f"### `{each.name}`\n")[2], flags=re.MULTILINE)[0]
     rows = re.findall(r"^\| `(\w+)` \| (\w+) \| \S.*|^\| `", part, flags=re.MULTILINE)
-    assert rows == [(one.name, one.kind.value) for one in each.columns]
+    assert rows == [(column.name, column.kind.value) for column in each.columns]
 
 
-def test_rows_are_taken_some_at_a_time(
+def test_rows_are_converted_in_batches(
     full_run: RunResult, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     whole = frame_of(full_run, table("bill_lines"))

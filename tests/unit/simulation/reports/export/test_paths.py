@@ -1,4 +1,4 @@
-"""Paths on pages and in tables: what operators see, and what members must not see."""
+"""Operators see trade paths on pages and in tables; members cannot identify their neighbours."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ HASH = "0f" * 32
 
 @pytest.fixture
 def routed_run(full_run: RunResult) -> RunResult:
-    """The full run, whose trade of 380 Wh goes two ways."""
+    """The full run, with its trade of 380 Wh split over two paths."""
     network = full_run.scenario.network
     assert network is not None
     paths = SlotPaths(
@@ -41,25 +41,25 @@ def routed_run(full_run: RunResult) -> RunResult:
     )
 
 
-def test_the_report_says_how_far_energy_went_and_over_what(routed_run: RunResult) -> None:
+def test_the_report_shows_path_lengths_and_branches(routed_run: RunResult) -> None:
     text = words(parsed(routed_run), "grid")
     assert "0.380 kWh went over 2 paths; the longest passes 3 of the network's branches" in text
     assert "1.0 % is lost on the way" in text
     assert LINE in text
 
 
-def test_without_routing_nothing_is_said(full_run: RunResult) -> None:
+def test_paths_are_omitted_without_routing(full_run: RunResult) -> None:
     assert "Paths of traded energy" not in words(parsed(full_run), "grid")
     assert "came from" not in page_of(full_run, "ben").all("main")[0].text
 
 
-def test_without_a_trade_that_is_said(routed_run: RunResult) -> None:
+def test_the_report_says_when_no_trade_was_routed(routed_run: RunResult) -> None:
     slots = tuple(dataclasses.replace(slot, paths=None) for slot in routed_run.slots)
     run = dataclasses.replace(routed_run, slots=slots)
     assert "No trade was routed." in words(parsed(run), "grid")
 
 
-def test_tables_have_each_way_and_the_hash(routed_run: RunResult) -> None:
+def test_tables_have_each_path_and_the_hash(routed_run: RunResult) -> None:
     rows = frame_of(routed_run, table("paths")).to_dicts()
     assert [(row["energy_wh"], row["branches"], row["path"]) for row in rows] == [
         (300, 2, f"cable;{LINE}"),
@@ -68,7 +68,7 @@ def test_tables_have_each_way_and_the_hash(routed_run: RunResult) -> None:
     assert frame_of(routed_run, table("grid_slots"))["paths_hash"].to_list() == [HASH, ""]
 
 
-def test_a_single_neighbour_is_not_given_away(routed_run: RunResult) -> None:
+def test_a_single_neighbour_is_not_revealed(routed_run: RunResult) -> None:
     for member, other in (("ben", "ann"), ("ann", "ben")):
         text = plain(page_of(routed_run, member).all("main")[0].text)
         assert "0.38 kWh" in text
@@ -78,10 +78,10 @@ def test_a_single_neighbour_is_not_given_away(routed_run: RunResult) -> None:
 
 
 def distances(*ways: tuple[int, str, int]) -> list[tuple[int, int, int]]:
-    found = Distances()
+    collected = Distances()
     for way in ways:
-        found.add(*way)
-    return found.groups()
+        collected.add(*way)
+    return collected.groups()
 
 
 def test_every_distance_has_three_neighbours_behind_it() -> None:
@@ -94,7 +94,7 @@ def test_every_distance_has_three_neighbours_behind_it() -> None:
     assert distances(*near, *far) == [(1, 1, 30), (5, 9, 22)]
 
 
-def test_a_neighbour_with_two_ways_joins_what_lies_between() -> None:
+def test_a_neighbour_with_two_paths_merges_the_groups_between_them() -> None:
     near = [(1, name, 10) for name in "abc"]
     middle = [(3, name, 10) for name in "def"]
     far = [(8, name, 10) for name in "gha"]

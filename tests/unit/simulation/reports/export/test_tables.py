@@ -81,7 +81,7 @@ def test_json_has_the_agreed_keys(trading_run: RunResult) -> None:
     }
 
 
-def test_json_takes_times_from_whoever_took_them(trading_run: RunResult) -> None:
+def test_json_uses_the_recorded_timings(trading_run: RunResult) -> None:
     trading_run.timings_s.update(report=0.125, total=9.0)
     timings = run_json(trading_run, None)["timings_s"]
     assert isinstance(timings, dict)
@@ -112,10 +112,10 @@ def test_bills_csv_is_exact(trading_run: RunResult, tmp_path: Path) -> None:
     assert ben["difference_nano"] == "-4999999"
 
 
-def test_columns_of_the_first_release_keep_their_places(
+def test_columns_of_the_first_release_keep_their_positions(
     full_run: RunResult, tmp_path: Path
 ) -> None:
-    """Code that was written against them may read by number."""
+    """Existing programs may read these columns by position."""
     write_csv(full_run, BILLS, tmp_path / "bills.csv")
     names = (tmp_path / "bills.csv").read_text(encoding="utf-8").splitlines()[0].split(",")
     assert names[:17] == [
@@ -138,7 +138,7 @@ def test_csv_has_amounts_in_currency_too(full_run: RunResult, tmp_path: Path) ->
     assert second["reference_price_eur_per_kwh"] == ""
 
 
-def test_text_that_a_spreadsheet_would_compute_stays_text() -> None:
+def test_formula_like_text_is_escaped() -> None:
     rows: list[list[int | float | str]] = [["=1+1", "+49", "-x", "@a", "-1.5", "a=b", -2]]
     assert csv_text(["a"], rows) == "a\n'=1+1,'+49,'-x,'@a,-1.5,a=b,-2\n"
 
@@ -182,7 +182,7 @@ def test_same_run_gives_the_same_workbook(full_run: RunResult, tmp_path: Path) -
     assert (tmp_path / "one").read_bytes() == (tmp_path / "two").read_bytes()
 
 
-def test_long_tables_are_left_to_the_files(
+def test_long_tables_are_omitted_from_the_workbook(
     full_run: RunResult, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(table_files, "ROWS_MAX", 1)
@@ -254,7 +254,7 @@ def test_json_of_the_grid_homes_forecast_and_corrections(full_run: RunResult) ->
 
 def test_json_has_no_nan(full_run: RunResult) -> None:
     errors = dataclasses.replace(full_run.forecast, skill=NAN)
-    slots = tuple(dataclasses.replace(each, grid=UNSOLVED) for each in full_run.slots)
+    slots = tuple(dataclasses.replace(slot, grid=UNSOLVED) for slot in full_run.slots)
     dark = dataclasses.replace(full_run, slots=slots, forecast=errors)
     summary = json.loads(json.dumps(run_json(dark, None), allow_nan=False))
     assert summary["forecast"]["skill"] is None

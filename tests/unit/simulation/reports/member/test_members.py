@@ -1,4 +1,4 @@
-"""Pages of members: what is shown adds up, estimates are marked, names cannot do any harm.
+"""Member pages: displayed amounts add up, estimates are marked and names are harmless.
 
 Method: a run written by hand, its pages parsed as a browser reads them.
 """
@@ -55,17 +55,17 @@ def page_of(result: RunResult, participant: str) -> Page:
 
 
 def amounts(page: Page) -> list[Decimal]:
-    """The last column of what a bill is made of, its total last."""
+    """Return the last column of the bill's breakdown, ending with the total."""
     table = page.all("table")[0]
     rows = re.findall(rf"{MINUS}?[\d,]+\.\d\d(?:\d\d)?(?=\D|$)", table.text)
-    return [Decimal(each.replace(MINUS, "-").replace(",", "")) for each in rows]
+    return [Decimal(cell.replace(MINUS, "-").replace(",", "")) for cell in rows]
 
 
 def due(page: Page) -> str:
     return plain(page.all("p", **{"class": "due"})[0].text)
 
 
-def test_says_what_is_to_pay_and_what_is_not(trading_run: RunResult) -> None:
+def test_separates_the_amount_due_from_the_comparison(trading_run: RunResult) -> None:
     ben = page_of(trading_run, "ben")
     assert due(ben) == "To pay 0.1950 EUR"
     (beside,) = ben.all("section", **{"class": "comparison"})
@@ -128,8 +128,8 @@ def test_parts_add_up_as_they_are_shown(trading_run: RunResult) -> None:
     )
 
 
-def test_what_a_supplier_of_ones_own_bills_is_apart(trading_run: RunResult) -> None:
-    """Who buys and sells has sums of its groups; the sums with and without the grid add up."""
+def test_grid_energy_has_its_own_subtotal(trading_run: RunResult) -> None:
+    """A member that buys and sells gets subtotals, and those with and without the grid add up."""
     ann, ben = trading_run.bills
     amounts = {"purchases": -190, "sales": 900, "fees": -30, "grid_import": -1_450}
     bill = msgspec.structs.replace(
@@ -154,7 +154,7 @@ def test_what_a_supplier_of_ones_own_bills_is_apart(trading_run: RunResult) -> N
     assert "you pay this part there" in page.all("table")[0].text
 
 
-def test_who_feeds_in_and_takes_may_get_its_own_energy(trading_run: RunResult) -> None:
+def test_a_prosumer_is_told_that_it_may_buy_its_own_energy(trading_run: RunResult) -> None:
     ann, ben = trading_run.bills
     bill = msgspec.structs.replace(ben.bill, sold_wh=100)
     run = dataclasses.replace(trading_run, bills=(ann, dataclasses.replace(ben, bill=bill)))
@@ -162,7 +162,7 @@ def test_who_feeds_in_and_takes_may_get_its_own_energy(trading_run: RunResult) -
     assert "both count" not in page_of(run, "ann").all("main")[0].text
 
 
-def test_without_the_grid_nobody_else_is_named(trading_run: RunResult) -> None:
+def test_no_supplier_is_mentioned_without_grid_energy(trading_run: RunResult) -> None:
     ann, ben = trading_run.bills
     bill = msgspec.structs.replace(
         ben.bill, total_nano=-105_000_000, grid_import_nano=0, grid_import_wh=0
@@ -186,7 +186,7 @@ def test_estimates_are_marked_and_explained(trading_run: RunResult) -> None:
     assert "\N{ALMOST EQUAL TO}" not in page_of(trading_run, "ben").all("main")[0].text
 
 
-def test_corrections_are_part_of_what_is_due(full_run: RunResult) -> None:
+def test_the_amount_due_includes_corrections(full_run: RunResult) -> None:
     text = plain(page_of(full_run, "ben").all("html")[0].text)
     assert "To pay 0.1800 EUR" in text
     assert "changed it by 0.0150 EUR in your favour" in text
@@ -195,12 +195,12 @@ def test_corrections_are_part_of_what_is_due(full_run: RunResult) -> None:
 def test_commands_prove_the_bill_and_its_correction(full_run: RunResult) -> None:
     root = full_run.ledger.record_hash
     page = page_of(full_run, "ben")
-    assert [plain(each.text) for each in page.all("p", **{"class": "proves"})] == [
+    assert [plain(element.text) for element in page.all("p", **{"class": "proves"})] == [
         "This proves 9 June after corrections: to pay 0.1800 EUR",
         "This proves 9 June before corrections: to pay 0.1950 EUR",
     ]
     credit = "--state credit/ben/2016-06-09 -o ben-2016-06-09-corrected.proof"
-    assert [each.text for each in page.all("pre")] == [
+    assert [element.text for element in page.all("pre")] == [
         f"gridpact prove 'out/a b/ledger' {credit}",
         f"gridpact verify ben-2016-06-09-corrected.proof --root {root}",
         "gridpact prove 'out/a b/ledger' --bill ben --day 2016-06-09 -o ben-2016-06-09.proof",
@@ -209,7 +209,7 @@ def test_commands_prove_the_bill_and_its_correction(full_run: RunResult) -> None
     assert len(page_of(full_run, "ann").all("pre")) == 2
 
 
-def test_every_day_has_its_proof_and_a_year_is_cut(trading_run: RunResult) -> None:
+def test_every_day_has_a_proof_and_long_lists_are_truncated(trading_run: RunResult) -> None:
     _, ben = trading_run.bills
     for count, shown in ((1, 1), (3, 3), (366, PAPERS_SHOWN_MAX)):
         days = [date.fromordinal(date(2016, 6, 9).toordinal() + i) for i in range(count)]
@@ -266,7 +266,7 @@ def test_pages_of_odd_names_stay_in_the_folder(trading_run: RunResult, tmp_path:
     assert "&lt;script&gt;" in page
 
 
-def test_a_disk_that_refuses_is_an_expected_error(trading_run: RunResult, tmp_path: Path) -> None:
+def test_a_write_failure_is_an_expected_error(trading_run: RunResult, tmp_path: Path) -> None:
     (tmp_path / "members").write_text("in the way")
     with pytest.raises(StoreError, match="members: cannot be written"):
         write_members(trading_run, tmp_path / "members")

@@ -1,4 +1,4 @@
-"""A member's page says how much was near and green, unless that told what one neighbour sold."""
+"""A member's page shows local and certified shares, unless they reveal one neighbour's sales."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CERTIFIED = CertificateResult("granular", 1, {}, 0, None, (), 0)
         ([BOTH] * 3, True, True),
         ([BOTH] * 3 + [FAR] * 3, True, True),
         ([BOTH] * 3 + [GREEN] * 3, True, True),
-        ([BOTH] * 3 + [FAR], False, False),  # what the fourth sold would be the rest
+        ([BOTH] * 3 + [FAR], False, False),  # the remainder would reveal the fourth seller
         ([BOTH] * 2 + [NEAR] + [FAR] * 3, True, False),  # green energy of two neighbours
         ([BOTH, NEAR], False, False),
         ([BOTH, GREEN, GREEN], False, True),
@@ -42,8 +42,10 @@ def test_shares_are_shown_where_three_sold_them(
 
 
 @pytest.mark.parametrize(("far", "shown"), [(["eva", "gus"], False), (["eva", "gus", "hal"], True)])
-def test_share_of_all_stands_in_where_enough_others_sold_it(far: list[str], shown: bool) -> None:
-    """What the reader sold itself hides nobody: then two others are too few."""
+def test_the_community_share_is_shown_instead_if_enough_others_sold(
+    far: list[str], shown: bool
+) -> None:
+    """The reader knows its own sales, so only two other sellers remain, which is too few."""
     sellers = dict.fromkeys(("ben", "cleo", "dora"), NEAR) | dict.fromkeys(["ann", *far], FAR)
     origins = (
         Origin("ann", 1_000, 400, 0, {"ben": NEAR, "eva": FAR}),

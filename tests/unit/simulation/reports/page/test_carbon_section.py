@@ -1,4 +1,4 @@
-"""The carbon part of the page, of the terminal and of the tables."""
+"""Carbon output in the HTML report, the terminal and the tables."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def mix_of(result: RunResult) -> Figure:
     return mix_figure(result, timeline, use_of(result, timeline))
 
 
-def test_both_ways_of_counting_stand_apart(result: RunResult) -> None:
+def test_location_based_and_market_based_carbon_are_separate(result: RunResult) -> None:
     totals = carbon_totals(result)
     assert totals is not None
     page = part(result)
@@ -60,12 +60,12 @@ def test_both_ways_of_counting_stand_apart(result: RunResult) -> None:
     assert "In and out differ by 0 \N{MICRO SIGN}g." in page
 
 
-def test_members_come_by_what_they_caused(result: RunResult) -> None:
+def test_members_are_sorted_by_emissions(result: RunResult) -> None:
     page = part(result)
     assert result.carbon is not None
-    rows = sorted(result.carbon.statements, key=lambda each: -each.statement.load_ug)
-    places = [page.index(f">{each.participant_id}<") for each in rows]
-    assert places == sorted(places)
+    rows = sorted(result.carbon.statements, key=lambda row: -row.statement.load_ug)
+    positions = [page.index(f">{row.participant_id}<") for row in rows]
+    assert positions == sorted(positions)
 
 
 def test_the_page_links_the_part_and_draws_it(result: RunResult) -> None:
@@ -75,14 +75,14 @@ def test_the_page_links_the_part_and_draws_it(result: RunResult) -> None:
         assert f'id="plot-carbon-{name}"' in page
 
 
-def test_the_terminal_has_one_line_of_it(result: RunResult) -> None:
+def test_the_terminal_has_one_carbon_line(result: RunResult) -> None:
     facts = facts_of(result)
     assert facts["Carbon"].startswith("by power flow ")
     assert "; by contract " in facts["Carbon"]
     assert facts["Residuals"].endswith(", carbon 0 \N{MICRO SIGN}g")
 
 
-def test_without_carbon_nothing_is_said(result: RunResult) -> None:
+def test_carbon_is_omitted_without_tracing(result: RunResult) -> None:
     bare = replace(result, carbon=None)
     assert carbon_section(bare, timeline_of(bare)) is None
     assert "Carbon" not in facts_of(bare)
@@ -97,7 +97,7 @@ def test_without_any_flow_the_part_says_so(result: RunResult) -> None:
     assert "No power flowed in any slot" in part(replace(result, carbon=none))
 
 
-def test_bars_sum_to_what_was_used(result: RunResult) -> None:
+def test_bars_sum_to_the_consumption(result: RunResult) -> None:
     assert result.carbon is not None
     figure = mix_of(result)
     bars = [trace["y"] for trace in figure.data if trace["type"] == "bar"]
@@ -115,13 +115,13 @@ def test_a_reader_can_choose_a_member(result: RunResult, monkeypatch: pytest.Mon
     (menu,) = mix_of(result).layout["updatemenus"]
     everybody, *members = menu["buttons"]
     assert everybody["label"] == "All members"
-    assert [each["label"] for each in members] == [
+    assert [entry["label"] for entry in members] == [
         member.participant_id for member in result.scenario.members
     ]
     figure = mix_of(result)
     (all_values, places) = everybody["args"]
     assert [figure.data[place]["y"] for place in places] == all_values["y"]
-    statements = {each.participant_id: each for each in result.carbon.statements}
+    statements = {entry.participant_id: entry for entry in result.carbon.statements}
     for button in members:
         (values, _) = button["args"]
         intensity, *origins = values["y"]
@@ -144,17 +144,17 @@ def test_intensities_are_those_of_the_statements(result: RunResult) -> None:
     )
     shown = {(row["name"], row["start"]): row["g_per_kwh"] for row in rows}
     starts = timeline_of(result).starts
-    for each in result.carbon.statements:
-        for start, line in zip(starts, each.lines, strict=True):
+    for daily in result.carbon.statements:
+        for start, line in zip(starts, daily.lines, strict=True):
             used = line.physical
-            value = shown[each.participant_id, start]
+            value = shown[daily.participant_id, start]
             if used.load_wh:
                 assert float(value) == pytest.approx(used.load_ug / used.load_wh / 1000)
             else:
                 assert value == ""
 
 
-def test_storages_hold_what_they_took_less_what_they_gave(result: RunResult) -> None:
+def test_stored_carbon_is_charged_minus_discharged(result: RunResult) -> None:
     assert result.carbon is not None
     figure = store_figure(result, timeline_of(result))
     assert figure is not None

@@ -17,7 +17,7 @@ import msgspec
 from tests.unit.simulation.reports.pages import Page, figures_of, parsed, plain, saved, trace, words
 
 from gridpact.core.model import AccountMode, AccountPolicy, Estimated, LineKind, RunResult
-from gridpact.simulation.reports.erasure import _page_without
+from gridpact.simulation.reports.erasure import _erase_from_page
 from gridpact.simulation.reports.estimates import MARK
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.tables import table_csv
@@ -59,10 +59,10 @@ def test_name_is_escaped_everywhere(trading_run: RunResult) -> None:
     page = parsed(trading_run)
     assert page.all("title")[0].text.startswith(name)
     assert f"{name}-bills.csv" in {link.attributes.get("download") for link in page.all("a")}
-    assert any(name in each.text for each in page.all("div", **{"class": "masthead"}))
+    assert any(name in element.text for element in page.all("div", **{"class": "masthead"}))
 
 
-def test_page_begins_with_who_gained_and_who_lost(trading_run: RunResult) -> None:
+def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
     page = parsed(trading_run)
     (headline,) = page.all("h1")
     assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 as before."
@@ -102,7 +102,7 @@ def test_each_row_of_the_bills_adds_up_as_it_is_shown(trading_run: RunResult) ->
     assert cells[:4] == ["ann", "+0.0050", "0.0151", "0.0101"]
 
 
-def test_bills_that_rest_on_estimates_are_marked(trading_run: RunResult) -> None:
+def test_estimated_bills_are_marked(trading_run: RunResult) -> None:
     estimated = {("ben", "2016-06-09"): Estimated(own_wh={LineKind.GRID_IMPORT: 200})}
     page = parsed(dataclasses.replace(trading_run, estimated=estimated))
     cells = [plain(cell.text) for cell in page.all("td") if MARK in cell.text]
@@ -114,7 +114,7 @@ def test_background_is_folded_and_the_rest_is_open(full_run: RunResult) -> None:
     parts = [(part.attributes["id"], part.attributes.get("class")) for part in page.all("section")]
     assert parts[:3] == [("bills", None), ("prices", None), ("energy", None)]
     assert {kind for _, kind in parts[3:]} == {"folded"}
-    assert "open" not in {name for each in page.all("details") for name in each.attributes}
+    assert "open" not in {name for element in page.all("details") for name in element.attributes}
 
 
 def test_bills_can_be_searched_and_lead_to_the_pages(trading_run: RunResult) -> None:
@@ -128,7 +128,7 @@ def test_bills_can_be_searched_and_lead_to_the_pages(trading_run: RunResult) -> 
 
 
 def test_labels_are_shown_found_and_escaped(full_run: RunResult) -> None:
-    """The id stays in every row, so that `forget` finds what is about a member."""
+    """The id stays in every row, so that `forget` can find a member's data."""
     ann, ben = full_run.scenario.members
     label = 'Frau <b>Großmann</b> & "Söhne"'
     members = (ann, dataclasses.replace(ben, label=label))
@@ -142,7 +142,7 @@ def test_labels_are_shown_found_and_escaped(full_run: RunResult) -> None:
     assert [link.text for link in page.all("a", href="members/ben.html")] == [label, label]
     (cell,) = page.all("td", **{"data-value": f"{label} ben"})
     assert cell.text == f"{label}ben"
-    assert "Großmann" not in _page_without(text, "ben")
+    assert "Großmann" not in _erase_from_page(text, "ben")
     own = MemberPages(run).page("ben")
     assert "<b>Großmann" not in own
     assert "<h1>Frau &lt;b&gt;Großmann" in own
@@ -216,7 +216,7 @@ def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None
     for deposit_micro, explained in ((50_000_000, True), (0, False)):
         account = AccountPolicy(AccountMode.POSTPAID, 0, deposit_micro)
         members = tuple(
-            dataclasses.replace(each, account=account) for each in trading_run.scenario.members
+            dataclasses.replace(member, account=account) for member in trading_run.scenario.members
         )
         scenario = dataclasses.replace(trading_run.scenario, members=members)
         run = dataclasses.replace(trading_run, scenario=scenario)
@@ -224,12 +224,12 @@ def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None
 
 
 def test_options_of_commands_stay_whole(trading_run: RunResult) -> None:
-    """A narrow page breaks after a hyphen, but not in a span."""
+    """A narrow page may break a line after a hyphen, but not inside a span."""
     options = {span.text for span in parsed(trading_run).all("span") if "pre" in span.parents}
     assert options == {"--root", "--bill", "-o"}
 
 
-def test_what_took_no_time_and_had_no_source_is_not_listed(trading_run: RunResult) -> None:
+def test_zero_timings_and_missing_sources_are_not_listed(trading_run: RunResult) -> None:
     timings = {"grid": 0.0, "trading": 3.0}
     run = dataclasses.replace(trading_run, timings_s=timings, sources=())
     method = words(parsed(run), "method")
@@ -261,13 +261,15 @@ def test_orders_without_trades_have_a_book(trading_run: RunResult) -> None:
     book = dataclasses.replace(trading_run.fullest_book, orders=trading_run.fullest_book.orders[:1])
     run = dataclasses.replace(trading_run, slots=(untraded,), own=book)
     page = parsed(run)
-    names = [each["name"] for each in figures_of(page)["order-book"]["data"]]
+    names = [series["name"] for series in figures_of(page)["order-book"]["data"]]
     assert names == ["Bids, highest first", "Offers, lowest first"]
     text = " ".join(paragraph.text for paragraph in page.all("p"))
     assert "0 bids and 1 offer, so nobody could trade." in text
 
 
-def test_energy_speaks_of_what_there_was(trading_run: RunResult, empty_run: RunResult) -> None:
+def test_energy_section_mentions_only_flows_that_occurred(
+    trading_run: RunResult, empty_run: RunResult
+) -> None:
     assert words(parsed(trading_run), "energy").startswith(
         "EnergyMembers consumed 2.0 kWh; their PV gave 0.6 kWh. Beyond their trades they took "
         "1.4 kWh from the grid."
